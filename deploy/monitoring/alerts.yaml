@@ -139,6 +139,12 @@ groups:
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node went down and came back at least 3 times in 10 minutes."
           description: "Check the node's log, memory limit and disk."
+      - alert: OpSyncNodeSecondDriver
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeSecondDriver"}[1m]))
+        labels: { code: nodeSecondDriver }
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Another program also drives a client whose driver is set to 'opsync'."
+          description: "Stop the client's op-node, or set nodes[].driver to 'any' so that OpSync stays on standby."
       - alert: OpSyncNodeTooSlow
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeTooSlow"}[1m]))
         labels: { code: nodeTooSlow }
@@ -373,3 +379,9 @@ groups:
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The other instance of the HA pair is unreachable."
           description: "Check the other instance and the network. The instances resynchronize when they reconnect."
+      - alert: OpSyncPairMismatch
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="pairMismatch"}[1m]))
+        labels: { code: pairMismatch }
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The instances of the HA pair have different nodes or chain settings."
+          description: "Make the same change on both instances. Configuration files are not replicated."

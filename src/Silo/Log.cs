@@ -140,6 +140,15 @@ internal static partial class Log
     [LoggerMessage(5088, LogLevel.Information, "Discarded a vote to evict silo {Silo}, because it responds again")]
     public static partial void StaleVoteDiscarded(ILogger logger, string silo);
 
+    [LoggerMessage(5108, LogLevel.Information, "Handed over to the other instance of the HA pair at {Address}")]
+    public static partial void PairHandedOver(ILogger logger, string address);
+
+    [LoggerMessage(
+        5109, LogLevel.Warning,
+        "Failed to hand over to the other instance of the HA pair at {Address}: {Reason}. If it is running, it takes over the "
+            + "clients that stall")]
+    public static partial void PairHandoverFailed(ILogger logger, string address, string reason);
+
     [LoggerMessage(5084, LogLevel.Debug, "Failed to connect to {PeerId} for gossip: {Outcome}")]
     public static partial void GossipDialFailed(ILogger logger, PeerId peerId, DialOutcome outcome);
 

@@ -1,3 +1,4 @@
+using OpSync.Cli.Nodes;
 using OpSync.Cli.Status;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
@@ -30,6 +31,18 @@ public sealed class FleetStatusTests
     [Fact]
     public void Status_without_a_height_lists_every_node_with_its_fractional_rate() =>
         Assert.Equal(40, Draw(40, 0, height: null).Count(static l => l.Contains(" 0.5 ", StringComparison.Ordinal)));
+
+    [Theory]
+    [InlineData(NodeState.Refusing, null, "-")]
+    [InlineData(NodeState.AtTip, PairDriver.ThisInstance, "this instance")]
+    [InlineData(NodeState.AtTip, PairDriver.Unknown, "-")]
+    [InlineData(NodeState.Standby, PairDriver.OtherInstance, "other instance")]
+    [InlineData(NodeState.Standby, PairDriver.OpNode, "its op-node")]
+    public void Driver_column_names_only_a_known_driver(NodeState state, PairDriver? drivenBy, string expected)
+    {
+        NodeReport node = new() { Name = "a", ChainId = 10, Address = "http://a", Kind = NodeKind.Engine };
+        Assert.Equal(expected, NodeColumns.DriverOf(node with { State = state, DrivenBy = drivenBy }));
+    }
 
     [Fact]
     public void Draining_node_is_not_folded()

@@ -55,6 +55,10 @@ public sealed class PairLinkTests
         await UntilPausedAsync(false);
         await UntilAsync(one, static problem => problem is null);
 
+        Assert.False(other.World.Service<PairView>().GetSnapshot().IsStopped);
+        await TestTime.UntilAsync(one.World.Service<IPairLink>().HandOverAsync, static problem => problem is null);
+        Assert.True(other.World.Service<PairView>().GetSnapshot().IsStopped);
+
         Task UntilPausedAsync(bool isPaused) => SiloWorld.UntilAsync(
             async () =>
             {

@@ -245,6 +245,7 @@ public sealed class GrainWorld
         silo.Add(Options.Create(Plan.RangeOptions));
         silo.Add<IOptionsMonitor<PeerPolicyOptions>>(new ReloadableOptions<PeerPolicyOptions>(Plan.PeerOptions));
         silo.Add<IOptionsMonitor<RpcEndpointLimits>>(new ReloadableOptions<RpcEndpointLimits>(new RpcEndpointLimits()));
+        silo.Add<IOptionsMonitor<ObserveOptions>>(new ReloadableOptions<ObserveOptions>(new ObserveOptions(IsOn: false)));
         silo.Add(Options.Create(Plan.Access));
         silo.Add(StubProxy.Of<IHostApplicationLifetime>(static (_, _) => CancellationToken.None));
         silo.Add(new SecretBox([]));

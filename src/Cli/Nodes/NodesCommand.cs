@@ -3,6 +3,7 @@ using System.Globalization;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
 using OpSync.Hosting;
@@ -105,8 +106,9 @@ internal static class NodesCommand
             string suffix = $"/{command.Name}{query(parsed)}";
             if (node is not null)
             {
-                await nodes.SendAsync(
+                NodeReport changed = await nodes.SendAsync(
                     client, HttpMethod.Post, $"/{Uri.EscapeDataString(node)}{suffix}", null, isJson, cancellationToken);
+                WarnOfUnconfirmedPauses([changed]);
                 return;
             }
 
@@ -116,7 +118,17 @@ internal static class NodesCommand
                 HttpMethod.Post, "/v1/fleet" + suffix, null, cancellationToken);
             if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(page));
             else Print(page.Items);
+            if (command.Name == "pause") WarnOfUnconfirmedPauses(page.Items);
         });
+    }
+
+    private static void WarnOfUnconfirmedPauses(IEnumerable<NodeReport> nodes)
+    {
+        string? names = Incidents.FormatNames(nodes.Where(static n => n.IsPauseConfirmed == false).Select(static n => n.Name));
+        if (names is null) return;
+        Terminal.WriteError(
+            $"Warning: the pause of {names} is unconfirmed, so the other instance of the HA pair may still send blocks. "
+                + "Repair or stop that instance before you begin maintenance.");
     }
 
     private static Command Show(RemoteOptions remote, RemoteCommands<NodeReport> nodes)

@@ -102,6 +102,7 @@ internal sealed class StatusView(int? width, bool isColored, bool isCompact = fa
         string[] reported = [.. problems.Select(static t => t.Text), status.Verdict?.Text ?? ""];
         foreach (ChainJson chain in status.Chains) AddNotes(chain, reported);
         foreach (ObservationReport observation in status.Verdict?.Observed ?? []) Add(observation.Text);
+        if (status.Verdict?.Pair?.Note is { } drivers) Add(drivers);
         if (status.Verdict?.Pair is { Problem: null, Verdict: { } pairStatus } pair)
             Add($"Other instance of the HA pair ({pair.Address}): {pairStatus}");
         if (status.Verdict?.Silos is not [_, ..] silos) return;

@@ -77,6 +77,10 @@ public static class Conditions
         "nodeCrashLoop", Warning, "A node went down and came back at least 3 times in 10 minutes.",
         "Check the node's log, memory limit and disk."));
 
+    public static readonly Condition NodeSecondDriver = Add(new(
+        "nodeSecondDriver", Warning, "Another program also drives a client whose driver is set to 'opsync'.",
+        "Stop the client's op-node, or set nodes[].driver to 'any' so that OpSync stays on standby."));
+
     public static readonly Condition NodeTooSlow = Add(new(
         "nodeTooSlow", Warning, "An execution client takes longer than the block time to execute a block.",
         "Check the client's disk and CPU."));
@@ -314,6 +318,11 @@ public static class Conditions
     public static readonly Condition PairSilent = Add(new(
         "pairSilent", Warning, "The other instance of the HA pair is unreachable.",
         "Check the other instance and the network. The instances resynchronize when they reconnect."));
+
+    public static readonly Condition PairMismatch = Add(new(
+        "pairMismatch", Warning, "The instances of the HA pair have different nodes or chain settings.",
+        "Make the same change on both instances. Configuration files are not replicated.")
+    { IsShared = true });
 
     /// <summary>All conditions, in the order of this file.</summary>
     public static IReadOnlyList<Condition> All => ByCode.Values;

@@ -160,6 +160,18 @@ public sealed record NodeReport
     /// </summary>
     [Id(33), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public int RecentRestarts { get; init; }
 
+    /// <summary>In an HA pair, the program that advances a client that OpSync may drive; otherwise null.</summary>
+    [AllowedValues(null, "unknown", "thisInstance", "otherInstance", "opNode")]
+    [Id(110), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonConverter(typeof(EnumText<PairDriver>))]
+    public PairDriver? DrivenBy { get; init; }
+
+    /// <summary>For a paused node of an HA pair, true if the other instance sends it no blocks either; otherwise null.</summary>
+    [Id(111), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("pauseConfirmed")]
+    public bool? IsPauseConfirmed { get; init; }
+
+    /// <summary>True if another program changes the client's heads, although OpSync is configured as its only driver.</summary>
+    [Id(112), JsonIgnore] public bool HasSecondDriver { get; init; }
+
     /// <summary>Name of the silo that drives the node; null outside a cluster.</summary>
     [Id(42), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
 
@@ -222,6 +234,10 @@ public sealed record FailoverReport
 
     /// <summary>Height of the client's head at the failback; null while OpSync still drives.</summary>
     [Id(5), JsonRequired] public ulong? FailbackBlock { get; init; }
+
+    /// <summary>In an HA pair, true if the other instance stopped and false if the op-node did; null if unknown.</summary>
+    [Id(110), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("fromPair")]
+    public bool? IsFromPair { get; init; }
 }
 
 /// <summary>A hardfork announced on L1.</summary>

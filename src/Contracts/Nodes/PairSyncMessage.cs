@@ -34,6 +34,10 @@ public sealed record PairSyncMessage
     /// a request. Null from that version.
     /// </summary>
     [Id(5), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public PauseExemptions? Exemptions { get; init; }
+
+    /// <summary>The settings that both instances must share, by chain id. Only in a response; null up to version 0.3.0.</summary>
+    [Id(110), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Dictionary<string, Dictionary<string, string>>? Chains { get; init; }
 }
 
 /// <summary>Nodes for which an operator has ended one version of the fleet-wide pause.</summary>
@@ -123,6 +127,12 @@ public sealed record PairReport
 
     /// <summary>True if the other instance sends alerts for both, as long as its messages keep arriving.</summary>
     [Id(4), JsonIgnore] public bool IsSecond { get; init; }
+
+    /// <summary>Human-readable summary of which instance drives the clients; or null.</summary>
+    [Id(110), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Note { get; init; }
+
+    /// <summary>Descriptions of the chain settings that differ between the instances; null if unknown.</summary>
+    [Id(111), JsonIgnore] public string[]? ChainDifferences { get; init; }
 }
 
 /// <summary>Operator decisions for a node.</summary>

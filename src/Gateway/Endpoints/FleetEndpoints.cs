@@ -41,6 +41,9 @@ internal static class FleetEndpoints
             .Produces<PairSyncMessage>().WithProblems(400, 409)
             .WithMetadata(new RpcReadsByPost())
             .WithName("tellPair").WithSummary("Exchanges state with the other instance of an HA pair, every 2 seconds.");
+        group.MapPost("/pair/handover", AcceptHandoverAsync).RequireAuthorization(Policies.Admin)
+            .Produces(StatusCodes.Status204NoContent).WithProblems(409)
+            .WithName("acceptHandover").WithSummary("Takes over the clients of the stopping instance of an HA pair.");
     }
 
     /// <summary>Validates the parameters of a pause. Returns null if they are valid.</summary>
@@ -81,9 +84,13 @@ internal static class FleetEndpoints
 
         // Most messages carry no decision, and one arrives every 2 seconds.
         if (body.Decisions.Length > 0) context.Items[RpcReadsByPost.Changed] = body.Decisions.Select(Describe).ToList();
-        return await grains.GetPair().Exchange(body) is { } response ? TypedResults.Ok(response)
-            : Problem.Conflict("no-pair", "This instance is not configured as part of an HA pair.");
+        return await grains.GetPair().Exchange(body) is { } response ? TypedResults.Ok(response) : NoPair();
     }
+
+    private static async Task<IResult> AcceptHandoverAsync(IGrainFactory grains) =>
+        await grains.GetGrain<IPairHandoverGrain>(0).Accept() ? TypedResults.NoContent() : NoPair();
+
+    private static IResult NoPair() => Problem.Conflict("no-pair", "This instance is not configured as part of an HA pair.");
 
     /// <summary>Formats a decision for the audit log. The value for a node is only a fingerprint of its setup.</summary>
     private static string Describe(PairEntry decision)
@@ -105,7 +112,9 @@ internal static class FleetEndpoints
         if (seconds is not { } length)
             return Problem.Bad("bad-seconds", "seconds is required, because a fleet-wide pause must expire.");
         await grains.GetFleet().PauseAll(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
-        return await ListAsync(reports);
+        IReadOnlyList<NodeReport> nodes = await reports.OfNodesAsync(null);
+        NodeReport[] confirmed = await Task.WhenAll(nodes.Select(n => PauseConfirmation.WaitAsync(n, grains, time)));
+        return TypedResults.Ok(new PageJson<NodeReport>(confirmed, null));
     }
 
     private static async Task<IResult> ResumeAsync(bool? fleetOnly, IGrainFactory grains, GrainReportReader reports)

@@ -214,6 +214,7 @@ internal static class NodeEndpoints
 
         NodeReport? paused = seconds is not { } length ? await grains.GetNode(node).Pause(true)
             : await grains.GetNode(node).PauseUntil(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
+        if (paused is not null) paused = await PauseConfirmation.WaitAsync(paused, grains, time);
         return await ToResultAsync(node, paused, reports);
     }
 

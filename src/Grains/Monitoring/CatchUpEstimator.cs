@@ -14,9 +14,16 @@ internal static class CatchUpEstimator
     private const double AtTipLagSecondsMax = 10;
 
     /// <param name="pending">Findings that are still within their grace period.</param>
+    /// <param name="isStarting">True if an old tip is expected, because the instance has just started.</param>
     /// <returns>A sentence; null if everything is in sync.</returns>
-    public static string? Describe(IReadOnlyList<ChainSnapshot> chains, IReadOnlyList<HealthFinding> pending)
+    public static string? Describe(
+        IReadOnlyList<ChainSnapshot> chains, IReadOnlyList<HealthFinding> pending, bool isStarting = false)
     {
+        if (isStarting && chains.Any(static c => c.Heads?.State is FollowState.Waiting or FollowState.Behind))
+        {
+            return "Catching up: this instance has just started.";
+        }
+
         if (pending.Where(static f => f.Level > Severity.Notice && !f.IsDelay).MaxBy(static f => f.Level) is { } worst)
         {
             string? nodes = Incidents.FormatNames(pending.Where(f => f.Cause == worst.Cause).Select(static f => f.Node));

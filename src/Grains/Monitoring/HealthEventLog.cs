@@ -46,9 +46,10 @@ internal sealed class HealthEventLog(ILogger log)
             // Compare counts instead of times, which shift with clock adjustments.
             FailoverReport? logged = _failovers.GetValueOrDefault(node.Name);
             bool isNew = (logged?.Count, logged?.Block) != (failover.Count, failover.Block);
-            if (isNew) Log.Failover(log, node.Name, node.ChainId, failover.Driver ?? "unknown", failover.Block);
+            string driver = failover.IsFromPair == true ? "the other instance" : failover.Driver ?? "unknown";
+            if (isNew) Log.Failover(log, node.Name, node.ChainId, driver, failover.Block);
             if (failover.FailbackBlock is { } block && (isNew || logged!.FailbackBlock is null))
-                Log.Failback(log, node.Name, node.ChainId, failover.Driver ?? "unknown", block);
+                Log.Failback(log, node.Name, node.ChainId, driver, block);
             _failovers[node.Name] = failover;
         }
 

@@ -7,6 +7,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
+using OpSync.Grains.Nodes;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Monitoring;
@@ -16,7 +17,7 @@ namespace OpSync.Grains.Monitoring;
 internal sealed class HealthMonitorGrain(
     [PersistentState("watch", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log,
-    IClusterStatus? clusterStatus = null)
+    IClusterStatus? clusterStatus = null, PairView? pairView = null)
     : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain
 {
     /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
@@ -30,6 +31,9 @@ internal sealed class HealthMonitorGrain(
 
     /// <summary>Timeout while the database or a silo is known to be down, so that the status reports that promptly.</summary>
     private static readonly TimeSpan ImpairedResponseTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Time for a restarted instance of an HA pair to reach the tip, where its clients already are.</summary>
+    private static readonly TimeSpan RejoinTime = TimeSpan.FromSeconds(15);
 
     /// <summary>Orleans logs each failed write, so an unchanged document is not retried on every evaluation.</summary>
     private static readonly TimeSpan WriteRetryInterval = TimeSpan.FromSeconds(30);
@@ -81,6 +85,8 @@ internal sealed class HealthMonitorGrain(
             [.. (await snapshots).Select(c => c with { Nodes = [.. nodes.Where(n => n.ChainId == c.Spec.ChainId)] })];
         _rollingRestart = await restart;
         PairReport? other = await pair;
+        PairHealthRules pairRules = new(other, pairView?.GetSnapshot() ?? default, nodes, nodes.Length == fleet?.Length);
+        MissingInputs missing = new(chains, fleet, _rollingRestart, time.GetElapsedTime(_activatedAt));
         _evaluatedCluster = _cluster;
         DateTimeOffset now = time.GetUtcNow();
         HashSet<long> wereOpen = [.. Document.Incidents.Where(static i => i.Ended is null).Select(static i => i.Id)];
@@ -90,25 +96,21 @@ internal sealed class HealthMonitorGrain(
                 .. chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)),
                 .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
                 .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
-                .. _configuration.Evaluate(time.GetElapsedTime(0)), .. PairHealthRules.Evaluate(other),
+                .. _configuration.Evaluate(time.GetElapsedTime(0)), .. pairRules.Evaluate(Document.Incidents, now),
             ],
             now, time.GetElapsedTime(0),
-            new MissingInputs(chains, fleet, _rollingRestart, time.GetElapsedTime(_activatedAt)).Affect,
+            incident => missing.Affect(incident) || pairRules.CannotCheck(incident),
             fleet?.Select(static n => n.Name).ToHashSet());
+        bool isRejoining = other is not null && time.GetElapsedTime(_activatedAt) < RejoinTime;
         _health = _tracker.Summary with
         {
-            Delay = CatchUpEstimator.Describe(chains, _tracker.Pending),
-            Pair = other,
+            Delay = CatchUpEstimator.Describe(chains, _tracker.Pending, isRejoining),
+            Pair = pairRules.BuildReport(Environment.MachineName),
             Silos = _cluster.Silos,
             Observed = ObservationSummarizer.Summarize(nodes, _tracker.List(now), now),
         };
         await NotifyAsync(update, wereOpen, other);
-        if (!Epoch.IsLost)
-        {
-            bool hasNodeReports = fleet is not null && (fleet.Length == 0 || nodes.Length > 0);
-            if (hasNodeReports && _heartbeat.IsDue(chains, time.GetElapsedTime(0))) notifier.SendHeartbeat();
-        }
-
+        SendHeartbeatIfDue(chains, fleet);
         if (fleet is not null) _events.LogNodeChanges(nodes, fleet.Select(static n => n.Name));
         await Task.WhenAll(chains.Select(RecordHistoryAsync));
         _evaluatedAt = time.GetTimestamp();
@@ -128,6 +130,13 @@ internal sealed class HealthMonitorGrain(
     }
 
     public Task<Incident[]> GetIncidents() => Task.FromResult(_tracker.List(time.GetUtcNow()));
+
+    private void SendHeartbeatIfDue(ChainSnapshot[] chains, (string Name, NodeReport? Report)[]? fleet)
+    {
+        if (Epoch.IsLost || fleet is null) return;
+        bool hasNodeReports = fleet.Length == 0 || fleet.Any(static n => n.Report is not null);
+        if (hasNodeReports && _heartbeat.IsDue(chains, time.GetElapsedTime(0))) notifier.SendHeartbeat();
+    }
 
     private IEnumerable<HealthFinding> EvaluateChain(ChainSnapshot chain, DateTimeOffset now, bool isPaired)
     {

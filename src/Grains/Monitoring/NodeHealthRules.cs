@@ -48,7 +48,7 @@ internal static class NodeHealthRules
             NodeState.Refusing => Down(Conditions.NodeRefusing, note),
             NodeState.Stopped => Down(Conditions.NodeStopped, note) with { GracePeriod = TimeSpan.Zero },
             NodeState.Paused => new HealthFinding(
-                Conditions.NodePaused, $"The node is paused and receives no blocks. {note}".TrimEnd())
+                Conditions.NodePaused, $"{DescribePause(node)} {note}".TrimEnd())
             {
                 Advice = AdviseOnPause(node),
                 GracePeriod = TimeSpan.Zero,
@@ -157,6 +157,9 @@ internal static class NodeHealthRules
         node.Head?.Number + 1 is { } next && ranges.Any(r => r.State == RangeState.Running && r.First <= next && next <= r.Last
             && (r.BlocksPerSecond > 0
                 || (r.Stall == StallReason.WaitingForOtherRange && ranges.Any(static other => other.BlocksPerSecond > 0))));
+
+    private static string DescribePause(NodeReport node) =>
+        node.IsPauseConfirmed == false ? "The node is paused on this instance." : "The node is paused and receives no blocks.";
 
     private static HealthFinding Behind(NodeReport node, string note) => new(
         Conditions.NodeBehind,

@@ -16,8 +16,8 @@ internal static class NodeStabilityRules
     private static readonly TimeSpan FailbackShown = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// In an HA pair, the driver that stopped may be the other instance, even if an op-node runs on the client's host. That
-    /// instance returns on standby, so no failback follows.
+    /// In an HA pair whose instances had no contact, the driver that stopped may be the other instance. It returns on standby,
+    /// so no failback follows. <see cref="PairHealthRules"/> reports the failovers that are known to be from that instance.
     /// </summary>
     private static readonly TimeSpan PairFailoverShownMax = TimeSpan.FromMinutes(10);
 
@@ -26,20 +26,28 @@ internal static class NodeStabilityRules
     public static IEnumerable<HealthFinding> Evaluate(
         NodeReport node, IReadOnlyList<NodeReport> fleet, DateTimeOffset now, bool isPaired, string[]? plannedRestarts = null)
     {
-        if (node.Failover is { } failover && now - (failover.FailbackAt ?? now) < FailbackShown)
+        if (node.Failover is { IsFromPair: not true } failover && now - (failover.FailbackAt ?? now) < FailbackShown)
         {
+            bool mayBeFromPair = isPaired && failover.IsFromPair is null;
             string driver = (failover.Driver is { } name ? $"The op-node '{name}'" : "The client's op-node")
-                + (isPaired ? " or the other OpSync instance" : "");
+                + (mayBeFromPair ? " or the other OpSync instance" : "");
             string failback = failover.FailbackBlock is { } block
                 ? string.Create(CultureInfo.InvariantCulture, $", and returned to standby at block {block:N0}") : "";
             HealthFinding found = Finding(Conditions.NodeFailover, string.Create(
                 CultureInfo.InvariantCulture,
                 $"{driver} stopped driving it at block {failover.Block:N0}. OpSync took over{failback}."));
-            if (isPaired) found = found with { Advice = "Check the op-node and the other instance." };
+            if (mayBeFromPair) found = found with { Advice = "Check the op-node and the other instance." };
             if (failover.FailbackAt is not null) found = found with { Advice = null };
             if (!isPaired || now - failover.At <= PairFailoverShownMax) yield return found;
             else if (fleet.Any(n => n.Name == failover.Driver && n.State == NodeState.Unreachable))
                 yield return found with { GracePeriod = HealthFinding.KeepOpenOnly };
+        }
+
+        if (node.HasSecondDriver)
+        {
+            yield return Finding(
+                Conditions.NodeSecondDriver,
+                "The client's driver is set to 'opsync', but another program, probably its op-node, also changes its heads.");
         }
 
         int crashes = node.RecentRestarts - (plannedRestarts ?? []).Count(planned => planned == node.Name);

@@ -43,6 +43,6 @@ internal static class FleetNodeMapper
     {
         if (node.Kind != NodeKind.Engine || node.Driver == NodeSetup.SoleDriver) return null;
         bool mayPairDrive = remote?.State is NodeState.Starting or NodeState.AtTip or NodeState.Syncing or NodeState.Waiting;
-        return node.State == NodeState.Standby && !mayPairDrive;
+        return node.State == NodeState.Standby && node.DrivenBy != PairDriver.OtherInstance && !mayPairDrive;
     }
 }

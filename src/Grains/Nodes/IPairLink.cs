@@ -13,4 +13,7 @@ public interface IPairLink
 
     /// <summary>Returns the other instance's node reports; null if they are unavailable.</summary>
     Task<NodeReport[]?> GetNodesAsync() => Task.FromResult<NodeReport[]?>(null);
+
+    /// <summary>Announces that this instance has stopped driving. Returns the reason for a failure, or null.</summary>
+    Task<string?> HandOverAsync();
 }

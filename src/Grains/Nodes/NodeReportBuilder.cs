@@ -56,6 +56,12 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             IsOnExcludedBranch = session.IsOnExcludedBranch,
             Failover = BuildFailoverReport(),
         };
+        if (silo.Pair.Address is not null)
+        {
+            TimeSpan sinceChange = session.Now - session.StartedAt;
+            report = PairNodeMapper.AddToReport(report, session.Driver, silo.PairView.GetSnapshot(), sinceChange);
+        }
+
         if (spec is not null && head is { } block) report = WithHeadAge(report, block.Number, spec, chain, now);
         if (spec is not null) report = WithRpcHead(report, spec, chain, now);
         return session.Driver is { } driver ? WithObservations(report, driver) : report;
@@ -103,6 +109,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             ForkTimes = driver.Software?.ForkTimes,
             Announced = [.. (driver.Software?.Announced ?? []).Select(static f => new AnnouncedUpgrade(f.Name, f.Time))],
             IsElSyncAdvancing = driver is EngineDriver engine && engine.IsElSyncAdvancing(session.Now),
+            HasSecondDriver = (driver as EngineDriver)?.HasSecondDriver(session.Now) == true,
             Facts = NodeFactsMapper.Map(driver.Facts, session.Clock.ClockAdjustment),
             IsUnauthorized = driver.IsUnauthorized,
             RecentRestarts = driver.CountRecentRestarts(session.Now),
@@ -208,7 +215,8 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             Count = failover.Count,
             At = session.Clock.TimeOfDay(failover.At),
             Block = failover.Block,
-            Driver = FindStoppedOpNode(failover),
+            Driver = failover.IsFromPair == true ? null : FindStoppedOpNode(failover),
+            IsFromPair = failover.IsFromPair,
             FailbackAt = failover.FailbackAt is { } at ? session.Clock.TimeOfDay(at) : null,
             FailbackBlock = failover.FailbackBlock,
         };

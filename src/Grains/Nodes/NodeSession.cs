@@ -20,10 +20,12 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private readonly ClientHeadReporter _reporter = new(silo.Grains, log);
     private readonly TaskCompletionSource _firstPoll = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private NodeFinalityMonitor _finality = new(silo);
+    private readonly bool _isPaired = silo.Pair.Address is not null;
     private NodeRunner? _runner;
     private (NodeAddress Node, ChainSpec Chain) _driven;   // the target of the current driver
     private PersistedNodeState _progress;
     private Task _chainChanged = Task.CompletedTask;
+    private Task _handedOver = Task.CompletedTask;
     private Task _running = Task.CompletedTask;
     private Task _monitoring = Task.CompletedTask;
     private CancellationTokenSource _stop = new();
@@ -34,6 +36,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
     /// <summary>The settings and pauses in effect. A command's changes appear here once they are stored.</summary>
     public NodeDocument Settings { get; private set; } = new();
+
+    /// <summary>When <see cref="Settings"/> took effect.</summary>
+    public Instant StartedAt { get; private set; }
 
     /// <summary>Monotonic time for the driver, so that adjusting the wall clock does not extend its delays.</summary>
     public SteadyTime Clock { get; } = new(silo.Time);
@@ -100,6 +105,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         if (settings.RpcHistory != Rpc.History) Rpc = new RpcPortMonitor(silo, settings.RpcHistory);
         if (settings.Url != Settings.Url || settings.ChainId != ChainId) _finality = new NodeFinalityMonitor(silo);
         Settings = settings;
+        StartedAt = Now;
         _progress = settings.ToProgress();
         _stop = new CancellationTokenSource();
         if (settings.Exists) _running = RunAsync(wasActive, _stop.Token);
@@ -142,12 +148,22 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         tip = tip?.For(Driver?.Head);
         Target = FollowDistance is { } distance ? await FindLaggingTargetAsync(distance, tip, stop) : tip;
         Fault = null;
+        if (_isPaired && Driver is EngineDriver engine)
+        {
+            _handedOver = silo.PairView.OtherStopping;
+            PairNodeMapper.UpdateDriver(engine, name, silo.PairView.GetSnapshot(), Clock);
+        }
+
         return Target;
     }
 
-    Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop) => wait.WakesOnUpdate
-        ? _chainChanged.WaitAtMostAsync(wait.Timeout, silo.Time, stop)
-        : Task.Delay(wait.Timeout, silo.Time, stop);
+    Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
+    {
+        if (wait.WakesOnUpdate) return _chainChanged.WaitAtMostAsync(wait.Timeout, silo.Time, stop);
+        return Driver is EngineDriver { IsPairDriving: true }
+            ? _handedOver.WaitAtMostAsync(wait.Timeout, silo.Time, stop)
+            : Task.Delay(wait.Timeout, silo.Time, stop);
+    }
 
     async Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken stop)
     {
@@ -156,6 +172,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
             return new NodeStepResult.BackfillRequested(await _backfill.RequestAsync(_driven.Chain, fetch, Target?.Top, stop));
         }
 
+        await silo.PairView.Suspension.WaitAsync(stop);
         if (!await writer.ConfirmOwnershipAsync(stop)) await _stop.CancelAsync();
         stop.ThrowIfCancellationRequested();
         PendingCall = (step, Now);

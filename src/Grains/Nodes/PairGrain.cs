@@ -3,7 +3,9 @@ using System.Text;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
+using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Nodes;
 
@@ -20,7 +22,8 @@ namespace OpSync.Grains.Nodes;
 /// </remarks>
 [GrainType("pair")]
 internal sealed class PairGrain(
-    [PersistentState("pair", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink link, TimeProvider time)
+    [PersistentState("pair", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink link, TimeProvider time,
+    IBlockStores stores, IHeadSourcePoller chains)
     : GrainWithDocument<PairDocument>(state, new FencingEpoch(time)), IPairGrain
 {
     private const string All = "all";
@@ -56,6 +59,7 @@ internal sealed class PairGrain(
     private readonly List<string> _exempt = [];
     // From the last response; null if there was none, or the other instance is too old to report them.
     private PauseExemptions? _remoteExemptions;
+    private string[]? _chainDifferences;
     // Set on activation, once the document is loaded.
     private PairDecisionReplica _replica = null!;
     private long _stored = -1;
@@ -111,6 +115,7 @@ internal sealed class PairGrain(
         return await BuildMessageAsync([]) with
         {
             Exemptions = new PauseExemptions { Own = fleet?.Own ?? 0, Others = fleet?.Others ?? 0, Nodes = [.. _exempt] },
+            Chains = PairConfigComparer.ReadChains(stores.ChainIds, chains),
         };
     }
 
@@ -118,11 +123,13 @@ internal sealed class PairGrain(
     {
         _localStatus = (healthText, reported);
         PairSyncMessage? received = _lastReceived is { } last && Now - last.At < MessageTtl ? last.Message : null;
+        string? verdict = received is { Verdict.Length: > 0 } ? received.Verdict : null;
         return Task.FromResult(link.Address is not { } address ? null : new PairReport
         {
             Address = address,
             Problem = _problem,
-            Verdict = received?.Verdict,
+            Verdict = verdict,
+            ChainDifferences = _chainDifferences,
             Told = received?.Told ?? [],
             IsSecond = received is not null && IsFirst(received),
         });
@@ -152,6 +159,9 @@ internal sealed class PairGrain(
         if (end.Answer is not { } response || _problem is not null) return;
         await OnMessageAsync(response);
         _remoteExemptions = response.Exemptions;
+        _chainDifferences = response.Chains is { } remote
+            ? [.. PairConfigComparer.CompareChains(PairConfigComparer.ReadChains(stores.ChainIds, chains), remote)]
+            : null;
         foreach (PairEntry entry in sent) _acknowledged[entry.Key] = (entry.Own, entry.Others);
     }
 

@@ -127,6 +127,7 @@ public static class SiloHosting
         services.AddSingleton<SyncTargetWatcher>();
         services.AddSingleton<OpNodeDirectory>();
         services.AddSingleton<NodeServices>();
+        services.AddSingleton(static s => s.GetRequiredService<NodeServices>().PairView);
         services.AddSingleton<NodeSnapshotCache>();
         services.AddSingleton<IProcessRestartDetector>(
             s => new ProcessRestartDetector(s.GetRequiredService<TimeProvider>(), headers));
@@ -161,6 +162,7 @@ public static class SiloHosting
         services.AddHostedService(s => s.GetRequiredService<StoreMonitor>());
         services.AddHostedService<NodeSourceRegistrar>();
         if (settings.Cluster is not null) services.AddHostedService<TipPathWarmup>();
+        if (settings.Pair is not null) services.AddHostedService<PairService>();
         services.AddHostedService<HealthMonitorService>();
         services.AddHostedService<SiloMetrics>();
         return builder;

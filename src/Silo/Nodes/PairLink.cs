@@ -18,6 +18,9 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
 
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>No instance drives the clients during the handover, and it counts toward the shutdown timeout.</summary>
+    private static readonly TimeSpan HandoverTimeout = TimeSpan.FromSeconds(2);
+
     private readonly HttpMessageInvoker _http = new(handler, disposeHandler: false);
 
     public string? Address => pair()?.Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
@@ -25,6 +28,9 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
     public Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message) => CallAsync(
         "/v1/fleet/pair", JsonSerializer.SerializeToUtf8Bytes(message, PairJson.Default.PairSyncMessage),
         PairJson.Default.PairSyncMessage);
+
+    public async Task<string?> HandOverAsync() =>
+        (await CallAsync<object>("/v1/fleet/pair/handover", [], null, HandoverTimeout).ConfigureAwait(false)).Problem;
 
     public async Task<NodeReport[]?> GetNodesAsync()
     {
@@ -45,10 +51,13 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
     }
 
     /// <param name="content">The JSON body of a POST request; null for a GET request.</param>
-    private async Task<(T? Answer, string? Problem)> CallAsync<T>(string route, byte[]? content, JsonTypeInfo<T> responseType)
+    /// <param name="responseType">Null if the response has no body.</param>
+    private async Task<(T? Answer, string? Problem)> CallAsync<T>(
+        string route, byte[]? content, JsonTypeInfo<T>? responseType, TimeSpan? timeout = null)
         where T : class
     {
-        using CancellationTokenSource deadline = new(ResponseTimeout, time);
+        TimeSpan limit = timeout ?? ResponseTimeout;
+        using CancellationTokenSource deadline = new(limit, time);
         try
         {
             PairSettings settings = pair()!;
@@ -63,6 +72,7 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
             if (settings.Token is { } token) request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
             using HttpResponseMessage response = await _http.SendAsync(request, deadline.Token).ConfigureAwait(false);
             if (!response.IsSuccessStatusCode) return (null, ProblemOf(response.StatusCode));
+            if (responseType is null) return (null, null);
             await response.Content.LoadIntoBufferAsync(ResponseBytesMax, deadline.Token).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
             return (JsonSerializer.Deserialize(body, responseType), null);
@@ -73,7 +83,7 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
         }
         catch (OperationCanceledException)
         {
-            return (null, $"no answer within {ResponseTimeout.TotalSeconds:F0} s");
+            return (null, $"no answer within {limit.TotalSeconds:F0} s");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
@@ -88,7 +98,8 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
         HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden =>
             "it rejects the token: set pair.token to a file with an admin token of that instance",
         HttpStatusCode.Conflict => "its configuration has no pair: set its pair.url to this instance",
-        HttpStatusCode.NotFound => "it does not support HA pairs: run the same version on both instances",
+        HttpStatusCode.NotFound => "its version does not support this: run the same version on both instances",
+        HttpStatusCode.ServiceUnavailable => "it responds with HTTP status 503, for example because its disk is full",
         _ => $"it responds with HTTP status {(int)status}",
     };
 }

@@ -27,7 +27,7 @@ public readonly record struct HardforkMismatch(string Name, ulong? Ours, ulong? 
     public string Describe() => $"it has {Format(Theirs)} for the hardfork {Name}, and OpSync has {Format(Ours)}";
 
     /// <summary>Starts at Canyon, because rollup configs may omit Regolith. All times up to genesis are equivalent.</summary>
-    private static IEnumerable<(string Name, ulong? Time)> TimesOf(ChainSpec chain) =>
+    public static IEnumerable<(string Name, ulong? Time)> TimesOf(ChainSpec chain) =>
         Enum.GetValues<Fork>().Where(static f => f >= Fork.Canyon).Select(f => (Name: f.ToString(), Time: chain.Forks[f]))
             .Concat(
             [

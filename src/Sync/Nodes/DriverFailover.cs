@@ -14,6 +14,7 @@ namespace OpSync.Sync.Nodes;
 /// normally needs evidence: heads that changed without OpSync, or an op-node at the tip on the client's host. Evidence alone is
 /// not enough, because an op-node that is missing blocks still updates the safe head but does not advance the client.
 /// An active driver returns to Starting if the client advanced during a break in contact, or if its silo may have been replaced.
+/// In an HA pair, a handover from the other instance leads to Active immediately, and is no failover.
 /// </remarks>
 internal sealed class DriverFailover(EngineDriverOptions options)
 {
@@ -45,6 +46,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private static readonly TimeSpan FlapWindow = TimeSpan.FromMinutes(10);
 
     private readonly TimeSpan _stallThreshold = Max(3 * options.BlockTime, StallMin);
+    private readonly PairDriverTracker _pair = new();
+    private readonly SecondDriverDetector _secondDriver = new();
     private Stage _stage = InitialStage(options);
     private double _jitter = options.Spread;
     private (BlockId, string?)? _seen;                          // head and sync progress at the last poll
@@ -59,6 +62,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private bool _hasEvidence;
     private bool _hasUnexpectedHeads;
     private bool _hadOtherDriver = options.OpenFailover is not null || options.WasStandby;
+    private Instant _activatedAt;
     private Instant _evidenceAt;
     private Instant _probeNotBefore;
     private TimeSpan _probeBackoff = ProbeBackoffMin;
@@ -79,6 +83,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>True while another driver advances the client.</summary>
     public bool IsStandby => _stage == Stage.Standby;
 
+    /// <inheritdoc cref="PairDriverTracker.IsPairDriving"/>
+    public bool? IsPairDriving => _pair.IsPairDriving;
+
     /// <summary>True if a probe found no other driver and none was ever seen. Persisted, it shortens the next start.</summary>
     public bool IsAlone { get; private set; } = options.IsAlone;
 
@@ -97,13 +104,39 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// How long a due poll waits for the next block. Between that block's payload and its forkchoice update, a poll reveals a
     /// driver that is at least as fast as OpSync.
     /// </summary>
-    public TimeSpan PollDeferral => _stage == Stage.Active && !IsExclusive ? options.BlockTime * 1.25 : TimeSpan.Zero;
+    public TimeSpan PollDeferral =>
+        _stage == Stage.Active && (!IsExclusive || _secondDriver.IsCheckDue) ? options.BlockTime * 1.25 : TimeSpan.Zero;
 
     /// <summary>True if no other driver can exist.</summary>
     private bool IsExclusive => options.IsSoleDriver && !_mayBeReplaced;
 
+    /// <summary>Without this, a single change of the head may be a late response or an operator's action.</summary>
+    private bool IsOtherDriverSuspected =>
+        _stage == Stage.Probing || _hasUnexpectedHeads || (_stage == Stage.Starting && _pair.Role == PairRole.Driving);
+
     /// <summary>True if another driver has had time to take over since the last contact, so a poll must come first.</summary>
     public bool IsContactStale(Instant now) => IsActive && !IsExclusive && now - _contactAt > _stallThreshold;
+
+    /// <summary>True if another program changes the client's heads, although OpSync is configured as its only driver.</summary>
+    public bool HasSecondDriver(Instant now) => _secondDriver.IsDetected(now);
+
+    /// <summary>Records the role of the other instance of the HA pair.</summary>
+    /// <param name="openFailover">That instance's open failover from the client's op-node, or null.</param>
+    /// <returns>True if it has handed the client over.</returns>
+    public bool SetPairRole(PairRole role, Failover? openFailover, Instant now)
+    {
+        if (_pair.Update(role, openFailover))
+        {
+            Latest = _pair.OpenFailover ?? Latest;
+            _isComparable = false;   // its last block is no evidence of another driver
+            return Activate(now);
+        }
+
+        if (!IsActive) return false;
+        if (role != PairRole.Driving) _pair.OnActive();
+        else if (now - _activatedAt > PairDriverTracker.ReportDelay) AddEvidence(now);
+        return false;
+    }
 
     /// <summary>Records whether another silo may have taken over the client.</summary>
     /// <returns>True if that has changed.</returns>
@@ -131,6 +164,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         _known.Head = Math.Max(_known.Head, heads.Head.Number);
         _known.Safe = heads.Safe?.Number ?? _known.Safe;
         _known.Finalized = heads.Finalized?.Number ?? _known.Finalized;
+        _secondDriver.Record(_known);
     }
 
     /// <summary>Records that a step sent nothing, so the next safe and finalized blocks are no evidence.</summary>
@@ -143,7 +177,10 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         if (_contactAt is null && IsActive && !IsExclusive) Activate(now);   // schedules the probes after a handover
         if (!isBusy && WasTakenOver(heads.Unsafe, now)) StepDown(now);
         _contactAt = now;
+        bool expectsNoChange = IsExclusive && _isComparable && !isBusy;
+        if (IsStandby && _isComparable && heads.Unsafe.Number > _known.Head) _pair.OnAdvancedOnStandby(now);
         CompareHeads(heads, isBusy, now);
+        _secondDriver.OnPolled(_known, expectsNoChange, now);
     }
 
     /// <summary>True if the client advanced during a break in contact.</summary>
@@ -177,8 +214,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         _known = polled;
         if (!isUnexpected || IsStandby) return;
 
-        // A single change may be a late response or an operator's action.
-        if (hasRisen && (_stage == Stage.Probing || _hasUnexpectedHeads))
+        if (hasRisen && IsOtherDriverSuspected)
         {
             EnterStandby(now);
             return;
@@ -225,10 +261,10 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             case Stage.Probing when newer >= ProbeMin + (_jitter * ProbeJitter):
                 OnProbeFoundNothing(now);
                 return Activate(now);
-            case Stage.Starting when stalledFor >= StartDelay(isFar) && (hasAll || newer >= UsualDelay):
+            case Stage.Starting when stalledFor >= StartDelay(isFar) && MayStart(hasAll, newer):
                 return Activate(now);
             case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
-                if (!options.IsSoleDriver) Latest = new Failover((Latest?.Count ?? 0) + 1, now, _known.Head);
+                if (!options.IsSoleDriver) Latest = BeginFailover(now);
                 _probeBackoff = ProbeBackoffMin;
                 return Activate(now);
             default:
@@ -247,6 +283,11 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     private TimeSpan StartDelay(bool isFar) => IsAlone || isFar ? UsualDelay : _stallThreshold;
+
+    private bool MayStart(bool hasAll, TimeSpan newer) => hasAll ? _pair.Role != PairRole.Driving : newer >= UsualDelay;
+
+    private Failover BeginFailover(Instant now) =>
+        _pair.OpenFailover ?? new Failover((Latest?.Count ?? 0) + 1, now, _known.Head) { IsFromPair = _pair.IsPairDriving };
 
     private bool IsProbeDue(Instant now) => (_hasEvidence && now >= _probeNotBefore) || _routineProbeAt <= now;
 
@@ -268,6 +309,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     {
         _jitter = ((_jitter * 997) + 0.37) % 1;
         _stage = Stage.Active;
+        _activatedAt = now;
+        _pair.OnActive();
         _hasEvidence = false;
         _hasUnexpectedHeads = false;
         _routineProbeAt = IsAlone || IsExclusive ? null : now + (RoutineProbeInterval * (1 + _jitter));
@@ -277,6 +320,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
 
     private void EnterStandby(Instant now)
     {
+        // The op-node has not returned, so this is no failback. The other instance reports the failover from now on.
+        if (_pair.Role == PairRole.Driving && Latest is { FailbackAt: null, IsFromPair: not true }) Latest = null;
         if (Latest is { FailbackAt: null } open)
         {
             Latest = open with { FailbackAt = now, FailbackBlock = _known.Head };

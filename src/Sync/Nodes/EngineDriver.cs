@@ -66,6 +66,12 @@ public sealed class EngineDriver : NodeDriver
     /// <inheritdoc cref="DriverFailover.IsStandby"/>
     public bool IsStandby => _failover.IsStandby;
 
+    /// <inheritdoc cref="DriverFailover.IsPairDriving"/>
+    public bool? IsPairDriving => _failover.IsPairDriving;
+
+    /// <summary>True on standby, unless the driver is the other instance of the HA pair.</summary>
+    public bool HasOwnDriver => IsStandby && IsPairDriving != true;
+
     public override bool IsReorging => _blocks.IsReorging;
 
     /// <inheritdoc cref="DriverFailover.Latest"/>
@@ -79,6 +85,15 @@ public sealed class EngineDriver : NodeDriver
 
     /// <inheritdoc cref="DriverFailover.OnOpNodeAtTip"/>
     public void OnOpNodeAtTip(Instant now) => _failover.OnOpNodeAtTip(now);
+
+    /// <inheritdoc cref="DriverFailover.HasSecondDriver"/>
+    public bool HasSecondDriver(Instant now) => _failover.HasSecondDriver(now);
+
+    /// <summary>Records the role of the other instance of the HA pair, and its open failover from the op-node.</summary>
+    public void SetPairRole(PairRole role, Failover? openFailover, Instant now)
+    {
+        if (_failover.SetPairRole(role, openFailover, now)) _polls.Require();
+    }
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now) => _tip.LimitStoreAccess(SelectStep(tip, now), Head);
 
@@ -156,8 +171,13 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Polls the client without driving it, because another driver is or may be active.</summary>
     private NodeStep Observe(NodeHeads heads, BlockId top, Instant now)
     {
-        const string StandbyText = "Another driver advances this client. OpSync takes over if its head stalls.";
-        if (_failover.IsStandby) SetStatus(NodeState.Standby, StandbyText, now);
+        string standbyText = IsPairDriving switch
+        {
+            true => "The other instance of the HA pair drives this client. This instance takes over if its head stalls.",
+            false => "The client's own op-node drives it. OpSync takes over if its head stalls.",
+            null => "Another driver advances this client. OpSync takes over if its head stalls.",
+        };
+        if (_failover.IsStandby) SetStatus(NodeState.Standby, standbyText, now);
         else if (heads.Progress is not null) SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
         else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
         return _polls.PollEvery(_failover.PollInterval, wakesOnUpdate: false, now);

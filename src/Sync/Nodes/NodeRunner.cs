@@ -68,7 +68,7 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
             driver.Head ?? persisted.Head,   // keep the last known head while the node is unreachable
             driver.Refused, driver is PassiveNodeDriver ? persisted.IsSoleDriver : driver.IsSoleDriver,
             _reconnectsBefore + driver.Reconnects,
-            FindOpenFailover(), driver is EngineDriver engine ? engine.IsStandby : persisted.IsStandby);
+            FindOpenFailover(), driver is EngineDriver engine ? engine.HasOwnDriver : persisted.IsStandby);
         bool isDue = host.Now - _persistedAt >= PersistInterval * (1 - (Spread / 4));
         if ((isDue ? known : known with { Head = persisted.Head }) == persisted) return Task.CompletedTask;
         persisted = known;

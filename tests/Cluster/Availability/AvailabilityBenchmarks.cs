@@ -36,11 +36,12 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
             "| Fault | Stall (goal) | Clients of other silos (goal) | Wrong checks | Lower heads | Status | New alerts |");
 
         // The faults of a cluster share a deployment. Each of the others needs a new disk.
-        foreach (IGrouping<Fault, Fault> group in faults.GroupBy(f => FaultInjector.NeedsSingleInstance(f) ? f : Fault.None))
+        foreach (IGrouping<Fault, Fault> group in faults.GroupBy(static f => NeedsCluster(f) ? Fault.None : f))
         {
             FleetOptions options = FaultInjector.NeedsSingleInstance(group.Key)
                 ? new FleetOptions { Silos = 0, Profile = SampleProfile.Default }
                 : new FleetOptions { HasNetworks = group.Any(FaultInjector.NeedsNetworks) };
+            if (FaultInjector.NeedsPair(group.Key)) options = new FleetOptions { Silos = 0, IsPair = true, Clients = 12 };
             await using FleetDeployment fleet = await FleetDeployment.StartAsync(options);
             foreach (Fault fault in group) await MeasureAsync(fleet, fault);
         }
@@ -71,11 +72,13 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
             + $"longest stall {recorder.Stalls.Max():F1} s, of which {recorder.LongestWait:F1} s behind the chain");
     }
 
+    private static bool NeedsCluster(Fault fault) => !FaultInjector.NeedsSingleInstance(fault) && !FaultInjector.NeedsPair(fault);
+
     /// <summary>Returns the goal for the affected clients, in seconds.</summary>
     private static int GoalOf(Fault fault) => fault switch
     {
         Fault.RollingRestart => 3,
-        Fault.SiloKilled or Fault.RestartOnFullDisk or Fault.RestartWithDamagedStore => 10,
+        Fault.SiloKilled or Fault.PairInstanceKilled or Fault.RestartOnFullDisk or Fault.RestartWithDamagedStore => 10,
         Fault.SiloLosesClients => 20,
         _ => FaultInjector.AffectsOneSilo(fault) ? 12 : 2,
     };
@@ -116,7 +119,11 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
 
         string note = IsStalled() ? ", until the fault ended" : "";
         string status = await statusRecorder.StopAsync();
-        if (fault == Fault.RollingRestart && fleet.UncleanStops > 0) note += $", {fleet.UncleanStops} unclean stops";
+        if (fault is Fault.RollingRestart or Fault.PairRestart && fleet.UncleanStops > 0)
+        {
+            note += $", {fleet.UncleanStops} unclean stops";
+        }
+
         bool isVerbose = Environment.GetEnvironmentVariable("BENCH_VERBOSE") == "1";
         if (isVerbose || IsStalled()) output.WriteLine(await fleet.DescribeAsync());
         await repair();

@@ -38,4 +38,10 @@ internal enum Fault
 
     /// <summary>A single instance restarts with a corrupt blocks.db. The repair moves the chain's directory away.</summary>
     RestartWithDamagedStore,
+
+    /// <summary>Each instance of an HA pair in sequence gets SIGTERM and starts again.</summary>
+    PairRestart,
+
+    /// <summary>The driving instance of an HA pair is killed.</summary>
+    PairInstanceKilled,
 }

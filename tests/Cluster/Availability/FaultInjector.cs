@@ -15,6 +15,8 @@ internal static class FaultInjector
     public static bool NeedsSingleInstance(Fault fault) =>
         fault is Fault.DiskFull or Fault.RestartOnFullDisk or Fault.RestartWithDamagedStore;
 
+    public static bool NeedsPair(Fault fault) => fault is Fault.PairRestart or Fault.PairInstanceKilled;
+
     /// <summary>Causes a fault, and returns the function that repairs it.</summary>
     /// <param name="silo">Index of the affected silo, for a fault that affects one.</param>
     public static async Task<Func<Task>> InjectAsync(FleetDeployment fleet, Fault fault, int silo)
@@ -30,10 +32,10 @@ internal static class FaultInjector
             case Fault.DatabaseFrozen:
                 await fleet.Postgres!.FreezeAsync(on: true);
                 return () => fleet.Postgres.FreezeAsync(on: false);
-            case Fault.RollingRestart:
+            case Fault.RollingRestart or Fault.PairRestart:
                 for (int i = 0; i < fleet.Silos.Count; i++) await fleet.RestartAsync(i);
                 return static () => Task.CompletedTask;
-            case Fault.SiloKilled:
+            case Fault.SiloKilled or Fault.PairInstanceKilled:
                 await member.KillAsync();
                 return () => member.StartAsync(tries: 3);
             case Fault.SiloFrozen:

@@ -26,6 +26,7 @@ internal sealed class FleetDeployment : IAsyncDisposable
     private readonly List<Member> _members = [];
     private readonly List<ScriptedEngine> _clients = [];
     private readonly FleetOptions _options;
+    private Uri? _pairGateway;
     private SmallDisk? _disk;
     private string? _connection;
 
@@ -37,8 +38,8 @@ internal sealed class FleetDeployment : IAsyncDisposable
 
     public SiloNetworks? Networks { get; private set; }
 
-    /// <summary>The silos, or the single instance.</summary>
-    public IReadOnlyList<Member> Silos => _members[..Math.Max(1, _options.Silos)];
+    /// <summary>The silos, the single instance, or both instances of a pair.</summary>
+    public IReadOnlyList<Member> Silos => _options.Silos == 0 ? _members : _members[.._options.Silos];
 
     public IReadOnlyList<ScriptedEngine> Clients => _clients;
 
@@ -81,11 +82,18 @@ internal sealed class FleetDeployment : IAsyncDisposable
 
     public static string NodeName(int index) => $"node-{index}";
 
+    /// <summary>In a pair, a failed request is repeated on the second instance, as a load balancer would.</summary>
     public async Task<(bool IsSuccess, string Body)> GetAsync(string path)
+    {
+        (bool IsSuccess, string Body) first = await GetAsync(Gateway, path);
+        return first.IsSuccess || _pairGateway is null ? first : await GetAsync(_pairGateway, path);
+    }
+
+    private async Task<(bool IsSuccess, string Body)> GetAsync(Uri gateway, string path)
     {
         try
         {
-            using HttpResponseMessage response = await _http.GetAsync(path, Token);
+            using HttpResponseMessage response = await _http.GetAsync(new Uri(gateway, path), Token);
             return (response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync(Token));
         }
         catch (HttpRequestException e) when (_options.Silos == 0)
@@ -113,6 +121,7 @@ internal sealed class FleetDeployment : IAsyncDisposable
         if (await _members[member].TerminateAsync() != 0) UncleanStops++;
         _options.Release?.Leave(_temp[$"upgraded-{member}"]);
         await _members[member].StartAsync(tries: 3);
+        if (_options.IsPair) await UntilOnStandbyAsync(member == 0 ? Gateway : _pairGateway!);
         await UntilClientsAdvanceAsync(2);
     }
 
@@ -203,6 +212,7 @@ internal sealed class FleetDeployment : IAsyncDisposable
 
     private async Task StartStoreAsync()
     {
+        if (_options.IsPair) return;
         if (_options.Silos == 0)
         {
             _disk = Own(await SmallDisk.MountAsync(_temp["disk"], DiskMegabytes));
@@ -252,6 +262,12 @@ internal sealed class FleetDeployment : IAsyncDisposable
 
     private async Task StartMembersAsync()
     {
+        if (_options.IsPair)
+        {
+            await StartPairAsync();
+            return;
+        }
+
         string[] http = ["--http-listen", Gateway.Authority];
         if (_connection is null)
         {
@@ -274,6 +290,31 @@ internal sealed class FleetDeployment : IAsyncDisposable
 
         await StartMemberAsync(["gateway", "--postgres", _connection, .. http], []);
     }
+
+    /// <summary>Starts the instances in sequence, so that the first drives all clients.</summary>
+    private async Task StartPairAsync()
+    {
+        _pairGateway = new Uri($"http://127.0.0.1:{FreePort.Find()}");
+        await StartInstanceAsync(Gateway, _pairGateway);
+        await UntilClientsAdvanceAsync(1);
+        await StartInstanceAsync(_pairGateway, Gateway);
+        await UntilOnStandbyAsync(_pairGateway);
+
+        Task StartInstanceAsync(Uri own, Uri other) => StartMemberAsync(
+            [
+                "up", "--http-listen", own.Authority, "--data-dir", _temp[$"data-{own.Port}"], "--p2p-listen", "none",
+                "--set", $"pair.url={other}",
+            ],
+            []);
+    }
+
+    private Task UntilOnStandbyAsync(Uri gateway) => UntilAsync($"a live chain and standby at {gateway}", async () =>
+    {
+        (bool isSuccess, string body) = await GetAsync(gateway, "/v1/status");
+        JsonNode status = JsonNode.Parse(body)!;
+        return isSuccess && (string?)status["chains"]![0]!["state"] == "live"
+            && status["nodes"]!.AsArray().Count(static n => (string?)n!["state"] == "standby") == _clients.Count;
+    });
 
     private Task StartMemberAsync(string[] arguments, string[] launcher)
     {

@@ -9,6 +9,9 @@ internal sealed record FleetOptions
     /// <summary>Number of silos beside one gateway; 0 for a single instance on a small disk, without PostgreSQL.</summary>
     public int Silos { get; init; } = 3;
 
+    /// <summary>True to add a second instance to the single one, as an HA pair.</summary>
+    public bool IsPair { get; init; }
+
     public int Clients { get; init; } = 9;
 
     public ulong BlockMilliseconds { get; init; } = 1_000;

@@ -8,7 +8,7 @@ namespace OpSync.Cluster.Availability;
 internal sealed class StatusRecorder
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
-    private static readonly string[] Causes = ["databaseUnavailable", "siloLost", "storeFull"];
+    private static readonly string[] Causes = ["databaseUnavailable", "siloLost", "storeFull", "pairSilent"];
 
     private readonly FleetDeployment _fleet;
     private readonly Stopwatch _elapsed = Stopwatch.StartNew();

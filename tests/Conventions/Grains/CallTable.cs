@@ -27,6 +27,7 @@ internal static class CallTable
         ], []),
         ["FleetGrain"] = (["INodeRegistryGrain", "INodeGrain"], []),
         ["PairGrain"] = (["IFleetGrain", "INodeRegistryGrain", "INodeGrain"], []),
+        ["PairHandoverGrain"] = ([], []),
         ["PairReaderGrain"] = ([], []),
         ["NodeReaderGrain"] = (["IHeadGrain"], []),
         ["HistoryGrain"] = ([], []),

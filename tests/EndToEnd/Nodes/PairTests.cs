@@ -53,6 +53,7 @@ public sealed class PairTests : IDisposable
             await UntilAsync(services, "c", IsFed);
             await RunAsync(services[0], "pause", "a", "--for", "1h", "--why", "Its disk is changed.");
             await UntilAsync(services, "a", static n => Says(n, "Its disk is changed."));
+            await UntilAsync(services, "a", static n => (bool?)n["pauseConfirmed"] == true);
             ulong stands = a.Head;
             await UntilAsync(b, b.Head + 5);
             Assert.Equal(stands, a.Head);
@@ -73,7 +74,10 @@ public sealed class PairTests : IDisposable
             // One instance is killed. The other continues alone and sends it the new decisions after the restart.
             await services[0].KillAsync();
             await UntilAsync(a, a.Head + 5);
-            await RunAsync(services[1], "pause", "b");
+            await UntilAsync(services[1..], "a", static n => (string?)n["drivenBy"] == "thisInstance");
+            Opsync.Result pause = await Opsync.RunAsync(["nodes", "pause", "b", .. Remote(services[1])]);
+            pause.ExpectExit(0);
+            Assert.Contains("the pause of b is unconfirmed", pause.Error, StringComparison.Ordinal);
             await services[0].DisposeAsync();
             services[0] = await StartAsync(0);
             await UntilAsync(services, "b", static n => (string?)n["state"] == "paused");
@@ -100,6 +104,9 @@ public sealed class PairTests : IDisposable
             // The pause of node a was decided on the other instance.
             await services[1].StopAsync();
             Assert.Matches(@"Audit: t \(.*\) called POST /v1/fleet/pair .*pause/a=paused.*: 200", await services[1].Errors);
+
+            // On a busy machine, the response to the handover can time out.
+            Assert.Matches("Handed over to the other instance|Failed to hand over .*no answer", await services[1].Errors);
         }
         finally
         {

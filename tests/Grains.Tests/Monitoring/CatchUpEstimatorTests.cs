@@ -100,6 +100,8 @@ public sealed class CatchUpEstimatorTests
             new(Conditions.SourceSilent, "10.0.0.7:9545 does not answer. Start it."),
         ];
         Assert.Equal("Possible problem: 10.0.0.7:9545 does not answer.", CatchUpEstimator.Describe([Behind], begun));
+        Assert.Equal(
+            "Catching up: this instance has just started.", CatchUpEstimator.Describe([Behind], begun, isStarting: true));
         Assert.Null(CatchUpEstimator.Describe([Well], begun[..1]));
         HealthFinding unknown = new(Conditions.TipUnknown, "No tip block was received yet.") { IsDelay = true };
         Assert.Equal("Possible problem: No tip block was received yet.", CatchUpEstimator.Describe([Well], [unknown]));

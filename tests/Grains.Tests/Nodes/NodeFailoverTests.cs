@@ -84,6 +84,43 @@ public sealed class NodeFailoverTests
         Assert.Equal(isSoleDriverInPair, (await node.GetReport())!.Failover is not null);
     }
 
+    /// <summary>The client lacks no block, so only the handover can end the standby.</summary>
+    [Fact]
+    public async Task Handover_makes_the_standby_instance_the_driver_without_a_failover()
+    {
+        await using SiloWorld world = await StartAsync(10, options: new WorldOptions
+        {
+            Following = new FollowOptions { Depth = FollowOptions.All },
+            Services = static services => services.AddSingleton<IPairLink>(new UnreachablePair()),
+        });
+        await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
+        await ReportHeadsAsync(world, 10, 5, 1);
+        while (engine.Head < 10) engine.Do(Advance);
+        INodeGrain node = await FeedAsync(world, engine, "http");
+        await TestTime.UntilAsync(
+            async () =>
+            {
+                NodeReport report = (await node.GetReport())!;
+                NodeReport remote = report with { State = NodeState.AtTip, DrivenBy = PairDriver.ThisInstance };
+                world.Service<PairView>().OnPolled([remote], world.Service<TimeProvider>().GetTimestamp());
+                if (report.State != NodeState.Standby && report.Head?.Number == engine.Head) engine.Do(Advance);
+                return report;
+            },
+            report => report is { State: NodeState.Standby, DrivenBy: PairDriver.OtherInstance }
+                && report.Head?.Number == engine.Head);
+
+        Assert.True(await world.Grains.GetGrain<IPairHandoverGrain>(0).Accept());
+
+        await TestTime.UntilAsync(node.GetReport, static r => r is { DrivenBy: PairDriver.ThisInstance, Failover: null });
+
+        static void Advance(ClientModel model)
+        {
+            BlockId next = TestChain.Right.IdAt(model.Head.Number + 1);
+            model.NewPayload(next, model.Head.Hash);
+            model.Choose(next, null, null);
+        }
+    }
+
     /// <summary>The node's status reflects its own driver's progress, and its shutdown.</summary>
     [Theory]
     [InlineData(false, NodeState.Paused)]
@@ -177,6 +214,8 @@ public sealed class NodeFailoverTests
     private sealed class UnreachablePair : IPairLink
     {
         public string? Address => "http://other.example";
+
+        public Task<string?> HandOverAsync() => Task.FromResult<string?>("unreachable");
 
         public Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message) =>
             Task.FromResult<(PairSyncMessage? Answer, string? Problem)>((null, "unreachable"));

@@ -51,6 +51,8 @@ internal sealed class PairLine : IPairLink
 
     public string? Address => "http://other";
 
+    public Task<string?> HandOverAsync() => throw new NotSupportedException("A simulated instance never stops gracefully.");
+
     public async Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message) =>
         IsCut || To is not { } other ? (null, "cut") : (await other.Grains.GetPair().Exchange(message), null);
 }

@@ -223,6 +223,89 @@ public sealed class DriverTests
         Assert.InRange(Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top), 1, seconds);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Handover_delays_no_block_and_continues_only_a_failover_from_the_op_node(bool hasOpNodeFailed)
+    {
+        Failover? open = hasOpNodeFailed ? new Failover(1, default, 250) { IsFromPair = false } : null;
+        EngineWorld world = StartOnStandby(PairRole.Driving, open);
+        Assert.False(world.Queue.HasOwnDriver);
+        Drive(world, ++world.Top);   // not polled before the handover
+        world.Queue.SetPairRole(PairRole.Stopped, null, world.Now);
+        world.RunFor(TimeSpan.FromSeconds(1));
+        for (int n = 0; n < 20; n++)
+        {
+            world.Top++;
+            world.RunFor(TimeSpan.FromMilliseconds(100));
+            Assert.Equal(world.Top, world.Engine.Head.Number);
+            world.RunFor(BlockTime);
+        }
+
+        Assert.Equal(open, world.Queue.LatestFailover);
+    }
+
+    [Fact]
+    public void Handover_leaves_a_client_to_its_op_node()
+    {
+        EngineWorld world = StartOnStandby(PairRole.Standby);
+        world.Queue.SetPairRole(PairRole.Stopped, null, world.Now);
+        for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
+        Assert.All(world.Steps, static s => Assert.IsType<NodeStep.GetHeads>(s));
+    }
+
+    [Theory]
+    [InlineData(PairRole.Driving, true)]
+    [InlineData(PairRole.Standby, false)]
+    [InlineData(PairRole.Unknown, null)]
+    public void Failover_is_attributed_by_the_last_known_role_of_the_other_instance(PairRole role, bool? isFromPair)
+    {
+        EngineWorld world = StartOnStandby(role);
+        world.Queue.SetPairRole(PairRole.Unknown, null, world.Now);
+        Until(world, isDriven: false, () => world.IsAtTip);
+        Assert.Equal(isFromPair, world.Queue.LatestFailover!.IsFromPair);
+    }
+
+    [Fact]
+    public void Active_instance_yields_to_a_slower_one_that_also_reports_driving()
+    {
+        EngineWorld world = Start(isAlone: true);
+        for (int n = 0; n < 10; n++) Produce(world, isDriven: false);
+        world.Queue.SetPairRole(PairRole.Driving, null, world.Now);
+        Produce(world, isDriven: true);
+        Assert.True(world.Queue.IsStandby);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Sole_driver_reports_a_second_driver_until_it_stops(bool isFaster)
+    {
+        EngineWorld world = new(new EngineDriverOptions { IsSoleDriver = true }, ClientKind.Reth) { Top = 150, SafeLag = 50 };
+        for (int n = 0; n < 60; n++) Produce(world, isDriven: false);
+        Assert.False(world.Queue.HasSecondDriver(world.Now));
+        for (int n = 0; n < 60; n++)
+        {
+            world.Top++;
+            if (isFaster) Drive(world, world.Top);
+            world.RunFor(TimeSpan.FromMilliseconds(100));
+            if (!isFaster) world.Engine.Choose(world.At(world.Top), world.At(world.Top - 10), null);
+            world.RunFor(BlockTime);
+        }
+
+        Assert.True(world.Queue.HasSecondDriver(world.Now));
+        for (int n = 0; n < 60; n++) Produce(world, isDriven: false);
+        Assert.False(world.Queue.HasSecondDriver(world.Now));
+    }
+
+    private static EngineWorld StartOnStandby(PairRole role, Failover? openFailover = null)
+    {
+        EngineWorld world = Start();
+        world.Queue.SetPairRole(role, openFailover, world.Now);
+        for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
+        return world;
+    }
+
     private static EngineWorld Start(bool isAlone = false)
     {
         EngineWorld world = new(kind: ClientKind.Reth, isAlone: isAlone) { Top = 300 };

@@ -20,13 +20,20 @@ export function healthCheckOf(node) {
   return node.serving === 'serving' ? 'passes' : 'fails';
 }
 
+const pairDrivers = { thisInstance: 'this instance', otherInstance: 'other instance', opNode: 'its op-node' };
+
 /** Returns the program that advances the node now, or an empty string if that is unknown. */
 export function driverOf(node) {
   if (node.kind === 'opNode') return 'op-node';
   if (node.driver === 'observe') return node.state === 'standby' ? 'op-node' : '';
   if (node.driver === 'op-supernode') return node.driver;
+  if (node.drivenBy === 'thisInstance' && node.failover?.fromPair === false && !node.failover.failbackAt) {
+    return 'this instance (failover)';
+  }
+
+  if (node.drivenBy) return pairDrivers[node.drivenBy] ?? '';
   if (node.state === 'standby') return 'another driver';
-  if (['starting', 'unreachable', 'stopped', 'paused', 'ahead'].includes(node.state)) return '';
+  if (['starting', 'unreachable', 'refusing', 'stopped', 'paused', 'ahead'].includes(node.state)) return '';
   return node.failover && !node.failover.failbackAt ? 'OpSync (failover)' : 'OpSync';
 }
 

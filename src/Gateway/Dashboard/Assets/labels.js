@@ -231,6 +231,7 @@ export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, c
   const live = chains.filter(c => c.state === 'live').map(c => c.name);
   if (live.length > 0 && live.length < 4) more.push(`${listed(live)} ${live.length === 1 ? 'is' : 'are'} live.`);
   const pair = verdict?.pair;
+  if (pair?.note) more.push(pair.note);
   if (pair?.verdict && !pair.problem) more.push(`The other instance at ${pair.address} reports: ${pair.verdict}`);
   for (const observation of verdict?.observed ?? []) more.push(observation.text);
   const days = Math.min(...chains.map(c => c.store?.daysLeft ?? Infinity));

@@ -1,0 +1,54 @@
+using OpSync.Contracts.Nodes;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>Applies the other instance's report of a node to the local driver and report.</summary>
+internal static class PairNodeMapper
+{
+    /// <summary>A pause is normally replicated and confirmed within this time.</summary>
+    private static readonly TimeSpan ConfirmationDelay = TimeSpan.FromSeconds(5);
+
+    public static void UpdateDriver(EngineDriver driver, string name, PairSnapshot other, SteadyTime clock)
+    {
+        NodeReport? remote = other.Nodes?.GetValueOrDefault(name);
+        Failover? failover = remote?.Failover is { FailbackAt: null, IsFromPair: false } open
+            ? new Failover(open.Count, clock.RestoreStart(open.At), open.Block) { IsFromPair = false }
+            : null;
+        driver.SetPairRole(other.IsStopped ? PairRole.Stopped : RoleOf(remote), failover, clock.Now);
+    }
+
+    /// <param name="sinceChange">Time since the node's settings and pauses took effect.</param>
+    public static NodeReport AddToReport(NodeReport report, NodeDriver? driver, PairSnapshot other, TimeSpan sinceChange)
+    {
+        bool mayBeDriven = report is { Kind: NodeKind.Engine, Driver: null or NodeSetup.SoleDriver };
+        if (mayBeDriven) report = report with { DrivenBy = DriverOf(report.State, driver as EngineDriver) };
+        if (report.State != NodeState.Paused) return report;
+
+        // An instance on standby must have the pause too, because it would take over the stalled client.
+        bool isConfirmed = other.IsStopped || (other.Nodes is { } nodes && other.Age <= sinceChange
+            && nodes.GetValueOrDefault(report.Name) is null or { State: NodeState.Paused });
+        report = report with { IsPauseConfirmed = isConfirmed };
+        if (isConfirmed || sinceChange < ConfirmationDelay) return report;
+        const string warning = "Unconfirmed: the other instance of the HA pair may still send blocks.";
+        return report with { Text = $"{warning} {report.Text}".TrimEnd() };
+    }
+
+    private static PairRole RoleOf(NodeReport? remote) => remote switch
+    {
+        { State: NodeState.Starting } => PairRole.Unknown,   // also the state of an outdated report
+        { DrivenBy: PairDriver.ThisInstance } => PairRole.Driving,
+        { State: NodeState.Standby } => PairRole.Standby,
+        { DrivenBy: null, IsObserved: false, State: NodeState.AtTip or NodeState.Syncing } => PairRole.Driving,   // up to 0.3.0
+        _ => PairRole.Unknown,
+    };
+
+    private static PairDriver DriverOf(NodeState state, EngineDriver? driver) => driver switch
+    {
+        _ when state is NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => PairDriver.Unknown,
+        { IsActive: true } => PairDriver.ThisInstance,
+        { IsPairDriving: true } => PairDriver.OtherInstance,
+        { IsPairDriving: false } => PairDriver.OpNode,
+        _ => PairDriver.Unknown,
+    };
+}

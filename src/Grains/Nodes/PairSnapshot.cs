@@ -1,0 +1,19 @@
+using OpSync.Contracts.Nodes;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>The current knowledge about the other instance of the HA pair.</summary>
+/// <param name="Nodes">Its nodes by name; null if it has not responded recently.</param>
+/// <param name="Age">Time since those nodes were requested.</param>
+/// <param name="StoppedFor">Time since it announced a graceful stop; null if it has not, or has responded since.</param>
+/// <param name="IsConnecting">True shortly after either instance has started, while the two synchronize.</param>
+public readonly record struct PairSnapshot(
+    IReadOnlyDictionary<string, NodeReport>? Nodes, TimeSpan Age = default, TimeSpan? StoppedFor = null,
+    bool IsConnecting = false)
+{
+    /// <summary>Enough for a reboot, or for a pod to move with its volume.</summary>
+    private static readonly TimeSpan RestartTimeMax = TimeSpan.FromMinutes(5);
+
+    /// <summary>True while a graceful stop explains why the instance does not respond.</summary>
+    public bool IsStopped => StoppedFor < RestartTimeMax;
+}

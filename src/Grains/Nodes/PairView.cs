@@ -1,0 +1,70 @@
+using OpSync.Contracts.Nodes;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>The silo's in-memory view of the HA pair: the other instance's nodes, and the stop of either instance.</summary>
+public sealed class PairView(TimeProvider time)
+{
+    private static readonly TimeSpan ResponseTtl = TimeSpan.FromSeconds(5);
+
+    /// <summary>A stopping instance may still respond for this long, which does not mean that it has returned.</summary>
+    private static readonly TimeSpan ShutdownTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>Time for a started instance to discover its nodes and exchange the first sync messages.</summary>
+    private static readonly TimeSpan ConnectTime = TimeSpan.FromSeconds(15);
+
+    private readonly Lock _lock = new();
+    private volatile TaskCompletionSource _otherStopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile Task _suspension = Task.CompletedTask;
+    private Dictionary<string, NodeReport>? _nodes;
+    private long _requestedAt;
+    private long? _polledAt;
+    private long? _stoppedAt;
+    private long _connectedAt;
+
+    /// <summary>Completes when the other instance next announces its stop.</summary>
+    public Task OtherStopping => _otherStopping.Task;
+
+    /// <summary>Incomplete while this instance must not call its nodes, because it is handing them over.</summary>
+    public Task Suspension { get => _suspension; set => _suspension = value; }
+
+    public PairSnapshot GetSnapshot()
+    {
+        lock (_lock)
+        {
+            if (_stoppedAt is { } stoppedAt) return new PairSnapshot(null, StoppedFor: time.GetElapsedTime(stoppedAt));
+            if (_polledAt is not { } polledAt) return new PairSnapshot(null, IsConnecting: true);
+            if (_nodes is null || time.GetElapsedTime(polledAt) > ResponseTtl) return new PairSnapshot(null);
+            return new PairSnapshot(
+                _nodes, time.GetElapsedTime(_requestedAt), IsConnecting: time.GetElapsedTime(_connectedAt) < ConnectTime);
+        }
+    }
+
+    /// <param name="nodes">Null if the poll failed.</param>
+    /// <param name="requestedAt">Timestamp of the start of the poll.</param>
+    public void OnPolled(NodeReport[]? nodes, long requestedAt)
+    {
+        Dictionary<string, NodeReport>? byName = nodes?.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name);
+        lock (_lock)
+        {
+            if (_stoppedAt is { } at && (nodes is null || time.GetElapsedTime(at, requestedAt) < ShutdownTime)) return;
+            if (_nodes is null) _connectedAt = time.GetTimestamp();
+            _nodes = byName;
+            _requestedAt = requestedAt;
+            _polledAt = time.GetTimestamp();
+            _stoppedAt = null;
+        }
+    }
+
+    public void OnOtherStopping()
+    {
+        lock (_lock)
+        {
+            _nodes = null;
+            _stoppedAt = time.GetTimestamp();
+            TaskCompletionSource stopping = _otherStopping;
+            _otherStopping = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            stopping.SetResult();
+        }
+    }
+}

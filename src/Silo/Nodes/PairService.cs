@@ -1,0 +1,55 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Grains.Nodes;
+using OpSync.Silo.Hosting;
+
+namespace OpSync.Silo.Nodes;
+
+/// <summary>Polls the nodes of the other instance of the HA pair, and hands the clients over to it at shutdown.</summary>
+internal sealed class PairService(
+    IPairLink link, PairView view, SiloSettings settings, TimeProvider time, ILogger<PairService> log)
+    : BackgroundService, IHostedLifecycleService
+{
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+
+    private bool _hasStarted;
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken)
+    {
+        _hasStarted = true;
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Runs before any service stops. A silo of a cluster moves its nodes to the other silos instead.</summary>
+    public async Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        // An instance that fails during startup must not pass for one that is restarting as planned.
+        if (link.Address is not { } address || settings.Cluster is not null || !_hasStarted) return;
+
+        // Suspend first, or the other instance would detect a second driver and return to standby.
+        TaskCompletionSource resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        view.Suspension = resumed.Task;
+        if (await link.HandOverAsync().ConfigureAwait(false) is { } problem)
+        {
+            resumed.SetResult();
+            Log.PairHandoverFailed(log, address, problem);
+        }
+        else
+        {
+            Log.PairHandedOver(log, address);
+        }
+    }
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        Loop.RunPeriodicAsync(Period, time, PollAsync, e => Log.Failed(log, nameof(PairService), e), stoppingToken);
+
+    private async Task PollAsync(CancellationToken stop)
+    {
+        long requestedAt = time.GetTimestamp();
+        view.OnPolled(await link.GetNodesAsync().WaitAsync(stop).ConfigureAwait(false), requestedAt);
+    }
+}

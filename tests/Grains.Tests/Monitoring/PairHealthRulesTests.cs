@@ -1,0 +1,93 @@
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Monitoring;
+using OpSync.Grains.Nodes;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>What an instance of an HA pair reports about the other.</summary>
+public sealed class PairHealthRulesTests
+{
+    private static readonly DateTimeOffset Now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly PairReport Reachable = new() { Address = "http://other" };
+    private static readonly PairReport Unreachable = Reachable with { Problem = "connection refused" };
+
+    private static readonly NodeReport Node = new()
+    {
+        Name = "a",
+        ChainId = 10,
+        Address = "http://a:8551",
+        Kind = NodeKind.Engine,
+        IsConfigured = true,
+        DrivenBy = PairDriver.ThisInstance,
+    };
+
+    [Fact]
+    public void Graceful_stop_is_a_problem_only_if_the_instance_does_not_return()
+    {
+        Assert.Empty(Evaluate(Unreachable, new PairSnapshot(null, StoppedFor: TimeSpan.FromMinutes(4)), Node));
+        Assert.Empty(Evaluate(Unreachable, ViewOf() with { IsConnecting = true }, Node));
+        HealthFinding late = Assert.Single(Evaluate(Unreachable, new PairSnapshot(null, StoppedFor: TimeSpan.FromMinutes(6))));
+        Assert.Contains("was stopped and has not returned", late.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Killed_instance_is_one_problem_that_blames_no_op_node()
+    {
+        NodeReport taken = Node with { Failover = new FailoverReport { Count = 1, At = Now, IsFromPair = true } };
+        HealthFinding found = Assert.Single(Evaluate(Unreachable, default, taken, taken with { Name = "b" }));
+        Assert.Equal(("pairSilent", TimeSpan.Zero), (found.Code, found.GracePeriod));
+        Assert.Empty(NodeStabilityRules.Evaluate(taken, [taken], Now, isPaired: true));
+
+        // Its return is no second problem, but a failover from an instance that stayed reachable is one.
+        PairHealthRules rules = new(Reachable, ViewOf(Node), [taken], hasAllNodes: true);
+        Assert.Equal(
+            "This instance (h) drives 1 client, and the other instance drives no clients.", rules.BuildReport("h")!.Note);
+        Assert.Empty(rules.Evaluate([new Incident { Id = 1, Code = found.Code, Text = found.Text, Began = Now }], Now));
+        Assert.Equal("nodeFailover", Assert.Single(rules.Evaluate([], Now)).Code);
+    }
+
+    [Fact]
+    public void Configuration_differences_are_named()
+    {
+        NodeReport replicated = Node with { Name = "new", IsConfigured = false };
+        Assert.Empty(Evaluate(Reachable, ViewOf(Node with { Address = "http://127.0.0.1:8551" }), Node, replicated));
+
+        string[] chains =
+        [
+            .. PairConfigComparer.CompareChains(
+                new() { ["10"] = new() { ["source"] = "set" } },
+                new() { ["10"] = new() { ["source"] = "not set", ["of a later version"] = "on" }, ["130"] = [] }),
+        ];
+        HealthFinding found = Assert.Single(Evaluate(
+            Reachable with { ChainDifferences = chains }, ViewOf(Node with { KeptAt = "safe" }), Node, Node with { Name = "b" }));
+        Assert.Equal(
+            "The configurations of the HA pair differ in chain 130 (missing on this instance); "
+                + "chain 10 (source is set here, but not set on the other instance); node b (missing on the other instance); "
+                + "node a (head is newest here, but safe on the other instance).",
+            found.Text);
+    }
+
+    [Theory]
+    [InlineData(NodeState.Paused, 1, true)]
+    [InlineData(NodeState.Paused, 7, false)]   // may be an earlier pause
+    [InlineData(NodeState.AtTip, 1, false)]
+    [InlineData(NodeState.Standby, 1, false)]
+    [InlineData(null, 1, false)]
+    public void Pause_is_confirmed_only_by_a_later_report_that_shows_it(NodeState? remote, int age, bool expected)
+    {
+        PairSnapshot view = remote is { } state ? ViewOf(Node with { State = state }) : default;
+        NodeReport report = PairNodeMapper.AddToReport(
+            Node with { State = NodeState.Paused }, null, view with { Age = TimeSpan.FromSeconds(age) }, TimeSpan.FromSeconds(6));
+        Assert.Equal(expected, report.IsPauseConfirmed);
+        string text = NodeHealthRules.Evaluate(report, isChainLate: false)!.Text;
+        Assert.Equal(!expected, text.Contains("Unconfirmed", StringComparison.Ordinal));
+        Assert.True(expected || !text.Contains("no blocks", StringComparison.Ordinal), text);
+    }
+
+    private static PairSnapshot ViewOf(params NodeReport[] nodes) => new(nodes.ToDictionary(static n => n.Name));
+
+    private static IEnumerable<HealthFinding> Evaluate(PairReport other, PairSnapshot view, params NodeReport[] nodes) =>
+        new PairHealthRules(other, view, nodes, hasAllNodes: true).Evaluate([], Now);
+}
