@@ -236,6 +236,27 @@ public sealed class NodeRpcTests
         Assert.Equal(isSyncing, EngineCalls.ProgressOf(json.RootElement) is not null);
     }
 
+    [Fact]
+    public async Task Op_node_without_a_head_gets_the_advice_to_add_the_Engine_API()
+    {
+        string hash = "0x" + new string('0', 64);
+        string zero = $$"""
+            {"hash":"{{hash}}","number":0,"parentHash":"{{hash}}","timestamp":0,
+             "l1origin":{"hash":"{{hash}}","number":0},"sequenceNumber":0}
+            """;
+        string status = $$"""
+            { "unsafe_l2":{{zero}}, "safe_l2":{{zero}}, "finalized_l2":{{zero}},
+              "current_l1":{{zero}}, "head_l1":{{zero}}, "safe_l1":{{zero}}, "finalized_l1":{{zero}} }
+            """;
+        FakeTime time = new();
+        using JsonRpcClient client = new(time, handler: new Answers(_ => Task.FromResult("\"result\":" + status)));
+        OpNodeCalls calls = new(new NodeRpc(client, OpNode, time, Token), TestChain.Right.Spec, OpNode.Url, new());
+
+        (_, NodeRpcResponse? error) = await calls.GetHeadsAsync(ClientName.OpNode);
+
+        Assert.Contains("--engine URL", error?.Text, StringComparison.Ordinal);
+    }
+
     /// <summary>A node with scripted responses.</summary>
     /// <param name="answer">Returns the result or error member of the response for a method.</param>
     /// <param name="status">HTTP status of every response.</param>
