@@ -119,8 +119,9 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     {
         Answer? response = _responses.GetValueOrDefault(e.Key);
         (string? code, string? problem) = Explain(e, response);
+        BlockId? safe = problem is null ? response?.Last?.Safe?.Id : null;
         return new SourceReport(
-            response?.Last?.Kind ?? e.Kind ?? SourceKind.OpNode, e.DisplayAddress, problem, null, null, code,
+            response?.Last?.Kind ?? e.Kind ?? SourceKind.OpNode, e.DisplayAddress, problem, null, safe, code,
             HealthOf(e) == SourceHealth.Unresponsive ? ReceivedAt(response) : null)
         {
             HardforkMismatch = response?.Last?.HardforkMismatch,

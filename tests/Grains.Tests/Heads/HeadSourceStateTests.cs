@@ -135,6 +135,7 @@ public sealed class HeadSourceStateTests
         sources.Apply(Update(First, 1) with { Safe = Block(1) with { Timestamp = 5 }, Kind = kind });
         Assert.Equal(votes ? Block(1).Id : null, Vote(signed: Block(1)));
         Assert.Equal(votes ? null : "sourceWrongChain", Assert.Single(sources.ReportEach()).Trouble);
+        Assert.Equal(votes ? Block(1).Id : null, Assert.Single(sources.ReportEach()).Safe);
     }
 
     [Fact]
