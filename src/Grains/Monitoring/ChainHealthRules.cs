@@ -48,7 +48,6 @@ internal static class ChainHealthRules
 
         // Skip internal ranges: their problems are reported by the tip check.
         RangeReport[] userRanges = [.. snapshot.Ranges.Where(r => chain.InternalRangeIds?.Contains(r.RangeId) != true)];
-        HealthFinding? gossip = UnlessCausedByStore(GossipHealthRules.Check(snapshot.Spec, chain, heads), snapshot.Store);
         HealthFinding?[] all =
         [
             CheckStore(snapshot.Store),
@@ -59,13 +58,12 @@ internal static class ChainHealthRules
                 ? new HealthFinding(Conditions.SourcesDiffer, dispute) { Advice = null, GracePeriod = TimeSpan.Zero } : null,
             .. CheckSources(heads, isChainSilent: tip?.Condition == Conditions.ChainSilent),
             UnlessCausedByStore(tip, snapshot.Store),
-            gossip,
+            UnlessCausedByStore(GossipHealthRules.Check(snapshot.Spec, chain, heads), snapshot.Store),
             peers,
             CheckStalledRanges(userRanges, isExplained: peers is not null),
             .. userRanges.Select(r => CheckFailedRange(r, now)),
             .. snapshot.States.Select(s => CheckStateSync(s, now)),
-            .. CheckPeers(chain, isReported: peers is not null || tip?.Condition == Conditions.ChainSilent)
-                .Select(peer => UnlessNamedBy(gossip, peer)),
+            .. CheckPeers(chain, isReported: peers is not null || tip?.Condition == Conditions.ChainSilent),
         ];
         return all.OfType<HealthFinding>();
     }
@@ -155,14 +153,6 @@ internal static class ChainHealthRules
     /// <summary>A store that rejects writes has its own incident, and makes the chain appear halted or behind.</summary>
     private static HealthFinding? UnlessCausedByStore(HealthFinding? tip, StoreReport? store) =>
         tip is not null && store?.Problem is not null ? tip with { GracePeriod = HealthFinding.KeepOpenOnly } : tip;
-
-    /// <summary>An unusable peer that the gossip incident names as its cause needs no second incident.</summary>
-    private static HealthFinding UnlessNamedBy(HealthFinding? gossip, HealthFinding peer)
-    {
-        bool isNamed = gossip is not null && gossip.GracePeriod != HealthFinding.KeepOpenOnly
-            && gossip.Text.Contains($" {peer.Peer} ", StringComparison.Ordinal);
-        return isNamed ? peer with { GracePeriod = HealthFinding.KeepOpenOnly } : peer;
-    }
 
     private static string AdviseOnSilentSource(HeadsReport heads)
     {

@@ -59,14 +59,14 @@ public sealed class GossipHealthRulesTests
     }
 
     [Fact]
-    public void Dead_configured_peer_is_named_in_one_incident_and_a_polled_block_does_not_count_as_gossip()
+    public void Dead_configured_peer_is_named_and_a_polled_block_does_not_count_as_gossip()
     {
         ChainSnapshot snapshot = After(60, NoPeers with { Blocks = [Block(Tip, from: null)] }) with
         {
             Chain = Chain with { PeerProblems = [new PeerProblem("b", "cannot be reached", true)] },
         };
-        HealthFinding found = Assert.Single(Evaluate(snapshot));
-        Assert.Equal("gossipSilent", found.Code);
+        HealthFinding found = Assert.Single(Evaluate(snapshot), static f => f.Code == "gossipSilent");
+        Assert.Contains(Evaluate(snapshot), static f => f.Code == "peerUnreachable");   // existing alert rules use it
         Assert.EndsWith("b cannot be reached.", found.Text, StringComparison.Ordinal);
 
         ChainSnapshot withGossip = After(1, NoPeers with { Blocks = [Block(Tip, "a")] }) with { Chain = snapshot.Chain };
