@@ -1,5 +1,4 @@
 using OpSync.Codec.OpStack;
-using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads;
 

@@ -64,6 +64,19 @@ public sealed class ProfileMatrixTests
     }
 
     [Fact]
+    public async Task New_installation_without_a_supernode_backfills_the_interop_delay_at_its_start()
+    {
+        using ProfileWorld world = new(ChainProfile.OpMainnet, ProfileSource.OpNode, hasGossip: true);
+        while (world.Elapsed < TimeSpan.FromMinutes(4))
+        {
+            await world.StepAsync();
+            AssertHealthy(world);
+        }
+
+        Assert.NotNull(world.Heads.Finalized);
+    }
+
+    [Fact]
     public async Task Blocks_between_an_old_safe_head_and_the_retained_ones_are_fetched_once()
     {
         using ProfileWorld world = new(ChainProfile.SmallFast, ProfileSource.OpNode, hasGossip: true);

@@ -64,8 +64,9 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         IEnumerable<ulong?> heights = voters.Reports.SelectMany(r => (BlockId?[])[r.Safe?.Id, OfferOf(r), ClaimOf(r)])
             .Append(outdated?.Block).OfType<BlockId>().Where(IsWithinProofDepth).Select(static b => (ulong?)b.Number);
 
-        // The limit of F3 is below the claim.
-        if (wait == FinalityWait.Supernode) heights = heights.Append(_interop.FindLimit());
+        // The limit of F3 is below the claim. Its backfill need not wait until that claim is confirmed.
+        if (wait is FinalityWait.Supernode or FinalityWait.Confirmation && _interop.FindLimit() is < ulong.MaxValue and var limit)
+            heights = heights.Append(limit);
         return heights.Where(h => h > context.FinalizedHeight).Min();
     }
 
