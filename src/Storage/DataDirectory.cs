@@ -293,7 +293,7 @@ public sealed class DataDirectory : IAsyncDisposable
         DirectorySync.Flush(parent);
     }
 
-    internal static T Guard<T>(string path, Func<T> open)
+    internal static T Guard<T>(string path, Func<T> open, string damageAdvice = "Move it away and fetch its blocks again.")
     {
         try
         {
@@ -302,7 +302,7 @@ public sealed class DataDirectory : IAsyncDisposable
         catch (SqliteStoreException e) when (e.IsDamage)
         {
             throw new DataDirectoryException(DataDirectoryReason.Damaged,
-                $"Data directory {path} is damaged: {e.Message} Move it away and fetch its blocks again.", e);
+                $"Data directory {path} is damaged: {e.Message} {damageAdvice}", e);
         }
         catch (SqliteStoreException e) when ((e.Code & 0xff) is raw.SQLITE_CANTOPEN or raw.SQLITE_READONLY or raw.SQLITE_PERM)
         {

@@ -11,6 +11,9 @@ namespace OpSync.Storage;
 /// <remarks>One process at a time. A rejected open changes nothing. Owns the store that it opens.</remarks>
 public sealed class StateDirectory : IAsyncDisposable
 {
+    private const string DamageAdvice =
+        "That file has the stored heads, pauses and added nodes. Restore a backup into an empty directory.";
+
     /// <summary>Placeholder identity for state that is not bound to a chain.</summary>
     private static readonly ChainIdentity NoChain = new(0, default);
 
@@ -51,7 +54,7 @@ public sealed class StateDirectory : IAsyncDisposable
                 held.Dispose();
                 throw;
             }
-        });
+        }, DamageAdvice);
     }
 
     /// <summary>True if a directory holds the state of such a process, and no blocks of its own.</summary>

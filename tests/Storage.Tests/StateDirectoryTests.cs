@@ -52,6 +52,7 @@ public sealed class StateDirectoryTests
         DataDirectoryException error = Assert.Throws<DataDirectoryException>(() => StateDirectory.Open(temp.Path));
 
         Assert.Contains(temp["state.db"], error.Message, StringComparison.Ordinal);
+        Assert.Contains("Restore a backup", error.Message, StringComparison.Ordinal);
         Assert.Equal(content, File.ReadAllText(temp["state.db"]));
     }
 }
