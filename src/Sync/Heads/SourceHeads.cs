@@ -61,8 +61,9 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     internal BlockId? ConfirmedClaim { get; init; }
 
     /// <summary>True if it has read no L1 block above the finalized one, so that no L1 reorg can change its safe head.</summary>
-    internal bool HasOnlyFinalizedBatches =>
-        !MayMixNodes && Finalized is not null && (L1DerivedTime > 0 ? L1DerivedTime : L1Time) <= L1FinalizedTime;
+    /// <remarks>A position before the safe block's timestamp cannot include its batch: it was rewound, or is unknown.</remarks>
+    internal bool HasOnlyFinalizedBatches => !MayMixNodes && Finalized is not null
+        && (L1DerivedTime >= Safe?.Timestamp ? L1DerivedTime : L1Time) <= L1FinalizedTime;
 
     /// <summary>Returns the heads of a sync status that pass the <see cref="FinalityCheck"/>.</summary>
     public static SourceHeads From(SyncStatus status, ChainSpec chain)

@@ -128,6 +128,14 @@ public sealed class FinalityProofTests
     }
 
     [Fact]
+    public void Derivation_that_is_rewound_below_the_safe_head_confirms_no_block()
+    {
+        Start(hasGossip: true);
+        Run(20, () => Live(150, 100) with { L1DerivedTime = Block(90).Timestamp, L1FinalizedTime = Block(110).Timestamp });
+        Assert.Equal((null, FinalityWait.Confirmation), Finality);
+    }
+
+    [Fact]
     public void Finality_resumes_as_soon_as_a_clock_that_was_ahead_is_corrected()
     {
         Start(hasGossip: false, FinalityMode.Proven);
