@@ -60,6 +60,12 @@ internal static class ConfigCommand
         return command;
     }
 
+    private static string DescribeKind(NodeSetup node)
+    {
+        string kind = node.Kind == NodeKind.Engine ? "execution client" : "op-node";
+        return node.Driver == NodeSetup.Observe ? $"observed {kind}" : kind;
+    }
+
     /// <summary>Summarizes the resolved configuration, one line per component.</summary>
     private static IEnumerable<string> Describe(ServiceConfig serviceConfig)
     {
@@ -74,9 +80,7 @@ internal static class ConfigCommand
                 .Concat(serviceConfig.NodeGroups.Select(static g => (g.Name + (g.HasPodNames ? "-N" : "-ADDRESS"), g.Setup))))
             {
                 if (node.ChainId != chain.Spec.ChainId) continue;
-                string kind = node.Kind == NodeKind.Engine ? "execution client" : "op-node";
-                if (node.Driver == NodeSetup.Observe) kind = $"observed {kind}";
-                yield return $"  node '{name}': {kind} at {Secret.Redact(Secrecy.Url, node.Url)}";
+                yield return $"  node '{name}': {DescribeKind(node)} at {Secret.Redact(Secrecy.Url, node.Url)}";
             }
         }
 

@@ -1,6 +1,5 @@
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Nodes;
-using Xunit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
