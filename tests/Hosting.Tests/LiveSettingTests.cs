@@ -85,6 +85,15 @@ public sealed class LiveSettingTests : IDisposable
     }
 
     [Fact]
+    public void End_of_observe_mode_for_a_node_reaches_the_silo_before_the_node()
+    {
+        ServiceConfig running = Parse(static v => v.AddText("nodes[0].driver", "observe", "test"));
+        ConfigDiff diff = ConfigDiff.Find(running, running, Parse(static _ => { }));
+        Assert.Equal(running.Nodes.Keys, running.Silo.ObservedNodes);
+        Assert.Empty(running.Silo.WithReloaded(Assert.IsType<ConfigChange.Silo>(diff.Steps[0]).Current).ObservedNodes);
+    }
+
+    [Fact]
     public void Observe_mode_is_rejected_as_a_variable_which_the_last_release_would_ignore()
     {
         SettingValues values = new();

@@ -66,15 +66,15 @@ internal static class NodeColumns
     /// <summary>Returns the program that advances the node now, or a dash if that is unknown.</summary>
     public static string DriverOf(NodeReport node) => node switch
     {
+        { DrivenBy: PairDriver.OtherInstance } => "other instance",
         { Kind: NodeKind.OpNode } or { IsObserved: true, State: NodeState.Standby } => "op-node",
         { IsObserved: true } => "-",
         { Driver: NodeSetup.Supernode } => NodeSetup.Supernode,
         { DrivenBy: PairDriver.ThisInstance, Failover: { FailbackAt: null, IsFromPair: false } } => "this instance (failover)",
         { DrivenBy: PairDriver.ThisInstance } => "this instance",
-        { DrivenBy: PairDriver.OtherInstance } => "other instance",
         { DrivenBy: PairDriver.OpNode } => "its op-node",
         { DrivenBy: PairDriver.Unknown } => "-",
-        { State: NodeState.Standby } => "another driver",
+        { State: NodeState.Standby } => "op-node",
         { State: not (NodeState.AtTip or NodeState.Syncing or NodeState.Waiting) } => "-",
         { Failover: { FailbackAt: null } } => "OpSync (failover)",
         _ => "OpSync",

@@ -46,7 +46,7 @@ internal sealed class HealthEventLog(ILogger log)
             // Compare counts instead of times, which shift with clock adjustments.
             FailoverReport? logged = _failovers.GetValueOrDefault(node.Name);
             bool isNew = (logged?.Count, logged?.Block) != (failover.Count, failover.Block);
-            string driver = failover.IsFromPair == true ? "the other instance" : failover.Driver ?? "unknown";
+            string driver = failover.IsFromPair == true ? "the other instance" : failover.Driver ?? UnnamedDriverOf(node);
             if (isNew) Log.Failover(log, node.Name, node.ChainId, driver, failover.Block);
             if (failover.FailbackBlock is { } block && (isNew || logged!.FailbackBlock is null))
                 Log.Failback(log, node.Name, node.ChainId, driver, block);
@@ -59,6 +59,9 @@ internal sealed class HealthEventLog(ILogger log)
     }
 
     private static string SeverityOf(Incident incident) => EnumText<Severity>.Of(incident.Level);
+
+    private static string UnnamedDriverOf(NodeReport node) =>
+        node is { DrivenBy: not null, Failover.IsFromPair: null } ? "op-node or the other instance" : "op-node";
 
     private static string SubjectOf(Incident incident) => incident switch
     {

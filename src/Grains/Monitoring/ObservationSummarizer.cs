@@ -25,7 +25,8 @@ internal static class ObservationSummarizer
         Incident[] stalls = [.. incidents.Where(i => i.Code == Conditions.NodeStalled.Code && i.ChainId == chainId)];
         long seconds = (long)stalls.Sum(i => Math.Max(0, (EndOf(i) - i.Began).TotalSeconds));
         NodeReport[] clients = [.. observed.Where(static n => n.Kind == NodeKind.Engine)];
-        NodeReport[] confirming = [.. clients.Where(static n => n is { IsSilent: false, Finality.IsConflict: false })];
+        NodeReport[] confirming =
+            [.. clients.Where(static n => n is { IsSilent: false, DrivenBy: null, Finality.IsConflict: false })];
         ulong? height = confirming.Min(static n => n.Finality?.Number);
 
         int total = all.Count(n => n.ChainId == chainId);

@@ -192,9 +192,12 @@ internal sealed record NodeDocument : IDocument
             Refused = isSameNode ? Refused : null,
             IsStandby = becomesFallback || (isSameNode && IsStandby),
             RpcHistory = isSameNode && Rpc == setup.Rpc ? RpcHistory : RpcPortHistory.None,
-            OpenFailover = isSameNode && !setup.HasSupernode ? OpenFailover : null,
+            OpenFailover = isSameNode && !setup.HasSupernode && !BecomesSoleDriver(setup) ? OpenFailover : null,
         };
     }
+
+    /// <summary>True if the settings declare that the op-node of a client with a fallback is gone.</summary>
+    public bool BecomesSoleDriver(NodeSetup setup) => !IsSoleDriver && setup.Driver == NodeSetup.SoleDriver;
 
     private void ReadLegacyPause(IndividualPause pause)
     {

@@ -70,7 +70,11 @@ internal sealed class NodeGrain
 
     private bool IsServiceObserving => _observe is { CurrentValue.IsOn: true };
 
-    private bool MustBecomeReadOnly => IsServiceObserving && Document.Exists && !Document.ToSetup().IsReadOnly;
+    /// <summary>The stored settings lag behind the file at startup, and while the store or DNS discovery fails.</summary>
+    private bool IsObservedInFile => Document.IsConfigured && _observe?.CurrentValue.IsObservedInFile(_session.Name) == true;
+
+    private bool MustBecomeReadOnly =>
+        (IsServiceObserving || IsObservedInFile) && Document.Exists && !Document.ToSetup().IsReadOnly;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -212,6 +216,7 @@ internal sealed class NodeGrain
     private async Task ChangeAsync(Func<NodeDocument, NodeDocument> change)
     {
         NodeDocument previous = Document;
+        bool wasActive;
         _writer.IsSuspended = true;
         try
         {
@@ -226,6 +231,7 @@ internal sealed class NodeGrain
             _isInDoubt = !write.IsCompletedSuccessfully;
             if (_isInDoubt) _writer.RequestWrite();
             await write;
+            wasActive = _session.Driver is EngineDriver { IsActive: true };
             await StopAsync();
 
             // The session may have observed more during the write, such as a rejected block.
@@ -238,7 +244,9 @@ internal sealed class NodeGrain
 
         _handoff = null;
         _firstPoll = Task.CompletedTask;
-        Start(wasActive: false);
+
+        // In an HA pair, a sole driver would otherwise wait for another driver, and the client would stall and fail over.
+        Start(wasActive && Document.Url == previous.Url && previous.BecomesSoleDriver(Document.ToSetup()));
     }
 
     private Task<bool> TryWriteProgressAsync()

@@ -23,6 +23,11 @@ internal static class PairNodeMapper
     {
         bool mayBeDriven = report is { Kind: NodeKind.Engine, Driver: null or NodeSetup.SoleDriver };
         if (mayBeDriven) report = report with { DrivenBy = DriverOf(report.State, driver as EngineDriver) };
+        if (report is { IsObserved: true, Kind: NodeKind.Engine } && IsDrivenBy(other, report.Name))
+        {
+            report = report with { DrivenBy = PairDriver.OtherInstance };
+        }
+
         if (report.State != NodeState.Paused) return report;
 
         // An instance on standby must have the pause too, because it would take over the stalled client.
@@ -33,6 +38,9 @@ internal static class PairNodeMapper
         const string warning = "Unconfirmed: the other instance of the HA pair may still send blocks.";
         return report with { Text = $"{warning} {report.Text}".TrimEnd() };
     }
+
+    private static bool IsDrivenBy(PairSnapshot other, string name) =>
+        RoleOf(other.Nodes?.GetValueOrDefault(name)) == PairRole.Driving;
 
     private static PairRole RoleOf(NodeReport? remote) => remote switch
     {

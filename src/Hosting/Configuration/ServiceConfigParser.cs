@@ -43,7 +43,11 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         IReadOnlyDictionary<string, NodeSetup> nodes = role == Role.Gateway
             ? new Dictionary<string, NodeSetup>() : nodeParser.Parse(chains);
         SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster(role);
-        SiloSettings silo = Silo(chains, cluster);
+        SiloSettings silo = Silo(chains, cluster) with
+        {
+            ObservedNodes = [.. nodes.Where(static n => n.Value.Driver == NodeSetup.Observe).Select(static n => n.Key)],
+            ObservedGroups = [.. nodeParser.Groups.Where(static g => g.Setup.Driver == NodeSetup.Observe)],
+        };
         LogLevel level = values.Get(Settings.LogLevel, Level);
         string keyFile = KeyFile(dataDir, cluster);
         Uri? otlp = Url(Settings.OtlpEndpoint);

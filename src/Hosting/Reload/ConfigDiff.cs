@@ -79,7 +79,7 @@ internal sealed record ConfigDiff(
     private static IEnumerable<ConfigChange> SettingSteps(ServiceConfig running, ServiceConfig next, HashSet<string> changed)
     {
         if (Has("cluster.tls.")) yield return new ConfigChange.Certificate(next.ClusterTls!);
-        if (Has("fetch.") || Has("p2p.") || Has("pair.") || Has("alerts.") || Has(Settings.Observe.Path))
+        if (Has("fetch.") || Has("p2p.") || Has("pair.") || Has("alerts.") || ObservesOtherNodes(running.Silo, next.Silo))
             yield return new ConfigChange.Silo(next.Silo);
 
         bool hasOtherRate = changed.Contains(Settings.FetchEndpointRate.Path);
@@ -96,6 +96,12 @@ internal sealed record ConfigDiff(
 
         bool Has(string start) => changed.Any(c => c.StartsWith(start, StringComparison.Ordinal));
     }
+
+    private static bool ObservesOtherNodes(SiloSettings running, SiloSettings next) =>
+        running.IsObserving != next.IsObserving
+        || !running.ObservedNodes.SequenceEqual(next.ObservedNodes)
+        || !running.ObservedGroups.Select(static g => (g.Name, g.HasPodNames))
+            .SequenceEqual(next.ObservedGroups.Select(static g => (g.Name, g.HasPodNames)));
 
     /// <summary>
     /// Returns the fingerprints after the reload. Chains that the file cannot update keep theirs, so that edits made meanwhile

@@ -118,6 +118,12 @@ public sealed record SiloSettings
     /// <summary>True if OpSync must not change any node.</summary>
     public bool IsObserving { get; init; }
 
+    /// <summary>Names of the configured nodes that are in observe mode.</summary>
+    public IReadOnlyList<string> ObservedNodes { get; init; } = [];
+
+    /// <summary>The DNS discovery entries that are in observe mode.</summary>
+    public IReadOnlyList<NodeGroup> ObservedGroups { get; init; } = [];
+
     /// <summary>Limits of links.</summary>
     public PeerLinkOptions Links { get; init; } = new();
 
@@ -128,6 +134,8 @@ public sealed record SiloSettings
         Endpoints = updated.Endpoints,
         NodeSources = updated.NodeSources,
         IsObserving = updated.IsObserving,
+        ObservedNodes = updated.ObservedNodes,
+        ObservedGroups = updated.ObservedGroups,
         Keys = updated.Keys,
         Serve = updated.Serve,
         Webhooks = updated.Webhooks,

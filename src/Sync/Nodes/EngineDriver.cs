@@ -175,7 +175,7 @@ public sealed class EngineDriver : NodeDriver
         {
             true => "The other instance of the HA pair drives this client. This instance takes over if its head stalls.",
             false => "The client's own op-node drives it. OpSync takes over if its head stalls.",
-            null => "Another driver advances this client. OpSync takes over if its head stalls.",
+            null => "Another driver, usually its op-node, advances this client. OpSync takes over if its head stalls.",
         };
         if (_failover.IsStandby) SetStatus(NodeState.Standby, standbyText, now);
         else if (heads.Progress is not null) SetStatus(NodeState.Syncing, _elSync.Describe(now), now);

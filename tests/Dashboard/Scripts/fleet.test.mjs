@@ -51,7 +51,7 @@ test('Versions sort numerically, with unknown ones last in both directions', () 
 
 test('The driver follows failover and failback', () => {
   assert.equal(driverOf({ state: 'atTip', failover: { failbackAt: null } }), 'OpSync (failover)');
-  assert.equal(driverOf({ state: 'standby', failover: { failbackAt: '2026-12-01T09:00:00Z' } }), 'another driver');
+  assert.equal(driverOf({ state: 'standby', failover: { failbackAt: '2026-12-01T09:00:00Z' } }), 'op-node');
   assert.equal(driverOf({ state: 'refusing' }), '');
   assert.equal(driverOf({ state: 'standby', drivenBy: 'otherInstance' }), 'other instance');
   assert.equal(driverOf({ state: 'atTip', drivenBy: 'thisInstance', failover: { fromPair: true } }), 'this instance');

@@ -69,6 +69,16 @@ public sealed class PairHealthRulesTests
             found.Text);
     }
 
+    [Fact]
+    public void Observed_client_that_the_other_instance_drives_confirms_no_finalized_block()
+    {
+        NodeReport observed = Node with { Driver = NodeSetup.Observe, DrivenBy = null, Finality = new(default, default) };
+        NodeReport report = PairNodeMapper.AddToReport(observed, null, ViewOf(Node with { State = NodeState.AtTip }), default);
+
+        Assert.Equal(PairDriver.OtherInstance, report.DrivenBy);
+        Assert.Equal(1, ObservationSummarizer.Summarize([observed, report], [], Now)![0].ConfirmedBy);
+    }
+
     [Theory]
     [InlineData(NodeState.Paused, 1, true)]
     [InlineData(NodeState.Paused, 7, false)]   // may be an earlier pause

@@ -3,6 +3,7 @@ using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Monitoring;
+using OpSync.Grains.Nodes;
 using OpSync.Silo.Hosting;
 using OpSync.SiloKit;
 using OpSync.TestKit;
@@ -68,6 +69,29 @@ public sealed class NodeObservationTests
         Assert.Equal(NodeSetup.Observe, (await running.GetOverrides())!.Setup.Driver);
         Assert.True((await added.GetReport())!.IsObserved);
         Assert.Equal(0, second.Orders);
+    }
+
+    [Fact]
+    public async Task Observe_mode_in_the_file_overrides_the_stored_driver()
+    {
+        await using SiloWorld world = await StartAsync(5);
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        ReloadableOptions<SiloSettings> settings = world.Service<ReloadableOptions<SiloSettings>>();
+        settings.Publish(settings.CurrentValue with { ObservedNodes = ["replica"] });
+        NodeSetup stored = new() { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = $"{engine.Url}", IsConfigured = true };
+
+        Assert.True((await world.Grains.GetNode("replica").Configure(stored)).IsObserved);
+        Assert.False((await world.Grains.GetNode("other").Configure(stored)).IsObserved);
+    }
+
+    [Fact]
+    public void Declaring_the_sole_driver_ends_the_open_failover()
+    {
+        NodeSetup setup = new() { ChainId = 10, Kind = NodeKind.Engine, Url = "http://a:8551/" };
+        NodeDocument node = new NodeDocument().WithSetup(setup) with { OpenFailover = new(1, default, 7) };
+
+        Assert.NotNull(node.WithSetup(setup).OpenFailover);
+        Assert.Null(node.WithSetup(setup.WithDriver(NodeSetup.SoleDriver)).OpenFailover);
     }
 
     [Fact]

@@ -25,14 +25,14 @@ const pairDrivers = { thisInstance: 'this instance', otherInstance: 'other insta
 /** Returns the program that advances the node now, or an empty string if that is unknown. */
 export function driverOf(node) {
   if (node.kind === 'opNode') return 'op-node';
-  if (node.driver === 'observe') return node.state === 'standby' ? 'op-node' : '';
+  if (node.driver === 'observe' && !node.drivenBy) return node.state === 'standby' ? 'op-node' : '';
   if (node.driver === 'op-supernode') return node.driver;
   if (node.drivenBy === 'thisInstance' && node.failover?.fromPair === false && !node.failover.failbackAt) {
     return 'this instance (failover)';
   }
 
   if (node.drivenBy) return pairDrivers[node.drivenBy] ?? '';
-  if (node.state === 'standby') return 'another driver';
+  if (node.state === 'standby') return 'op-node';
   if (['starting', 'unreachable', 'refusing', 'stopped', 'paused', 'ahead'].includes(node.state)) return '';
   return node.failover && !node.failover.failbackAt ? 'OpSync (failover)' : 'OpSync';
 }
