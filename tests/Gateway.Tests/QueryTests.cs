@@ -42,8 +42,9 @@ public sealed class QueryTests
                         .Replace("{node}", "node-1", StringComparison.Ordinal);
                     Assert.DoesNotContain("{", path, StringComparison.Ordinal);
                     string others = string.Concat(names.Where(n => n == "from" && n != name).Select(static n => $"{n}=1&"));
+                    string invalid = name == "why" ? new string('x', 1_000) : Wrong;   // a reason can only be too long
                     using HttpRequestMessage request = new(
-                        new HttpMethod(method.ToUpperInvariant()), $"{path}?{others}{name}={Wrong}");
+                        new HttpMethod(method.ToUpperInvariant()), $"{path}?{others}{name}={invalid}");
                     using HttpResponseMessage response = await gateway.Client.SendAsync(request, Token);
                     string detail = (string)JsonNode.Parse(await response.Content.ReadAsStringAsync(Token))!["detail"]!;
                     if (name is "chain" or "range")

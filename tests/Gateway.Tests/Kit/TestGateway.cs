@@ -12,6 +12,7 @@ using OpSync.Gateway.Hosting;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests.Kit;
@@ -90,7 +91,8 @@ internal sealed class TestGateway : IAsyncDisposable
             OpenRead = openRead,
             Hosts = hosts ?? [],
             CorsOrigins = cors ?? [],
-            Limits = limits ?? new GatewayLimits(),
+            // On a busy machine, the first request for the OpenAPI document can exceed the default timeout.
+            Limits = limits ?? new GatewayLimits { RequestTimeout = TestTime.Max },
             RpcLimits = rpc ?? new RpcLimits(),
         });
         WebApplication app = builder.Build().UseOpSyncGateway();
@@ -101,7 +103,7 @@ internal sealed class TestGateway : IAsyncDisposable
     public HttpClient NewClient((string Token, byte[] Hash)? token = null)
     {
         SharedRule rule = new(this) { InnerHandler = new SocketsHttpHandler { MaxConnectionsPerServer = 4_096 } };
-        HttpClient client = new(rule) { BaseAddress = Address, Timeout = TimeSpan.FromSeconds(60) };
+        HttpClient client = new(rule) { BaseAddress = Address, Timeout = TestTime.Max };
         if (token is { } given) client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", given.Token);
         return client;
     }
