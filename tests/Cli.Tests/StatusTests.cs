@@ -60,6 +60,16 @@ public sealed class StatusTests
     }
 
     [Fact]
+    public void Incident_supersedes_only_the_passing_checks_of_its_nodes()
+    {
+        CheckResult stall = new("nodes a and b", Severity.Warning, "Stalled.") { Nodes = ["a", "b"] };
+        CheckResult probe = new("node b", null, "At block 7.");
+        Assert.True(probe.IsSupersededBy(stall));
+        Assert.False((probe with { About = "node c" }).IsSupersededBy(stall));
+        Assert.False((probe with { Level = Severity.Critical }).IsSupersededBy(stall));
+    }
+
+    [Fact]
     public void Status_ends_with_Healthy_when_the_only_incident_is_a_notice() => Assert.Equal("Healthy.", Draw(80, Behind)[^1]);
 
     [Fact]

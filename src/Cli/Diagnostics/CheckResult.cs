@@ -22,11 +22,18 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
     /// <summary>True for a notice about the configuration itself, which <c>--strict</c> treats as a failure.</summary>
     public bool IsConfigWarning { get; init; }
 
+    /// <summary>Names of the nodes that an incident affects; empty for other results.</summary>
+    public IReadOnlyList<string> Nodes { get; init; } = [];
+
     /// <summary>The text followed by the advice.</summary>
     public string FullText => Advice is null ? Text : $"{Text} {Advice}";
 
     public static CheckResult Skipped(string about, string reason) =>
         new(about, Severity.Notice, $"Not checked: {reason}") { IsSkipped = true };
+
+    /// <summary>True if this is a node's passing result, and the other result reports a failure of that node.</summary>
+    public bool IsSupersededBy(CheckResult other) =>
+        Level is null && other.NeedsAction && other.Nodes.Any(name => About == $"node {name}");
 
     /// <summary>
     /// Adds a notice that a trusted source is not an op-supernode, if its chain has or will have interop. It is only a notice,

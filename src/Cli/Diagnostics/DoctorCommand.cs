@@ -133,7 +133,9 @@ internal static class DoctorCommand
         if (configChecks.IsServiceRunning && connect is not null)
         {
             using GatewayClient client = connect();
-            checks.AddRange(await RunningServiceChecks.RunAsync(client, checks, cancellationToken));
+            IReadOnlyList<CheckResult> running = await RunningServiceChecks.RunAsync(client, checks, cancellationToken);
+            checks.RemoveAll(check => running.Any(check.IsSupersededBy));
+            checks.AddRange(running);
         }
 
         return checks;

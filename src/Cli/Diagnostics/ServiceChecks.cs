@@ -37,7 +37,10 @@ internal static class ServiceChecks
         List<CheckResult> checks =
         [
             .. Incidents.GroupByCause(problems)
-                .Select(t => new CheckResult(AboutOf(t, status), t[0].Level, t[0].Text, t[0].Advice)),
+                .Select(t => new CheckResult(AboutOf(t, status), t[0].Level, t[0].Text, t[0].Advice)
+                {
+                    Nodes = [.. t.Select(static i => i.Node).OfType<string>()],
+                }),
         ];
         checks.AddRange(nodes.Where(n => !problems.Any(t => t.Node == n.Name)).Select(EvaluateNode));
         foreach (ChainDetailJson detail in chains)

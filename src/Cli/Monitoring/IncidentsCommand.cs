@@ -18,7 +18,13 @@ internal static class IncidentsCommand
         Commands.AllAsync(client, null, cancellationToken);
 
     /// <summary>Prints one row per group of incidents with the same cause and status.</summary>
-    public static void Print(IReadOnlyList<Incident> incidents) => TextTable.Print(
+    public static void Print(IReadOnlyList<Incident> incidents)
+    {
+        if (incidents.Count == 0) Console.Out.WriteLine("No incidents in the last 7 days.");
+        else PrintTable(incidents);
+    }
+
+    private static void PrintTable(IReadOnlyList<Incident> incidents) => TextTable.Print(
         [.. incidents.GroupBy(static i => (i.Cause ?? i.Id, i.Ended is null)).Select(static g => g.ToArray())],
         new("began", static g =>
             g.Min(static i => i.Began).UtcDateTime.ToString("MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture)),

@@ -14,7 +14,7 @@ internal static class RollingRestartCommand
 {
     public static Command Create(RemoteOptions remote, Argument<string[]> names)
     {
-        Option<bool> all = new("--all") { Description = "All nodes that are not paused" };
+        Option<bool> all = new("--all") { Description = "All nodes that are neither paused nor observed" };
         Option<int?> maxUnavailable = Flag.Of<int?>(
             "--max-unavailable", "N", "Maximum number of nodes that restart at the same time (default: 1)", "--at-once");
         Option<int?> minAvailable = Flag.Of<int?>(
@@ -157,8 +157,10 @@ internal static class RollingRestartCommand
     {
         if (post.Nodes is not null) return;
         IEnumerable<NodeReport> excluded = plan.Fleet.ExceptBy(plan.Report.Nodes.Select(static n => n.Name), static n => n.Name);
-        foreach (IGrouping<string, string> group in excluded.GroupBy(NodeColumns.StateOf, static n => n.Name))
+        foreach (IGrouping<string, string> group in excluded.GroupBy(ReasonOf, static n => n.Name))
             Terminal.WriteError($"Skipping {group.Key} nodes: {string.Join(", ", group)}.");
+
+        static string ReasonOf(NodeReport node) => node.IsObserved ? "observed" : NodeColumns.StateOf(node);
     }
 
     /// <summary>Returns the arguments after <c>--</c>, which the parser treats as additional node names.</summary>

@@ -69,8 +69,12 @@ internal sealed record RollingRestartPlan(RollingRestartReport Report, IReadOnly
         _ => "drain, run the script, and wait for the tip",
     };
 
-    private static FleetNode ToFleetNode(NodeReport node) =>
-        new(node.Name, node.ChainId) { IsPaused = node.State == NodeState.Paused, IsKeptBehind = node.KeptAt is not null };
+    private static FleetNode ToFleetNode(NodeReport node) => new(node.Name, node.ChainId)
+    {
+        IsPaused = node.State == NodeState.Paused,
+        IsKeptBehind = node.KeptAt is not null,
+        IsObserved = node.IsObserved,
+    };
 
     private static RollingRestartNodeReport ToReport(RollingRestartNode node) =>
         new() { Name = node.Name, Stage = node.Stage, Script = node.Script };

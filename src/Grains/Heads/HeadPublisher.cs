@@ -17,6 +17,9 @@ internal sealed class HeadPublisher(
     HeadSourceState source, SiloGossipStatus silos, BackfillRanges ranges,
     ChainHeads before, TimeProvider time, ILogger log)
 {
+    /// <summary>With frequent batches, the wait for finality after a start ends within this time and needs no action.</summary>
+    private static readonly TimeSpan FinalityAdviceDelay = TimeSpan.FromMinutes(10);
+
     /// <summary>A shorter time without new blocks is not treated as a stall.</summary>
     private static readonly TimeSpan StallThresholdMin = TimeSpan.FromSeconds(30);
 
@@ -144,6 +147,8 @@ internal sealed class HeadPublisher(
         bool isLasting = View.Finalized is null || choice.FinalityWait == FinalityWait.Supernode
             || time.GetElapsedTime(_finalityMovedAt) >= StallThresholdMin;
         if (!isLasting || !source.HasSources) return null;
+        bool isRecent = time.GetElapsedTime(_finalityMovedAt) < FinalityAdviceDelay;
+        if (View.ProofMissing == 0 && isRecent) return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait);
         if (View.ProofMissing == 0) return ForkChoiceTexts.Describe(choice.FinalityWait);
         string backfill = ForkChoiceTexts.Describe(FinalityWait.Link)!;
         return string.Create(CultureInfo.InvariantCulture, $"{backfill} The backfill has {View.ProofMissing:N0} blocks left.");

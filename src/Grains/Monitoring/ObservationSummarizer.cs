@@ -65,6 +65,7 @@ internal static class ObservationSummarizer
         if (height is null) return "No finalized block of a responding client has been compared with OpSync's yet.";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"OpSync's finalized head is confirmed up to block {height:N0} by {confirming} of {observed}.");
+            $"OpSync's finalized head is confirmed up to block {height:N0} by {confirming} of {observed}. "
+                + $"If that includes a trusted source's own client, its confirmation is not independent.");
     }
 }

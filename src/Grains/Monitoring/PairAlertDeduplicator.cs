@@ -42,7 +42,7 @@ internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, Ti
         List<Incident> toSend = [];
         foreach (Incident incident in changed)
         {
-            if (incident.Ended is null && other is { IsSecond: true } && IsShared(incident))
+            if (incident.Ended is null && other is { IsSecond: true } && MayPrimaryAlert(incident, other))
                 _suppressed[incident.Id] = (incident, clock, null);
             else if (incident.Ended is null || !_suppressed.Remove(incident.Id)) toSend.Add(incident);
         }
@@ -60,6 +60,10 @@ internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, Ti
 
         return toSend;
     }
+
+    /// <summary>Only the instance that took over sees a failover, so waiting for the primary would just delay it.</summary>
+    private static bool MayPrimaryAlert(Incident incident, PairReport primary) =>
+        incident.Code == Conditions.NodeFailover.Code ? primary.Told.Contains(KeyOf(incident)) : IsShared(incident);
 
     private static bool IsShared(Incident incident) =>
         incident.Node is not null || Conditions.Find(incident.Code)?.IsShared == true;

@@ -10,6 +10,8 @@ namespace OpSync.Grains.Monitoring;
 /// <param name="hasAllNodes">False if the report of any node is unavailable.</param>
 internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IReadOnlyList<NodeReport> nodes, bool hasAllNodes)
 {
+    private const string MismatchPrefix = "The configurations of the HA pair differ in";
+
     /// <summary>The other instance returns on standby, so no failback ends a failover from it.</summary>
     private static readonly TimeSpan FailoverShown = TimeSpan.FromMinutes(1);
 
@@ -53,8 +55,10 @@ internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IRea
 
         if (view.Nodes is not null) note += $", and the other instance drives {CountClients(PairDriver.OtherInstance)}";
 
-        // The other instance's status may still describe this one's absence.
-        return other with { Note = note + ".", Verdict = view.IsConnecting ? null : other.Verdict };
+        // The other instance's status may still describe this one's absence, or a mismatch that was just fixed.
+        bool reportsMismatch = other.Verdict?.Contains(MismatchPrefix, StringComparison.Ordinal) == true;
+        bool isOutdated = view.IsConnecting || (reportsMismatch && CanCompare && FindMismatch(other) is null);
+        return other with { Note = note + ".", Verdict = isOutdated ? null : other.Verdict };
     }
 
     private static HealthFinding FailoverOf(NodeReport node) =>
@@ -84,7 +88,7 @@ internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IRea
         string[] differences =
             [.. report.ChainDifferences ?? [], .. PairConfigComparer.CompareNodes(nodes, [.. view.Nodes!.Values])];
         if (differences is []) return null;
-        string text = $"The configurations of the HA pair differ in {string.Join("; ", differences)}.";
+        string text = $"{MismatchPrefix} {string.Join("; ", differences)}.";
         return new HealthFinding(Conditions.PairMismatch, text) { GracePeriod = MismatchGracePeriod };
     }
 

@@ -21,6 +21,7 @@ internal static class FleetNodeMapper
             IsAtTarget = isReady,
             MayServe = !isFresh || verdict.Passes || node.State == NodeState.Starting,
             IsKeptBehind = node.KeptAt is not null,
+            IsObserved = node.IsObserved,
             IsDrained = isDrained,
             IsPaused = node.State == NodeState.Paused,
             IsStuck = isFresh && node.IsStuck,

@@ -31,7 +31,11 @@ internal sealed class PairService(
         // Suspend first, or the other instance would detect a second driver and return to standby.
         TaskCompletionSource resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         view.Suspension = resumed.Task;
-        if (await link.HandOverAsync().ConfigureAwait(false) is { } problem)
+        string? problem = await link.HandOverAsync().ConfigureAwait(false);
+
+        // An instance that has announced its own stop still accepts the request, but no longer drives any client.
+        if (view.GetSnapshot().StoppedFor is not null) problem ??= "it is stopping too";
+        if (problem is not null)
         {
             resumed.SetResult();
             Log.PairHandoverFailed(log, address, problem);

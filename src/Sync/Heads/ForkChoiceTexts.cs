@@ -10,6 +10,15 @@ public static class ForkChoiceTexts
 
     private const string ForMocks = " For a static chain or a mock, set chains[].follow.finality to source.";
 
+    /// <summary>Like <see cref="Describe"/>, but without advice for the waits that follow every start.</summary>
+    public static string? DescribeBriefly(FinalityWait wait) => wait switch
+    {
+        FinalityWait.LaterBatch => "Finality waits for another batch, which is normal after a start.",
+        FinalityWait.Confirmation => "Finality waits for the next finalized batch, which is normal after a start.",
+        FinalityWait.Growth => "Finality waits for new blocks or batches, which is normal after a start.",
+        _ => Describe(wait),
+    };
+
     /// <summary>Names the condition for which finality waits, and what ends the wait; null if it does not wait.</summary>
     public static string? Describe(FinalityWait wait) => wait switch
     {

@@ -43,10 +43,9 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
 
         FleetNode[] wanted = spec.Names is { } names
             ? [.. names.Distinct().SelectMany(n => fleet.Where(f => f.Name == n))]   // in the order that was given
-            : [.. fleet.Where(static f => !f.IsPaused)];
+            : [.. fleet.Where(static f => !f.IsPaused && !f.IsObserved)];
         if (spec.Names?.FirstOrDefault(n => wanted.All(f => f.Name != n)) is { } unknown) return $"There is no node '{unknown}'.";
-        if (wanted.FirstOrDefault(static f => f.IsPaused) is { } paused) return $"{paused.Name} is paused: resume it first.";
-        if (wanted.Length == 0) return "There is no node, or all are paused.";
+        if (CheckEligibility(wanted, fleet) is { } refusal) return refusal;
         if (wanted.FirstOrDefault(f => spec.Rules.MinAvailable(SizeOf(f, fleet)) >= SizeOf(f, fleet)) is { } first)
         {
             return $"{first.Name} can never be restarted: its chain has {SizeOf(first, fleet)} nodes that are not paused, and "
@@ -116,6 +115,18 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         }
 
         if (!isBusy) StartDraining(fleet, now);
+    }
+
+    /// <summary>Returns the reason why the selected nodes must not be restarted; or null.</summary>
+    private static string? CheckEligibility(FleetNode[] wanted, IReadOnlyList<FleetNode> fleet)
+    {
+        if (wanted.FirstOrDefault(static f => f.IsObserved) is { } observed)
+            return $"{observed.Name} is in observe mode, so OpSync does not restart it. Change its driver first.";
+        if (wanted.FirstOrDefault(static f => f.IsPaused) is { } paused) return $"{paused.Name} is paused: resume it first.";
+        if (wanted.Length > 0) return null;
+        return fleet.Any(static f => f.IsObserved)
+            ? "No node can be restarted: all are in observe mode or paused."
+            : "There is no node, or all are paused.";
     }
 
     /// <summary>Starts draining the next nodes, up to the maximum that may be unavailable.</summary>

@@ -2,7 +2,7 @@ namespace OpSync.Sync.Nodes;
 
 /// <summary>A request for a rolling restart.</summary>
 /// <param name="Holder">Identifies the command that runs the scripts.</param>
-/// <param name="Names">The nodes; null for all that are not paused.</param>
+/// <param name="Names">The nodes; null for all that are neither paused nor observed.</param>
 public sealed record RollingRestartSpec(string Holder, string[]? Names, RollingRestartOptions Rules)
 {
     /// <summary>True to discard the progress of an earlier rolling restart.</summary>

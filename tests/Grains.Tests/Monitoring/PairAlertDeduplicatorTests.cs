@@ -23,6 +23,14 @@ public sealed class PairAlertDeduplicatorTests
     private PairAlertDeduplicator _duty = new([], TimeSpan.Zero);
 
     [Fact]
+    public void Secondary_alerts_on_its_failover_immediately_unless_the_primary_already_has()
+    {
+        Incident failover = s_node with { Code = "nodeFailover" };
+        Assert.Equal([failover], Take([failover], First, 0));
+        Assert.Empty(Take([failover with { Id = 2, Node = "b" }], First with { Told = ["nodeFailover 10 b"] }, 5));
+    }
+
+    [Fact]
     public void Primary_or_standalone_instance_alerts_immediately()
     {
         Assert.Equal([s_node], Take([s_node], null, 0));

@@ -24,6 +24,15 @@ public sealed class PairHealthRulesTests
     };
 
     [Fact]
+    public void Status_of_the_other_instance_is_omitted_while_it_reports_a_fixed_mismatch()
+    {
+        NodeReport changed = Node with { Driver = NodeSetup.SoleDriver };
+        PairReport other = Reachable with { Verdict = Assert.Single(Evaluate(Reachable, ViewOf(changed), Node)).Text };
+        Assert.NotNull(new PairHealthRules(other, ViewOf(changed), [Node], hasAllNodes: true).BuildReport("h")!.Verdict);
+        Assert.Null(new PairHealthRules(other, ViewOf(Node), [Node], hasAllNodes: true).BuildReport("h")!.Verdict);
+    }
+
+    [Fact]
     public void Graceful_stop_is_a_problem_only_if_the_instance_does_not_return()
     {
         Assert.Empty(Evaluate(Unreachable, new PairSnapshot(null, StoppedFor: TimeSpan.FromMinutes(4)), Node));

@@ -25,6 +25,18 @@ public sealed class RollingRestartControllerTests
         Assert.Equal(least, new RollingRestartOptions { AtOnce = atOnce }.MinAvailable(nodes));
 
     [Fact]
+    public void Observed_node_is_skipped_and_cannot_be_named()
+    {
+        _fleet["a"] = AtTip("a") with { IsObserved = true };
+        Assert.Contains("all are in observe mode", Call("one"), StringComparison.Ordinal);
+        Fill("b");
+        string? refusal = _turn.Begin(new RollingRestartSpec("one", ["b", "a"], Rules), [.. _fleet.Values], _now);
+        Assert.StartsWith("a is in observe mode", refusal, StringComparison.Ordinal);
+        Assert.Null(Call("one"));
+        Assert.Equal("b", Assert.Single(_turn.State!.Nodes).Name);
+    }
+
+    [Fact]
     public void Next_node_restarts_once_the_previous_one_has_been_at_the_tip_for_the_ready_time()
     {
         Fill("a", "b");
