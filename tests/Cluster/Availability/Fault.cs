@@ -30,6 +30,15 @@ internal enum Fault
 
     SiloLosesClients,
 
+    /// <summary>The silo loses the other silos, but keeps the database, its clients and gossip peers.</summary>
+    SiloLosesSilos,
+
+    /// <summary>The silo gets SIGTERM while the database is stopped, and starts again after the database.</summary>
+    SiloStoppedDuringOutage,
+
+    /// <summary>The silo loses the other silos for 7 s while the database is stopped.</summary>
+    InterruptionDuringOutage,
+
     /// <summary>The disk of a single instance has no free space, not even the store's reserve.</summary>
     DiskFull,
 

@@ -1,16 +1,24 @@
 using OpSync.Cluster.Kit;
 using OpSync.Storage;
+using Xunit;
 
 namespace OpSync.Cluster.Availability;
 
 /// <summary>Causes and repairs faults in a <see cref="FleetDeployment"/>.</summary>
 internal static class FaultInjector
 {
+    /// <summary>Outlasts failure detection, so that the silos queue eviction votes.</summary>
+    private static readonly TimeSpan Interruption = TimeSpan.FromSeconds(7);
+
+    /// <summary>Blocks of 1 s that outlast the detection of a database outage.</summary>
+    private const ulong OutageBlocks = 5;
+
     public static bool NeedsNetworks(Fault fault) =>
         fault is Fault.SiloPartitioned or Fault.SiloIsolated or Fault.SiloLosesDatabase or Fault.SiloLosesClients
-            or Fault.SiloLosesDatabaseDuringRestart;
+            or Fault.SiloLosesDatabaseDuringRestart or Fault.SiloLosesSilos or Fault.InterruptionDuringOutage;
 
-    public static bool AffectsOneSilo(Fault fault) => fault is Fault.SiloKilled or Fault.SiloFrozen || NeedsNetworks(fault);
+    public static bool AffectsOneSilo(Fault fault) =>
+        fault is Fault.SiloKilled or Fault.SiloFrozen or Fault.SiloStoppedDuringOutage || NeedsNetworks(fault);
 
     public static bool NeedsSingleInstance(Fault fault) =>
         fault is Fault.DiskFull or Fault.RestartOnFullDisk or Fault.RestartWithDamagedStore;
@@ -62,11 +70,36 @@ internal static class FaultInjector
                 Member other = fleet.Silos[(silo + 1) % fleet.Silos.Count];
                 await other.TerminateAsync();
                 return () => Task.WhenAll(reconnect(), other.StartAsync(tries: 3));
+            case Fault.SiloStoppedDuringOutage:
+                return await StopDuringOutageAsync(fleet, member);
+            case Fault.InterruptionDuringOutage:
+                return await InterruptDuringOutageAsync(fleet, silo);
             default:
                 string[] lost = FindLostAddresses(fleet, fault, silo);
                 await fleet.Networks!.DropAsync(silo, lost);
                 return () => fleet.Networks.RestoreAsync(silo, lost);
         }
+    }
+
+    private static async Task<Func<Task>> StopDuringOutageAsync(FleetDeployment fleet, Member member)
+    {
+        await fleet.Postgres!.StopAsync();
+        await fleet.UntilClientsAdvanceAsync(OutageBlocks);
+        await member.TerminateAsync();
+        return async () =>
+        {
+            await fleet.Postgres.StartAgainAsync();
+            await member.StartAsync(tries: 3);
+        };
+    }
+
+    private static async Task<Func<Task>> InterruptDuringOutageAsync(FleetDeployment fleet, int silo)
+    {
+        await fleet.Postgres!.StopAsync();
+        Func<Task> reconnect = await InjectAsync(fleet, Fault.SiloLosesSilos, silo);
+        await Task.Delay(Interruption, TestContext.Current.CancellationToken);
+        await reconnect();
+        return fleet.Postgres.StartAgainAsync;
     }
 
     private static string[] FindLostAddresses(FleetDeployment fleet, Fault fault, int silo)
@@ -77,6 +110,7 @@ internal static class FaultInjector
         {
             Fault.SiloLosesDatabase => [networks.DatabaseAddress],
             Fault.SiloLosesClients => [networks.ClientAddress],
+            Fault.SiloLosesSilos => others,
             Fault.SiloIsolated => [networks.DatabaseAddress, .. others],
             Fault.SiloPartitioned => [networks.DatabaseAddress, networks.ClientAddress, networks.HostAddress, .. others],
             _ => throw new ArgumentOutOfRangeException(nameof(fault)),
