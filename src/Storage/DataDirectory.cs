@@ -208,8 +208,10 @@ public sealed class DataDirectory : IAsyncDisposable
     }
 
     /// <summary>Rejects a file that belongs to another chain or a newer version, without modifying anything.</summary>
+    /// <param name="checkContent">Runs after the schema check, and throws to reject the file.</param>
     /// <returns>The chain that the file is bound to.</returns>
-    internal static ChainIdentity Inspect(string file, SchemaDefinition schema, ChainIdentity? expected)
+    internal static ChainIdentity Inspect(
+        string file, SchemaDefinition schema, ChainIdentity? expected, Action<Database>? checkContent = null)
     {
         // If a WAL exists, the main file alone may hold a partial checkpoint. If not, a normal open would create WAL and lock
         // files.
@@ -218,6 +220,7 @@ public sealed class DataDirectory : IAsyncDisposable
             ? Database.OpenReader(file, busyTimeout)
             : Database.OpenUntouched(file);
         schema.Check(database);
+        checkContent?.Invoke(database);
         ChainIdentity bound = SchemaDefinition.ReadIdentity(database);
         if (expected is null || bound == expected) return bound;
         throw new DataDirectoryException(DataDirectoryReason.OtherChain,

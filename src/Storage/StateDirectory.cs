@@ -91,8 +91,13 @@ public sealed class StateDirectory : IAsyncDisposable
         if (!File.Exists(file)) StateSchema.Definition.Create(file, NoChain);
         try
         {
-            DataDirectory.Inspect(file, StateSchema.Definition, NoChain);
+            DataDirectory.Inspect(file, StateSchema.Definition, NoChain, StateSchema.ReadAllRows);
             return new StateConnection(file, options);
+        }
+        catch (DataDirectoryException e) when (e.Reason == DataDirectoryReason.Damaged)
+        {
+            // The general advice is to move the file away, which would resume paused nodes.
+            throw new DataDirectoryException(e.Reason, $"{file} is empty or is not an OpSync state store. {DamageAdvice}", e);
         }
         catch (StoreFullException)
         {

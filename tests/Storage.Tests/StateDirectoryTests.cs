@@ -7,6 +7,8 @@ namespace OpSync.Storage.Tests;
 
 public sealed class StateDirectoryTests
 {
+    private const int PageSize = 4_096;
+
     private static readonly StateKey Key = new("node", "a", "node");
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -42,17 +44,44 @@ public sealed class StateDirectoryTests
         Task WriteAsync() => directory.State.WriteAsync(new StateKey("node", "b", "node"), null, new byte[9_000], Token).AsTask();
     }
 
-    [Fact]
-    public void Corrupt_state_is_rejected_by_name_and_left_unchanged()
+    [Theory]
+    [InlineData("header")]
+    [InlineData("counter")]
+    [InlineData("state")]
+    [InlineData("reminders")]
+    [InlineData("document")]
+    [InlineData("truncated")]
+    public async Task Corrupt_state_is_rejected_by_name_and_left_unchanged(string damage)
     {
         using TempDirectory temp = new();
-        string content = new('x', 8_192);
-        File.WriteAllText(temp["state.db"], content);
+        await using (StateDirectory first = StateDirectory.Open(temp.Path))
+        {
+            await first.State.WriteAsync(Key, null, new byte[5 * PageSize], Token);
+        }
+
+        byte[] content = Damage(temp["state.db"], damage);
+        await File.WriteAllBytesAsync(temp["state.db"], content, Token);
 
         DataDirectoryException error = Assert.Throws<DataDirectoryException>(() => StateDirectory.Open(temp.Path));
 
         Assert.Contains(temp["state.db"], error.Message, StringComparison.Ordinal);
         Assert.Contains("Restore a backup", error.Message, StringComparison.Ordinal);
-        Assert.Equal(content, File.ReadAllText(temp["state.db"]));
+        Assert.Equal(content, await File.ReadAllBytesAsync(temp["state.db"], Token));
+    }
+
+    /// <summary>Returns the file's content with one page overwritten, or no content for a truncated file.</summary>
+    private static byte[] Damage(string file, string part)
+    {
+        if (part == "truncated") return [];
+        byte[] content = File.ReadAllBytes(file);
+        using Database database = Database.OpenUntouched(file);
+        long page = part switch
+        {
+            "header" => 1,
+            "document" => (content.Length / PageSize) - 1,   // links to the last page of the large document
+            _ => database.Scalar($"SELECT rootpage FROM sqlite_master WHERE name = '{part}'"),
+        };
+        content.AsSpan((int)(page - 1) * PageSize, PageSize).Fill((byte)'x');
+        return content;
     }
 }

@@ -1,3 +1,5 @@
+using OpSync.Storage.Sqlite;
+
 namespace OpSync.Storage.Schema;
 
 /// <summary>Tables of state.db.</summary>
@@ -21,4 +23,12 @@ internal static class StateSchema
           PRIMARY KEY (grain_type, grain_key, name)) WITHOUT ROWID;
         """,
     ]);
+
+    /// <summary>Reads every row, and throws if a page is corrupt. Opening the file does not detect that.</summary>
+    /// <remarks>An integrity check could reject a file whose rows are all readable. The cast loads overflow pages.</remarks>
+    public static void ReadAllRows(Database database) => database.Execute("""
+        SELECT max(version) FROM counter;
+        SELECT count(CAST(payload AS TEXT)) FROM state;
+        SELECT max(period_ticks) FROM reminders;
+        """);
 }

@@ -30,6 +30,7 @@ internal sealed class StateConnection : IDisposable
             _isExclusive = isDiskFull;
             if (_isExclusive) _database.Execute("PRAGMA locking_mode = EXCLUSIVE");
             StateSchema.Definition.Check(_database);
+            if (isDiskFull) StateSchema.ReadAllRows(_database);   // the caller could not open the file to inspect it
             _database.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -4096");
             StateSchema.Definition.Migrate(_database);
             _read = _database.Prepare($"SELECT version, payload FROM state WHERE {where}");
