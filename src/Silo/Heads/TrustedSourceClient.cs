@@ -29,6 +29,9 @@ internal sealed class TrustedSourceClient(
     /// <summary>Interval for repeating the probes of kind and rollup config. An error never settles their result.</summary>
     private static readonly TimeSpan ProbePeriod = TimeSpan.FromSeconds(30);
 
+    /// <summary>Limit of the estimated L1 finality after the source's latest block. Far less than a sequencing window.</summary>
+    private const ulong EstimateLeadSecondsMax = 3_600;
+
     private readonly SourceConfigCheck _config = new(client, spec, time);
     private long? _probedAt;   // null after a failed poll: the source may have restarted with another version
     private SyncStatus? _previous;
@@ -154,7 +157,8 @@ internal sealed class TrustedSourceClient(
         }
 
         if (heads[1].Id.Number > heads[0].Id.Number) return (null, new CallProblem("the finalized block is above the safe one"));
-        ulong l1Time = await GetFinalizedL1TimeAsync(heads[1].Timestamp, cancellationToken).ConfigureAwait(false);
+        ulong l1Time = await ReadFinalizedL1TimeAsync(heads[1].Timestamp, cancellationToken).ConfigureAwait(false)
+            ?? EstimateFinalizedL1Time(heads.Max(static b => b.Timestamp));
         return (ToUpdate(SourceHeads.FromExecution(heads[2], heads[0], heads[1], l1Time, spec.CurrentValue)), null);
     }
 
@@ -167,26 +171,28 @@ internal sealed class TrustedSourceClient(
         EarlyFinalized = heads.EarlyFinalized,
     };
 
-    /// <summary>Returns the time of the finalized L1 block, or an estimate. An execution client has no view of L1.</summary>
+    /// <summary>Returns the time of the finalized L1 block; null if unknown. An execution client has no view of L1.</summary>
     /// <param name="timestamp">Of the finalized L2 block. L1 is queried if it has risen, or is after the cached time.</param>
-    private async Task<ulong> GetFinalizedL1TimeAsync(ulong timestamp, CancellationToken cancellationToken)
+    private async Task<ulong?> ReadFinalizedL1TimeAsync(ulong timestamp, CancellationToken cancellationToken)
     {
-        if (l1 is not null)
-        {
-            if (timestamp <= Math.Min(_finalTime, _finalTimeReadFor)) return _finalTime;
-            (JsonElement block, CallProblem? problem) = await client.CallAsync(
-                new SourceEndpoint(l1, SourceKind.Execution, []), BlockMethod, "[\"finalized\",false]", JsonValueKind.Object,
-                cancellationToken).ConfigureAwait(false);
-            if (problem is null && block.Member("timestamp").Number() is { } newest)
-            {
-                _finalTime = newest;
-                _finalTimeReadFor = timestamp;
-                return newest;
-            }
-        }
-
-        return (ulong)(time.GetUtcNow() - ForkChoiceTimeouts.Default.FinalizedAge).ToUnixTimeSeconds();
+        if (l1 is null) return null;
+        if (timestamp <= Math.Min(_finalTime, _finalTimeReadFor)) return _finalTime;
+        (JsonElement block, CallProblem? problem) = await client.CallAsync(
+            new SourceEndpoint(l1, SourceKind.Execution, []), BlockMethod, "[\"finalized\",false]", JsonValueKind.Object,
+            cancellationToken).ConfigureAwait(false);
+        if (problem is not null || block.Member("timestamp").Number() is not { } newest) return null;
+        _finalTime = newest;
+        _finalTimeReadFor = timestamp;
+        return newest;
     }
+
+    /// <summary>
+    /// Estimates the time of the finalized L1 block from our clock. Without the limit, a clock that is briefly a sequencing
+    /// window ahead would permanently confirm the source's finalized block (rule F1 of ADR 10).
+    /// </summary>
+    private ulong EstimateFinalizedL1Time(ulong latestBlockTime) => Math.Min(
+        (ulong)(time.GetUtcNow() - ForkChoiceTimeouts.Default.FinalizedAge).ToUnixTimeSeconds(),
+        latestBlockTime + EstimateLeadSecondsMax);
 
     private async Task<(L2BlockRef Block, CallProblem? Problem)> ReadBlockAsync(string tag, CancellationToken cancellationToken)
     {

@@ -114,6 +114,22 @@ public sealed class ProfileMatrixTests
         Assert.InRange(world.Elapsed.TotalHours, hours, 1.1 * hours);
     }
 
+    /// <summary>A finalized block that never advances may be the mark of execution-layer sync, which L1 can still lose.</summary>
+    [Fact]
+    public async Task Clock_that_is_briefly_a_window_ahead_confirms_no_finalized_block_of_an_execution_client()
+    {
+        using ProfileWorld world = new(ChainProfile.L3, ProfileSource.Execution, hasGossip: true);
+        world.Chain.L1FinalityStoppedAt = world.Now;
+        while (world.IsStarting) await world.StepAsync();
+
+        world.ProcessClock.SkipWall(TimeSpan.FromDays(1));
+        await world.StepAsync();
+        world.ProcessClock.SkipWall(TimeSpan.FromDays(-1));
+        while (world.Elapsed < TimeSpan.FromMinutes(5)) await world.StepAsync();
+
+        Assert.Equal((null, true), (world.Heads.Finalized, world.Heads.IsAwaitingConfirmation));
+    }
+
     /// <summary>Returns the bound that docs/chains.md gives for the delay behind the source's finalized head.</summary>
     private static TimeSpan FinalityBound(ChainProfile profile, ProfileSource source, bool hasGossip)
     {

@@ -6,6 +6,7 @@ using OpSync.Contracts.Monitoring;
 using OpSync.Grains.Heads;
 using OpSync.Grains.Monitoring;
 using OpSync.Silo.Http;
+using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using OpSync.SimulationKit.Following;
 using OpSync.Sync.Heads;
@@ -44,6 +45,7 @@ internal sealed class ProfileWorld : IDisposable
 
     public ProfileWorld(ChainProfile profile, ProfileSource kind, bool hasGossip)
     {
+        ProcessClock = new ShiftedTime(_time);
         Chain = new ProfileChain(profile, Now);
         Source = new ProfileRpcHandler(Chain, kind, hasP2p: kind != ProfileSource.Supernode || !hasGossip, _time);
         _rpc = new JsonRpcClient(_time, handler: Source);
@@ -59,6 +61,9 @@ internal sealed class ProfileWorld : IDisposable
         Follower.Ranges.PageLength = 10_000;
         _process = Start();
     }
+
+    /// <summary>OpSync's clock. Shifting it does not affect the chain or the source.</summary>
+    public ShiftedTime ProcessClock { get; }
 
     public ProfileChain Chain { get; }
 
@@ -118,7 +123,7 @@ internal sealed class ProfileWorld : IDisposable
         _startedAt = Now;
         _sourceFinalized = (Source.Finalized, Now);
         _awaited.Clear();
-        return new ProfileProcess(Chain.Spec, _options, Follower, _monitor, _rpc, _time);
+        return new ProfileProcess(Chain.Spec, _options, Follower, _monitor, _rpc, ProcessClock);
     }
 
     private void Restart()
