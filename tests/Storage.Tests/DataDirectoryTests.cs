@@ -2,6 +2,7 @@ using System.Diagnostics;
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Sqlite;
 using OpSync.StorageCrashHost;
+using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
 
@@ -95,6 +96,33 @@ public sealed class DataDirectoryTests : IDisposable
 
         Assert.Equal(stored, await File.ReadAllBytesAsync(_temp["payloads.orphaned-2/000001.blocks"], Token));
         Assert.Contains("payloads.orphaned-2", opened.Notice, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Corruption_that_only_a_write_finds_is_the_problem_of_the_store_until_a_write_succeeds()
+    {
+        await MakeAsync();
+        byte[] content = await File.ReadAllBytesAsync(_temp["blocks.db"], Token);
+        using (Database database = Database.OpenUntouched(_temp["blocks.db"]))
+        {
+            int size = (int)database.Scalar("PRAGMA page_size");
+            int page = (int)database.Scalar("SELECT rootpage FROM sqlite_master WHERE name = 'headers'");
+            content.AsSpan((page - 1) * size, size).Fill((byte)'x');
+        }
+
+        await File.WriteAllBytesAsync(_temp["blocks.db"], content, Token);
+        await using DataDirectory opened = DataDirectory.OpenWriter(_temp.Path, TestChain.Identity);
+
+        await Assert.ThrowsAsync<SqliteStoreException>(() => AppendAsync(header: [1]));
+        StoreUsage usage = await opened.Blocks.GetUsageAsync(Token);
+        Assert.Contains($"{_temp.Path} is damaged", usage.Problem, StringComparison.Ordinal);
+        Assert.True(usage.IsReadOnly);
+
+        await AppendAsync(header: null);
+        Assert.False((await opened.Blocks.GetUsageAsync(Token)).IsReadOnly);
+
+        Task AppendAsync(byte[]? header) => opened.Blocks
+            .AppendAsync([new AppendItem(_chain.Block(10) with { Header = header }, TrustRank.Signed)], Token).AsTask();
     }
 
     [Fact]

@@ -34,6 +34,9 @@ public sealed class SqliteBlockStore : IBlockStore
     private readonly Task _compaction;
     private long _receiptBytes;   // last known size
 
+    /// <summary>The error of the latest append if it found a corrupt page. Opening the store reads only a few pages.</summary>
+    private volatile string? _damage;
+
     private SqliteBlockStore(
         ChainIdentity chain, StoreThreads<BlockWriter, BlockReader> threads, PayloadFiles files,
         SqliteReceiptStore receipts, StorageOptions options, bool isCompacted, bool mayCompact)
@@ -61,7 +64,19 @@ public sealed class SqliteBlockStore : IBlockStore
         IReadOnlyList<AppendItem> items, CancellationToken cancellationToken)
     {
         StoreRules.Validate(items);
-        return items.Count == 0 ? [] : await _threads.WriteAsync(w => w.Append(items), cancellationToken).ConfigureAwait(false);
+        if (items.Count == 0) return [];
+        try
+        {
+            IReadOnlyList<AppendResult> results =
+                await _threads.WriteAsync(w => w.Append(items), cancellationToken).ConfigureAwait(false);
+            _damage = null;
+            return results;
+        }
+        catch (SqliteStoreException e) when (e.IsDamage)
+        {
+            _damage = e.Message;
+            throw;
+        }
     }
 
     public async ValueTask RaiseRankAsync(Anchor anchor, ulong first, CancellationToken cancellationToken)
@@ -139,6 +154,11 @@ public sealed class SqliteBlockStore : IBlockStore
             await _threads.ReadAsync(static r => (r.Count(), r.Size()), cancellationToken).ConfigureAwait(false);
         string directory = Path.GetDirectoryName(_files.Directory)!;
         long? free = DiskFull.AvailableBytes(directory, _options.ReserveBytes);
+        if (_damage is { } damage)
+        {
+            string problem = $"Data directory {directory} is damaged: {damage} Move it away, and then restart OpSync.";
+            return new StoreUsage(blocks, bytes, free, problem) { IsReadOnly = true };
+        }
 
         // On a small disk, a group of blocks can exceed the minimum.
         bool isFull = free < Math.Max(DiskFull.AvailableBytesMin(directory), _files.RefusedBytes);
