@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using OpSync.Codec.Bulk;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
@@ -13,7 +14,33 @@ namespace OpSync.Silo.Tests.Nodes;
 /// <summary>Passes a block of every hardfork through each format, so that a new hardfork cannot be missing from one.</summary>
 public sealed class HardforkTests
 {
+    /// <summary>Fields that are not hashed, are zero in the sample, or cannot be cleared.</summary>
+    private static readonly string[] ExemptFields =
+    [
+        nameof(ExecutionPayload.BlockHash), nameof(ExecutionPayload.ExcessBlobGas), nameof(ExecutionPayload.FeeRecipient),
+        nameof(ExecutionPayload.LogsBloom),
+    ];
+
     public static TheoryData<Fork> Forks => [.. Enum.GetValues<Fork>()];
+
+    public static TheoryData<string> Fields =>
+    [
+        .. typeof(ExecutionPayload).GetProperties().Where(static p => p.CanWrite).Select(static p => p.Name).Except(ExemptFields),
+    ];
+
+    /// <summary>The round trips below cannot detect a missing field that is zero in the sample, or that is not hashed.</summary>
+    [Theory]
+    [MemberData(nameof(Fields))]
+    public void Clearing_a_field_of_the_latest_sample_changes_its_hash(string field)
+    {
+        (_, SampleBlock block) = Sample(Enum.GetValues<Fork>()[^1]);
+        ExecutionPayload payload = ExecutionPayload.From(View(block));
+        Assert.Equal(block.Facts.Hash, payload.ComputeBlockHash(block.Facts.Version));
+
+        typeof(ExecutionPayload).GetProperty(field)!.SetValue(payload, null);
+
+        Assert.NotEqual(block.Facts.Hash, payload.ComputeBlockHash(block.Facts.Version));
+    }
 
     [Fact]
     public void Every_payload_version_has_a_hardfork_and_a_gossip_topic() =>
@@ -59,6 +86,8 @@ public sealed class HardforkTests
         Assert.Equal(reader.Header.ToArray(), fromJson[..length]);
         Assert.True(HeaderRlp.TryRead(reader.Header, out BlockHeaderView header));
         Assert.Equal(block.Facts.Version, header.Version);
+        Assert.True(HeaderInfo.TryRead(reader.Header, out HeaderInfo info));
+        Assert.False(info.HasUnknownForkFields);
     }
 
     [Theory]

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -15,7 +16,8 @@ namespace OpSync.Gateway.Rpc.Methods;
 internal sealed class PeerMethods(
     IGrainFactory grains, GrainReportReader reports, GatewaySettings settings, TimeProvider time, PeerAdminMethods changes)
 {
-    private static readonly string[] TopicFields = ["blocksTopic", "blocksTopicV2", "blocksTopicV3", "blocksTopicV4"];
+    private static readonly string[] TopicFields =
+        [.. BlockTopic.Versions.Select(static v => v == PayloadVersion.V1 ? "blocksTopic" : $"blocksTopic{v}")];
 
     private readonly PerChainCache<HeadsReport> _heads = new(chainId => grains.GetHeads(chainId).GetReport(), time);
     private readonly PerChainCache<PeerReport[]> _peers = new(
