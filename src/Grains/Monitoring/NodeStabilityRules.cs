@@ -21,12 +21,18 @@ internal static class NodeStabilityRules
     /// </summary>
     private static readonly TimeSpan PairFailoverShownMax = TimeSpan.FromMinutes(10);
 
+    /// <summary>
+    /// When an op-node stops, both instances of an HA pair may take over, until one yields. Its incident would open and resolve
+    /// immediately, as if the op-node had returned.
+    /// </summary>
+    private static readonly TimeSpan PairFailoverGracePeriod = TimeSpan.FromSeconds(20);
+
     /// <param name="fleet">All nodes of the chain.</param>
     /// <param name="plannedRestarts">See <see cref="RollingRestartReport.PlannedRestarts"/>.</param>
     public static IEnumerable<HealthFinding> Evaluate(
         NodeReport node, IReadOnlyList<NodeReport> fleet, DateTimeOffset now, bool isPaired, string[]? plannedRestarts = null)
     {
-        if (node.Failover is { IsFromPair: not true } failover && now - (failover.FailbackAt ?? now) < FailbackShown)
+        if (FindReportedFailover(node, now) is { } failover)
         {
             bool mayBeFromPair = isPaired && failover.IsFromPair is null;
             string driver = (failover.Driver is { } name ? $"The op-node '{name}'" : "The client's op-node")
@@ -38,6 +44,8 @@ internal static class NodeStabilityRules
                 $"{driver} stopped driving it at block {failover.Block:N0}. OpSync took over{failback}."));
             if (mayBeFromPair) found = found with { Advice = "Check the op-node and the other instance." };
             if (failover.FailbackAt is not null) found = found with { Advice = null };
+            else if (isPaired && !mayBeFromPair)
+                found = found with { Since = failover.At, GracePeriod = PairFailoverGracePeriod };
             if (!isPaired || now - failover.At <= PairFailoverShownMax) yield return found;
             else if (fleet.Any(n => n.Name == failover.Driver && n.State == NodeState.Unreachable))
                 yield return found with { GracePeriod = HealthFinding.KeepOpenOnly };
@@ -61,4 +69,15 @@ internal static class NodeStabilityRules
         HealthFinding Finding(Condition condition, string text) =>
             new(condition, text) { ChainId = node.ChainId, Node = node.Name, GracePeriod = TimeSpan.Zero };
     }
+
+    /// <summary>
+    /// In an HA pair, a client with the driver <c>opsync</c> is on standby while its op-node runs. That op-node is expected to
+    /// stop.
+    /// </summary>
+    private static FailoverReport? FindReportedFailover(NodeReport node, DateTimeOffset now) => node switch
+    {
+        { Failover.IsFromPair: true } or { Failover.IsFromPair: false, Driver: NodeSetup.SoleDriver } => null,
+        { Failover: { } failover } when now - (failover.FailbackAt ?? now) < FailbackShown => failover,
+        _ => null,
+    };
 }

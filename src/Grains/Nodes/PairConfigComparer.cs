@@ -81,7 +81,10 @@ internal static class PairConfigComparer
                select (entry.Key, $"{setting.Key} is {setting.Value} here, but {other} on the other instance"),
         ];
         return from names in differences.GroupBy(static d => d.Text, static d => d.Name)
+               group names by string.Join(' ', names) into same
+               let names = same.First()
                let noun = names.Count() == 1 ? kind : kind + "s"
-               select PlainText.Clean($"{noun} {Incidents.FormatNames(names)} ({names.Key})");
+               let texts = string.Join("; ", same.Select(static d => d.Key))
+               select PlainText.Clean($"{noun} {Incidents.FormatNames(names)} ({texts})");
     }
 }

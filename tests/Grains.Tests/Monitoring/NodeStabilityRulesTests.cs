@@ -43,6 +43,27 @@ public sealed class NodeStabilityRulesTests
     }
 
     [Theory]
+    [InlineData(true, 10, 0)]
+    [InlineData(true, 25, 1)]
+    [InlineData(false, 0, 1)]
+    public void Failover_in_an_HA_pair_opens_an_incident_only_on_the_instance_that_keeps_the_client(
+        bool isPaired, int seconds, int incidents)
+    {
+        HealthFinding found = Find(s_failover with { IsFromPair = isPaired ? false : null }, seconds, isPaired)!;
+        IncidentTracker tracker = new(new HealthMonitorDocument());
+
+        Assert.Equal(incidents, tracker.Update([found], s_at.AddSeconds(seconds), TimeSpan.FromSeconds(seconds)).Count);
+    }
+
+    [Fact]
+    public void Stop_of_an_op_node_is_no_incident_in_an_HA_pair_that_is_the_sole_driver()
+    {
+        NodeReport node = Node with { Driver = NodeSetup.SoleDriver, Failover = s_failover with { IsFromPair = false } };
+
+        Assert.Empty(NodeStabilityRules.Evaluate(node, [node], s_at, isPaired: true));
+    }
+
+    [Theory]
     [InlineData(2, null)]
     [InlineData(3, "nodeCrashLoop")]
     public void Three_recent_restarts_are_reported_as_a_crash_loop_even_though_the_node_is_up(int restarts, string? code) =>

@@ -79,6 +79,17 @@ public sealed class PairHealthRulesTests
     }
 
     [Fact]
+    public void Node_with_two_differences_is_named_once()
+    {
+        NodeReport observed = Node with { Address = "http://a:8545", Driver = NodeSetup.Observe };
+
+        Assert.Equal(
+            "node a (the address is http://a:8545 here, but http://a:8551 on the other instance; "
+                + "driver is observe here, but any on the other instance)",
+            Assert.Single(PairConfigComparer.CompareNodes([observed], [Node])));
+    }
+
+    [Fact]
     public void Observed_client_that_the_other_instance_drives_confirms_no_finalized_block()
     {
         NodeReport observed = Node with { Driver = NodeSetup.Observe, DrivenBy = null, Finality = new(default, default) };
