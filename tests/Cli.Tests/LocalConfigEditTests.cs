@@ -5,6 +5,7 @@ using OpSync.Cli.Config;
 using OpSync.Cli.Remote;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -112,6 +113,27 @@ public sealed class LocalConfigEditTests : IDisposable
         using GatewayClient client = new(new Uri($"http://{other.LocalEndpoint}"), null, own: own);
         await Assert.ThrowsAsync<UsageException>(() => client.SendAsync(HttpMethod.Post, "/v1/nodes/one/pause", null, Token));
         Assert.False(other.Pending());
+    }
+
+    [Theory]
+    [InlineData(8545, true)]
+    [InlineData(8551, false)]
+    public async Task Adding_an_engine_warns_about_the_rpc_port_and_the_other_instance(int port, bool isRpcPort)
+    {
+        await File.WriteAllTextAsync(_temp["jwt.hex"], new string('a', 64), Token);
+        await File.WriteAllTextAsync(Config, $$"""
+            { "dataDir": "data", "chains": [ { "network": "op-mainnet" } ],
+              "http": { "listen": "127.0.0.1:{{FreePort.Find()}}" },
+              "pair": { "url": "http://127.0.0.1:{{FreePort.Find()}}", "token": "jwt.hex" },
+              "nodes": [ { "name": "one", "rpc": "http://127.0.0.1:8545/", "driver": "observe" } ] }
+            """, Token);
+
+        Opsync.Result result = await Opsync.RunAsync(
+            "nodes", "add", "one", "--engine", $"http://127.0.0.1:{port}", "--jwt-secret", _temp["jwt.hex"], "--driver", "any",
+            "--config", Config);
+
+        Assert.Contains("HA pair, unless you already have", result.ExpectExit(0).Error, StringComparison.Ordinal);
+        Assert.Equal(isRpcPort, result.Error.Contains("--engine is the node's rpc URL", StringComparison.Ordinal));
     }
 
     private static JsonObject Node(int i) => new() { ["name"] = $"n{i}", ["engine"] = $"http://10.0.0.{i}:8551" };

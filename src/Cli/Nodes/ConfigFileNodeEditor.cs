@@ -55,6 +55,8 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
             Terminal.WriteError($"No service is running. Saved node '{name}' in {file}, without checking its connection.");
             if (existing.Count == 0)
                 Terminal.WriteError("This entry replaces any node of that name that the service has stored.");
+            WarnIfEngineIsRpc(existing, edit);
+            WarnIfPaired();
             return (ReportOf(name, edit), false);
         }
 
@@ -71,6 +73,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
 
         NodeReport? node = await UntilAsync(name, n => IsLoadedAsync(n, edit, cancellationToken), cancellationToken);
         Terminal.WriteError($"Saved node '{name}' in {file}.");
+        WarnIfEngineIsRpc(existing, edit);
         WarnIfPaired();
         return (node!, true);
 
@@ -245,7 +248,18 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
 
     private void WarnIfPaired()
     {
-        if (_values.Has(Settings.PairUrl)) Terminal.WriteError("Make the same change on the other instance of the HA pair.");
+        if (!_values.Has(Settings.PairUrl)) return;
+        Terminal.WriteError("Make the same change on the other instance of the HA pair, unless you already have.");
+    }
+
+    /// <summary>On standby, OpSync only polls, so a port without the Engine API goes unnoticed until a failover.</summary>
+    private static void WarnIfEngineIsRpc(JsonObject existing, NodeEditJson edit)
+    {
+        string? rpc = edit.Rpc ?? existing["rpc"]?.ToString();
+        if (edit.Engine is null || edit.Engine.TrimEnd('/') != rpc?.TrimEnd('/')) return;
+        Terminal.WriteError(
+            "Warning: --engine is the node's rpc URL. OpSync can take over only through the Engine API, which has its own "
+            + "port, usually 8551. Check the node with 'opsync doctor'.");
     }
 
     private async Task WriteAsync(string name, EntryChange change, CancellationToken cancellationToken)
