@@ -44,6 +44,15 @@ public sealed class FleetStatusTests
         Assert.Equal(expected, NodeColumns.DriverOf(node with { State = state, DrivenBy = drivenBy }));
     }
 
+    [Theory]
+    [InlineData(ServingStatus.Serving, 2, true)]
+    [InlineData(ServingStatus.Behind, 100, false)]
+    public void Node_on_standby_is_in_sync_only_while_its_head_is_current(ServingStatus serving, double lag, bool expected)
+    {
+        NodeReport node = new() { Name = "a", ChainId = 10, Address = "http://a", State = NodeState.Standby };
+        Assert.Equal(expected, NodeColumns.IsInSync(node with { Serving = serving, LagSeconds = lag }));
+    }
+
     [Fact]
     public void Draining_node_is_not_folded()
     {

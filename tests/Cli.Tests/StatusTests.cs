@@ -56,7 +56,7 @@ public sealed class StatusTests
         Assert.Contains(
             "Unhealthy: 1 problem. node-2: It does not answer: connection refused. Start it, or correct its address. "
             + "(for 4 min 0 s) "
-            + "engine-1: It catches up: about 12 min left.", text, StringComparison.Ordinal);
+            + "Notice: engine-1: It catches up: about 12 min left.", text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OpSync.Contracts.Monitoring;
 using OpSync.Hosting.Configuration;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
@@ -89,6 +90,16 @@ public sealed class UsageTests
         Assert.Contains("postgres: ", check.Error, StringComparison.Ordinal);
         run.ExpectExit(2);
         Assert.Contains("postgres: ", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Command_in_the_advice_for_a_finality_conflict_is_no_usage_error()
+    {
+        string[] command = Conditions.NodeFinalityConflict.Advice!.Split('\'')[1].Split(' ')[1..];
+
+        Opsync.Result result = await Opsync.RunAsync([.. command, "--gateway", $"http://127.0.0.1:{FreePort.Find()}"]);
+
+        Assert.Contains("Cannot reach the gateway", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -108,7 +108,7 @@ spec:
           labels: { code: nodeFinalityConflict }
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A client and OpSync have finalized different blocks at the same height."
-            description: "Look up that height on an independent node. If the client is wrong, restore it from a snapshot. If OpSync is wrong, run 'opsync nodes pause --all' and check the trusted source."
+            description: "Look up that height on an independent node. If the client is wrong, restore it from a snapshot. If OpSync is wrong, run 'opsync nodes pause --all --for 24h' and check the trusted source."
         - alert: OpSyncNodeStalled
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeStalled"}[1m]))
           labels: { code: nodeStalled }

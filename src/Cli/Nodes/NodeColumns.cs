@@ -107,6 +107,7 @@ internal static class NodeColumns
     {
         _ when node.Serving is ServingStatus.RpcClosed or ServingStatus.ExcludedBranch => Tone.Bad,
         NodeState.AtTip or NodeState.Standby when node.Serving == ServingStatus.Drained => Tone.Plain,
+        NodeState.Standby when node.Serving == ServingStatus.Behind => Tone.Busy,
         NodeState.AtTip or NodeState.Standby => Tone.Good,
         NodeState.Syncing or NodeState.Waiting or NodeState.Ahead => Tone.Busy,
         NodeState.Starting or NodeState.Paused => Tone.Plain,

@@ -181,7 +181,8 @@ internal sealed class StatusView(int? width, bool isColored, bool isCompact = fa
         {
             Incident problem = group[0];
             string since = DisplayFormat.Duration((status.Now - problem.Began).TotalSeconds);
-            string text = NameOf(group, status) + problem.Text;
+            string label = !health.Ok && problem.Level == Severity.Notice ? "Notice: " : "";   // the heading does not count it
+            string text = label + NameOf(group, status) + problem.Text;
             string advised = $"{text} {problem.Advice}".TrimEnd();
             Add(isCompact ? ToOneLine(text) : $"{advised} (for {since})", AnsiColors.ToneOf(problem.Level), indent: 2);
         }

@@ -45,7 +45,7 @@ public static class Conditions
     public static readonly Condition NodeFinalityConflict = Add(new(
         "nodeFinalityConflict", Critical, "A client and OpSync have finalized different blocks at the same height.",
         "Look up that height on an independent node. If the client is wrong, restore it from a snapshot. If OpSync is wrong, "
-            + "run 'opsync nodes pause --all' and check the trusted source."));
+            + "run 'opsync nodes pause --all --for 24h' and check the trusted source."));
 
     public static readonly Condition NodeStalled = Add(new(
         "nodeStalled", Warning, "An observed client stalled. As a fallback, OpSync would have taken over.",

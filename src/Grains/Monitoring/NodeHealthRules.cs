@@ -63,7 +63,6 @@ internal static class NodeHealthRules
                         + "Either add it with 'opsync nodes add NAME --op-node URL', so that it receives the missing blocks, or "
                         + "stop it and set '--driver opsync' for this node. Also check the client's disk and CPU.",
                     GracePeriod = SlowDriverGracePeriod,
-                    IsDelay = true,
                 },
             NodeState.Syncing or NodeState.Standby or NodeState.Waiting when node is { Missing: 0, BlocksPerSecond: > 0 } => null,
             NodeState.Syncing or NodeState.Standby or NodeState.Waiting

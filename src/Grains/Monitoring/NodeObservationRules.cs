@@ -20,7 +20,11 @@ internal static class NodeObservationRules
             HealthFinding found =
                 Finding(Conditions.NodeStalled, text) with { Since = stall.At, GracePeriod = TimeSpan.Zero };
             if (stall.EndedAt is { } end)
-                found = found with { Until = end, Advice = node.IsSilent ? null : "The stall has ended." };
+            {
+                const string ended = "The stall has ended, so this incident resolves within seconds.";
+                found = found with { Until = end, Advice = node.IsSilent ? null : ended };
+            }
+
             yield return found;
         }
 

@@ -31,7 +31,7 @@ internal static class ObservationSummarizer
 
         int total = all.Count(n => n.ChainId == chainId);
         string chain = total < all.Length ? $" of chain {chainId}" : "";
-        string text = $"OpSync only observes {observed.Length} of {Plural.Of(total, "node")}{chain}.";
+        string text = $"Observe mode is on for {observed.Length} of {Plural.Of(total, "node")}{chain}.";
         if (clients.Length > 0)
             text += $" {DescribeStalls(stalls.Length, seconds)} {DescribeFinality(clients, confirming.Length, height)}";
         return new ObservationReport
@@ -54,7 +54,7 @@ internal static class ObservationSummarizer
     {
         if (stalls == 0) return "No stall that needed a takeover is on record.";
         string total = seconds < 120 ? $"{seconds} s" : $"{seconds / 60} min";
-        return $"It would have taken over in {Plural.Of(stalls, "stall")} ({total} in total) in the last 7 days.";
+        return $"OpSync would have taken over in {Plural.Of(stalls, "stall")} ({total} in total) in the last 7 days.";
     }
 
     private static string DescribeFinality(NodeReport[] clients, int confirming, ulong? height)

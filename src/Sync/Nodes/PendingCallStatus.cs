@@ -48,7 +48,10 @@ public static class PendingCallStatus
                 since),
             NodeStep.FindHeads => before with { Text = $"Checking the client's heads against L1 {time}." },
             _ when before.State is NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => before,
-            _ => new NodeStatus(NodeState.Unreachable, $"The node has not answered {time}.", since),
+            _ => new NodeStatus(
+                NodeState.Unreachable,
+                $"The latest poll of the node has been pending {time}. Check whether it hangs or its host is overloaded.",
+                since),
         };
     }
 

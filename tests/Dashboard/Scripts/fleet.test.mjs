@@ -36,6 +36,13 @@ test('Failing nodes come first even if the health status omits them, and folded 
   assert.equal(describeFolded(rows.slice(32)), '368 more, all healthy');
 });
 
+test('A node on standby whose head is too old is not folded away as healthy', () => {
+  const scene = scenes.large(now);
+  const lagging = { ...scene.nodes[0], state: 'standby', driver: 'observe', serving: 'behind', headAt: null, lag: 100 };
+  const [{ tone, label, isHealthy }] = rowsOf({ ...scene, nodes: [lagging], verdict: null });
+  assert.deepEqual([tone, label, isHealthy], ['busy', 'observed', false]);
+});
+
 test('The filter requires every word, in any column', () => {
   assert.deepEqual(names(filterRows(rowsOf(scenes.rollout(now)), ' 2.10  OP-mainnet')), ['op-01', 'op-03']);
   assert.equal(filterRows(rowsOf(scenes.large(now)), 'unreachable opsync-1').length, 10);

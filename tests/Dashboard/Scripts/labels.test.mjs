@@ -28,7 +28,7 @@ test('The header shows the health status, the highest severity, and how much of 
 });
 
 test('The header includes the results of observe mode, and an observed node is not labeled as standby', () => {
-  const observed = [{ text: 'OpSync only observes 1 of 1 node.' }];
+  const observed = [{ text: 'Observe mode is on for 1 of 1 node.' }];
   assert.equal(headline({ verdict: { ...verdict([]), observed }, nodes: [], chains: [] }, live).more, observed[0].text);
   assert.deepEqual(nodeState({ state: 'standby', driver: 'observe' }), ['good', 'observed']);
 });

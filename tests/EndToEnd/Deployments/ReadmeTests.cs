@@ -65,7 +65,7 @@ public sealed class ReadmeTests : IDisposable
         Process service = Start("up");
         await TestTime.UntilAsync(
             () => Opsync.RunAsync("status", "--gateway", $"http://{_listen}"),
-            static status => status.Output.Contains("only observes 3 of 3", StringComparison.Ordinal));
+            static status => status.Output.Contains("is on for 3 of 3", StringComparison.Ordinal));
         (await Opsync.RunBehindAsync(_launcher, FromReadme("nodes add .* any"))).ExpectExit(0);
         (await Opsync.RunBehindAsync(_launcher, FromReadme("nodes add .* opsync"))).ExpectExit(0);
         await UntilAsync(() => replica.Head >= chain.Head);

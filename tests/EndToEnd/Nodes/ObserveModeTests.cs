@@ -44,7 +44,7 @@ public sealed class ObserveModeTests
         await UntilAsync("/v1/incidents", static page => page["items"]!.AsArray().Any(
             static i => $"{i!["code"]} {i["node"]}" == "nodeStalled reth-2"));
         await TestTime.UntilAsync(
-            () => RunAsync("status"), static r => r.Output.Contains("only observes 3 of 3 nodes", StringComparison.Ordinal));
+            () => RunAsync("status"), static r => r.Output.Contains("is on for 3 of 3 nodes", StringComparison.Ordinal));
         string alive = await service.Http.GetStringAsync("/v1/nodes/reth-2/alive", Token);
         Assert.Contains("no restart", alive, StringComparison.Ordinal);
         Opsync.Result refused = await RunAsync("nodes", "add", "reth-2", "--driver", "any");

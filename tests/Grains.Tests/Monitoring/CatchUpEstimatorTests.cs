@@ -107,6 +107,17 @@ public sealed class CatchUpEstimatorTests
         Assert.Equal("Possible problem: No tip block was received yet.", CatchUpEstimator.Describe([Well], [unknown]));
     }
 
+    [Fact]
+    public void Node_whose_op_node_is_slower_than_the_chain_is_not_described_as_catching_up()
+    {
+        NodeReport node = NodeOf("a", NodeState.Standby) with { Head = new(100, default), Top = new(150, default) };
+        node = node with { LagSeconds = 100, BlocksPerSecond = 0.2 };
+
+        Assert.Equal(
+            "Possible problem: a: The node is 50 blocks behind, and its other driver is not catching up.",
+            CatchUpEstimator.Describe([Well with { Nodes = [node] }], [NodeHealthRules.Evaluate(node, isChainLate: false)!]));
+    }
+
     private static (string, HealthState, bool) Summarize(string? delay)
     {
         HealthSummary verdict = new() { Delay = delay };

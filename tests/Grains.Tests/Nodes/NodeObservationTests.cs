@@ -111,6 +111,21 @@ public sealed class NodeObservationTests
     }
 
     [Fact]
+    public void Ended_stall_is_described_as_resolving_and_counted_in_the_summary()
+    {
+        NodeReport driven = new() { Name = "a", ChainId = 10, Address = "", Kind = NodeKind.Engine };
+        NodeReport node = driven with { Name = "b", Driver = NodeSetup.Observe, Stall = new(7, Now.AddSeconds(-9), Now) };
+        IncidentTracker tracker = new(new HealthMonitorDocument());
+
+        Incident stall = Assert.Single(tracker.Update(NodeObservationRules.Evaluate(node, Now), Now, TimeSpan.Zero));
+
+        Assert.StartsWith(
+            "Observe mode is on for 1 of 2 nodes. OpSync would have taken over in 1 stall (9 s in total)",
+            ObservationSummarizer.Summarize([driven, node], [stall], Now)![0].Text, StringComparison.Ordinal);
+        Assert.Equal("The stall has ended, so this incident resolves within seconds.", stall.Advice);
+    }
+
+    [Fact]
     public void Summary_has_the_exact_duration_of_stalls_that_ended_between_two_evaluations()
     {
         IncidentTracker tracker = new(new HealthMonitorDocument());

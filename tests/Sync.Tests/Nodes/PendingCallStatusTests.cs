@@ -15,8 +15,8 @@ public sealed class PendingCallStatusTests
     {
         { new NodeStep.Push(459, 460, null), NodeState.Syncing, "blocks 459 to 460 for 12 s" },
         { new NodeStep.UpdateForkchoice(Block, null, null), NodeState.Syncing, "block 460 for 12 s" },
-        { new NodeStep.GetHeads(), NodeState.Unreachable, "not answered for 12 s" },
-        { new NodeStep.Compare(400), NodeState.Unreachable, "not answered for 12 s" },
+        { new NodeStep.GetHeads(), NodeState.Unreachable, "poll of the node has been pending for 12 s" },
+        { new NodeStep.Compare(400), NodeState.Unreachable, "poll of the node has been pending for 12 s" },
     };
 
     /// <summary>A frozen client must not keep being shown as at the tip.</summary>

@@ -37,7 +37,6 @@ const nodeStates = {
   refusing: ['bad', 'refusing'],
   stopped: ['bad', 'stopped'],
   paused: ['plain', 'paused'],
-  standby: ['good', 'standby'],
 };
 
 const chainStates = {
@@ -53,7 +52,10 @@ const withProblem = ([tone, word], problem) => [problem && isProblem(problem) ? 
 
 /** Returns the tone and label of a node's state; unknown states are shown as is. problem: its active problem, if any. */
 export function nodeState({ state, driver, serving, behind }, trouble) {
-  if (state === 'standby' && driver === 'observe') return withProblem(['good', 'observed'], trouble);
+  if (state === 'standby') {
+    return withProblem([serving === 'behind' ? 'busy' : 'good', driver === 'observe' ? 'observed' : 'standby'], trouble);
+  }
+
   if (state === 'waiting' && driver === 'observe' && behind > 0) return withProblem(['busy', 'stalled'], trouble);
   if (state === 'paused' && serving === 'unreachable') return withProblem(['plain', 'paused, unreachable'], trouble);
   return withProblem(nodeStates[state] ?? ['plain', words(state)], trouble);
