@@ -17,9 +17,10 @@ public static class Loop
     public static async Task RunPeriodicAsync(
         TimeSpan period, TimeProvider time, Func<CancellationToken, Task> work, Action<Exception> onError, CancellationToken stop)
     {
-        using PeriodicTimer timer = new(period, time);
         while (!stop.IsCancellationRequested)
         {
+            // A periodic timer would keep waking the process while long-running work waits.
+            Task next = Task.Delay(period, time, stop);
             try
             {
                 await work(stop).ConfigureAwait(false);
@@ -29,7 +30,6 @@ public static class Loop
                 if (!stop.IsCancellationRequested) onError(e);
             }
 
-            Task next = timer.WaitForNextTickAsync(stop).AsTask();
             await next.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

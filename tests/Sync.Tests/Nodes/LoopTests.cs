@@ -35,6 +35,21 @@ public sealed class LoopTests
     }
 
     [Fact]
+    public async Task Loop_keeps_no_timer_armed_while_long_running_work_waits()
+    {
+        FakeTime time = new();
+        using CancellationTokenSource stop = new();
+        Task loop = Loop.RunPeriodicAsync(
+            Pause, time, stopped => Task.Delay(Timeout.Infinite, stopped), static e => Assert.Fail($"{e}"), stop.Token);
+
+        time.Advance(Pause);
+
+        Assert.Equal(0, time.TimersArmed);
+        await stop.CancelAsync();
+        await loop;
+    }
+
+    [Fact]
     public async Task Loop_canceled_during_an_iteration_ends_without_reporting_an_error()
     {
         using CancellationTokenSource stop = new();
