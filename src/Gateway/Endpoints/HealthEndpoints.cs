@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Hosting;
+using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
@@ -122,7 +123,7 @@ internal static class HealthEndpoints
         call.Ignore();
         await call.WaitAsync(ChainResponseExpected, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         probes.HasCompatibleSilo = call.IsCompletedSuccessfully;
-        return call.Exception is { } e && UnavailableErrors.IsVersionMismatch(e) ? "older than this gateway; upgrade them" : null;
+        return call.Exception is { } e && TransientErrors.IsVersionMismatch(e) ? "older than this gateway; upgrade them" : null;
     }
 
     /// <summary>
@@ -168,7 +169,7 @@ internal static class HealthEndpoints
         {
             return $"no response within {timeout.TotalSeconds:F0} s";
         }
-        catch (Exception e) when (UnavailableErrors.Is(e) || e is InvalidOperationException or ArgumentException)
+        catch (Exception e) when (TransientErrors.IsTransient(e) || e is InvalidOperationException or ArgumentException)
         {
             return "failed; see the log";
         }

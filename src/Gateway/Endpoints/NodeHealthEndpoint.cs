@@ -2,6 +2,7 @@ using System.ComponentModel.DataAnnotations;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using OpSync.Contracts;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
@@ -65,7 +66,7 @@ internal static class NodeHealthEndpoint
         {
             return await check;
         }
-        catch (Exception e) when (UnavailableErrors.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             return ToResult(true, ServingPolicy.Verdict(ServingStatus.Unknown).Reason);
         }

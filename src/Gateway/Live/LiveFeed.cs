@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using OpSync.Gateway.Problems;
+using OpSync.Contracts;
 
 namespace OpSync.Gateway.Live;
 
@@ -30,7 +30,7 @@ internal sealed class LiveFeed(LiveSubject subject, string epoch, LiveSource sou
                 {
                     await source.ReadAsync(subject, Log);
                 }
-                catch (Exception e) when (UnavailableErrors.Is(e))
+                catch (Exception e) when (TransientErrors.IsTransient(e))
                 {
                     Gateway.Log.FeedFailed(log, subject.ToString(), subject.ChainId, subject.RangeId, e);
                 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Serving;
 
@@ -51,7 +52,7 @@ internal sealed class OutageMonitor(
             await call().WaitAsync(ProbeTimeout, time);
             return true;
         }
-        catch (Exception e) when (UnavailableErrors.Is(e) || e is InvalidOperationException)
+        catch (Exception e) when (TransientErrors.IsTransient(e) || e is InvalidOperationException)
         {
             return false;
         }

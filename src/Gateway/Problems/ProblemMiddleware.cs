@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Problems;
@@ -25,7 +26,7 @@ internal sealed class ProblemMiddleware(
             await Problem.WriteAsync(context, e.StatusCode, Problem.CodeOf(e.StatusCode), BadRequestText.Of(context.Request, e));
             return;
         }
-        catch (Exception e) when (UnavailableErrors.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             if (e is not OutageException) Log.Unavailable(log, context.Request.Path, e);
             await FailAsync(

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
@@ -104,7 +105,7 @@ internal sealed class ChainViewCache(
         {
             return await part.ReadAsync(call) is { StaleFor: null } current ? current.Value : null;
         }
-        catch (Exception e) when (UnavailableErrors.Is(e) || e is ArgumentException)
+        catch (Exception e) when (TransientErrors.IsTransient(e) || e is ArgumentException)
         {
             return null;   // Orleans throws an ArgumentException for a grain that older silos do not have
         }

@@ -1,3 +1,4 @@
+using OpSync.Contracts;
 using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Views;
@@ -32,7 +33,7 @@ internal sealed class LastKnown<T>(TimeProvider time, TimeSpan timeout, TimeSpan
         {
             return new Reading<T>(await pending.WaitAsync(wait, time));
         }
-        catch (Exception e) when (UnavailableErrors.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             _isFailing = true;
             if (_last is not { } last) throw;

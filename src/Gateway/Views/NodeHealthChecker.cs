@@ -1,7 +1,7 @@
 using System.Globalization;
+using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
-using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Views;
 
@@ -85,7 +85,7 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
 
             return new Observed(report, staleFor, IsFromPair: false);
         }
-        catch (Exception e) when (UnavailableErrors.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             return null;
         }

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
-using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Views;
 
@@ -41,7 +41,7 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
             (RollingRestartReport fleet, TimeSpan? staleFor) = await _fleet.GetAsync(() => grains.GetFleet().GetReport());
             return staleFor > RollingRestartAgeMax ? new RollingRestartReport { Drained = fleet.Drained } : fleet;
         }
-        catch (Exception e) when (UnavailableErrors.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             return null;
         }
@@ -59,14 +59,14 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
         {
             return node.IsStuck && await grains.GetFleet().MustRestart(node.Name);
         }
-        catch (Exception e) when (UnavailableErrors.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             return false;
         }
     }
 
     /// <summary>Returns a node's report, which is null if there is no such node.</summary>
-    /// <exception cref="TimeoutException">There is no recent report. See also <see cref="UnavailableErrors"/>.</exception>
+    /// <exception cref="TimeoutException">There is no recent report. See also <see cref="TransientErrors"/>.</exception>
     public async Task<Reading<NodeReport?>> FindAsync(string name)
     {
         Reading<NodeReport?>? own = null;
@@ -75,7 +75,7 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
             own = await FindInGrainAsync(name);
             if (own is { StaleFor: null } current) return current;
         }
-        catch (Exception e) when (UnavailableErrors.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             // Another silo may still reach the node.
         }
@@ -95,7 +95,7 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
             Reading<NodeReport?> polled = await entry.GetAsync(() => NextReader().Read(name));
             return polled.Value is null || polled.StaleFor > ReportAgeMax ? null : polled;
         }
-        catch (Exception e) when (UnavailableErrors.Is(e) || e is ArgumentException)
+        catch (Exception e) when (TransientErrors.IsTransient(e) || e is ArgumentException)
         {
             return null;   // older silos do not have this grain
         }
@@ -111,7 +111,7 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
             return staleFor > PairReportAgeMax
                 ? null : nodes?.FirstOrDefault(n => n.Name == node.Name && n.ChainId == node.ChainId);
         }
-        catch (Exception e) when (UnavailableErrors.Is(e) || e is ArgumentException)
+        catch (Exception e) when (TransientErrors.IsTransient(e) || e is ArgumentException)
         {
             return null;   // older silos do not have this grain
         }

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Documents;
 using OpSync.Grains.Ranges;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Heads.ForkChoice;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Heads;
-using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
 
 namespace OpSync.Grains.Nodes;

@@ -1,3 +1,4 @@
+using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;

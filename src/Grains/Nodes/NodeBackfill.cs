@@ -1,5 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Ranges;
 using OpSync.Grains.Documents;
 using OpSync.Grains.Ranges;

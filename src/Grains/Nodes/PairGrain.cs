@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;

@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Peers;
-using OpSync.Grains.Documents;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 

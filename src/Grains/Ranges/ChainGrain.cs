@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;

@@ -1,7 +1,7 @@
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Documents;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Ranges;

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Receipts;
-using OpSync.Grains.Documents;
 using OpSync.Sync.Storing;
 using Orleans.Concurrency;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
-using OpSync.Grains.Documents;
 using OpSync.Grains.Nodes;
 using OpSync.Silo.Hosting;
 

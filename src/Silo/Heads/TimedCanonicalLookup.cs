@@ -1,4 +1,4 @@
-using OpSync.Grains.Documents;
+using OpSync.Contracts;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Heads;

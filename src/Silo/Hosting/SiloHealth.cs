@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using OpSync.Contracts;
 using OpSync.Contracts.Serving;
-using OpSync.Grains.Documents;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Peers;
 

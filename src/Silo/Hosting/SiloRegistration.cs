@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Documents;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Peers;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using OpSync.Codec.OpStack;
-using OpSync.Grains.Documents;
+using OpSync.Contracts;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Storing;
 

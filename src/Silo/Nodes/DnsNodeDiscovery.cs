@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
-using OpSync.Grains.Documents;
 using OpSync.Sync.Nodes;
 
 namespace OpSync.Silo.Nodes;
@@ -129,7 +129,7 @@ internal sealed class DnsNodeDiscovery(
     {
         if (await IsAddedByCommandAsync(node).ConfigureAwait(false)) return;
         if (!await grains.GetNodeRegistry().Add(node).ConfigureAwait(false))
-            throw new InvalidOperationException($"There are {INodeRegistryGrain.NodesMax} nodes already.");
+            throw new IOException($"There are {INodeRegistryGrain.NodesMax} nodes already.");
         await grains.GetNode(node).Configure(setup).ConfigureAwait(false);
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Endpoints;
@@ -37,7 +38,7 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
         {
             await change();
         }
-        catch (Exception e) when (UnavailableErrors.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             throw new RpcException(RpcError.Internal with { Message = $"The service is unavailable. {Problem.OutcomeUnknown}" });
         }

@@ -1,0 +1,26 @@
+using OpSync.Contracts;
+using OpSync.Contracts.Serving;
+using OpSync.SiloKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Hosting;
+
+/// <summary>Which exceptions count as an outage, and are therefore retried without an error in the log.</summary>
+public sealed class TransientErrorsTests
+{
+    [Fact]
+    public void Invalid_operation_of_a_bug_is_not_transient() =>
+        Assert.False(TransientErrors.IsTransient(Assert.Throws<InvalidOperationException>(static () => new Queue<int>().Peek())));
+
+    [Fact]
+    public async Task Call_to_a_silo_that_lacks_the_chain_is_transient()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync();
+        world.ExpectFaults();
+
+        Exception lacking = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => world.Grains.GetReader(TestChain.Id + 1).GetHead());
+
+        Assert.True(TransientErrors.IsTransient(lacking));
+    }
+}
