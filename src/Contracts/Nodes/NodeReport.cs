@@ -181,6 +181,9 @@ public sealed record NodeReport
     /// <summary>True if the node is in observe mode.</summary>
     [JsonIgnore] public bool IsObserved => Driver == NodeSetup.Observe;
 
+    /// <summary>Changes whenever the node's settings may have changed. Null from a silo of 0.3.0 or older.</summary>
+    [Id(130), JsonIgnore] public Guid? SettingsRevision { get; init; }
+
     /// <summary>The latest stall of an observed client; or null.</summary>
     [Id(100), JsonIgnore] public NodeStallReport? Stall { get; init; }
 

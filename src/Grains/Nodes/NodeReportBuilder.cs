@@ -31,6 +31,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             Kind = Settings.Kind,
             Address = new Uri(Settings.Url).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped),
             Silo = silo.Placement.SiloName,
+            SettingsRevision = session.SettingsRevision,
             Driver = Settings.ToSetup().Driver,
             SyncMode = Settings.SyncMode,
             HasStartupGrace = Settings.HasStartupGrace,

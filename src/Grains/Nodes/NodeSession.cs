@@ -37,6 +37,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     /// <summary>The settings and pauses in effect. A command's changes appear here once they are stored.</summary>
     public NodeDocument Settings { get; private set; } = new();
 
+    /// <inheritdoc cref="NodeReport.SettingsRevision"/>
+    public Guid SettingsRevision { get; private set; }
+
     /// <summary>When <see cref="Settings"/> took effect.</summary>
     public Instant StartedAt { get; private set; }
 
@@ -105,6 +108,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         if (settings.RpcHistory != Rpc.History) Rpc = new RpcPortMonitor(silo, settings.RpcHistory);
         if (settings.Url != Settings.Url || settings.ChainId != ChainId) _finality = new NodeFinalityMonitor(silo);
         Settings = settings;
+        SettingsRevision = Guid.NewGuid();
         StartedAt = Now;
         _progress = settings.ToProgress();
         _stop = new CancellationTokenSource();
@@ -223,13 +227,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 IsKeptSafe = FollowDistance?.Rank > TrustRank.Signed,
                 Spread = Spread,
             };
-            if (_monitoring.IsCompleted)
-            {
-                _monitoring = Task.WhenAll(
-                    MonitorAsync(PollRpcAsync, stop), MonitorAsync(CheckBranchAsync, stop),
-                    MonitorAsync(CheckFinalityAsync, stop));
-            }
-
+            if (_monitoring.IsCompleted) _monitoring = MonitorAsync([PollRpcAsync, CheckBranchAsync, CheckFinalityAsync], stop);
             await _runner.RunAsync(stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -243,22 +241,36 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         }
     }
 
-    /// <summary>Repeats a check on the grain's scheduler, which <see cref="Loop"/> would leave.</summary>
-    private async Task MonitorAsync(Func<CancellationToken, Task> check, CancellationToken stop)
+    /// <summary>
+    /// Repeats checks on the grain's scheduler, which <see cref="Loop"/> would leave. They share one timer, and a slow check
+    /// delays only its own next run.
+    /// </summary>
+    private async Task MonitorAsync(Func<CancellationToken, Task>[] checks, CancellationToken stop)
     {
+        Task[] runs = Array.ConvertAll(checks, static _ => Task.CompletedTask);
         while (!stop.IsCancellationRequested)
         {
-            try
+            for (int i = 0; i < checks.Length; i++)
             {
-                await check(stop);
-            }
-            catch (Exception e)
-            {
-                if (!stop.IsCancellationRequested) Log.CallFailed(log, $"node {name}", e);
+                if (runs[i].IsCompleted) runs[i] = CheckAsync(checks[i], stop);
             }
 
             await Task.Delay(MonitorInterval, silo.Time, stop)
                 .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await Task.WhenAll(runs);
+    }
+
+    private async Task CheckAsync(Func<CancellationToken, Task> check, CancellationToken stop)
+    {
+        try
+        {
+            await check(stop);
+        }
+        catch (Exception e)
+        {
+            if (!stop.IsCancellationRequested) Log.CallFailed(log, $"node {name}", e);
         }
     }
 

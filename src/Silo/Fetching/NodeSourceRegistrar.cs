@@ -48,8 +48,8 @@ internal sealed class NodeSourceRegistrar(
         {
             ChainReport chain = await grains.GetChain(chainId).GetReport().ConfigureAwait(false);
             transport.SetBlocked(chainId, chain.BannedPeerIds);
-            PeerKey[] listed = [.. chain.SourceIds.Where(NodeSourceKey.Is).Select(static id => new PeerKey(id))];
-            isAnyListed |= listed.Length > 0;
+            HashSet<PeerKey> listed = [.. chain.SourceIds.Where(NodeSourceKey.Is).Select(static id => new PeerKey(id))];
+            isAnyListed |= listed.Count > 0;
             IEnumerable<PeerKey> keys = listed.Union(transport.Keys).Except(failed);
             await Task.WhenAll(keys.Select(key => TryAsync(RegisterAsync(chain, key, listed.Contains(key)))))
                 .ConfigureAwait(false);
@@ -72,10 +72,9 @@ internal sealed class NodeSourceRegistrar(
         PeerKey key = NodeSourceKey.Of(name);
         INodeGrain node = grains.GetNode(name);
         NodeReport? report = await node.GetReport().ConfigureAwait(false);
-        NodeOverrides? settings = report is null ? null : await node.GetOverrides().ConfigureAwait(false);
-        if (settings is not null) snapshots.Set(settings.Setup, report!);
-        if (!options.CurrentValue.IsOn || settings?.Setup is not { Kind: NodeKind.Engine } setup
-            || chains.Find(setup.ChainId) is null)
+        NodeSetup? setup = report is null ? null : await ReadSetupAsync(node, report).ConfigureAwait(false);
+        if (setup is not null) snapshots.Set(setup, report!);
+        if (!options.CurrentValue.IsOn || setup is not { Kind: NodeKind.Engine } || chains.Find(setup.ChainId) is null)
         {
             transport.Remove(key);
             return;
@@ -94,6 +93,18 @@ internal sealed class NodeSourceRegistrar(
         {
             Age = () => time.GetElapsedTime(takenAt),
         });
+    }
+
+    /// <summary>Requests the settings only after a change, because they contain the node's JWT secret.</summary>
+    private async Task<NodeSetup?> ReadSetupAsync(INodeGrain node, NodeReport report)
+    {
+        if (report.SettingsRevision is { } revision && snapshots.Find(report.Name) is var (setup, last)
+            && last.SettingsRevision == revision)
+        {
+            return setup;
+        }
+
+        return (await node.GetOverrides().ConfigureAwait(false))?.Setup;
     }
 
     /// <summary>Adds a node to a chain's data sources, or removes it if it no longer belongs to that chain.</summary>
