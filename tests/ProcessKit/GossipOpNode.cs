@@ -66,8 +66,14 @@ internal sealed class GossipOpNode : IGossipHandler, ISwarmObserver, IAsyncDispo
     }
 
     /// <summary>Signs and gossips a payload. Peers reject one that is older than a minute.</summary>
-    public async Task PublishAsync(PayloadVersion version, byte[] ssz) => await _gossip.PublishAsync(
-        BlockTopic.Name(_chainId, version), SampleSequencer.Pack(_key.Sign(ssz), ssz), CancellationToken.None);
+    public Task PublishAsync(PayloadVersion version, byte[] ssz) => Prepare(version, ssz)();
+
+    /// <summary>Signs a payload, and returns the action that gossips it.</summary>
+    public Func<Task> Prepare(PayloadVersion version, byte[] ssz)
+    {
+        byte[] message = SampleSequencer.Pack(_key.Sign(ssz), ssz);
+        return async () => await _gossip.PublishAsync(BlockTopic.Name(_chainId, version), message, CancellationToken.None);
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -129,6 +129,13 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         BlockRange range, TrustRank rankMin, int countMax, long bytesMax, CancellationToken cancellationToken) =>
         Alive().ReadAsync(range, rankMin, countMax, bytesMax, cancellationToken);
 
+    public async ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(
+        BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
+    {
+        await BeforeLookup;
+        return await Alive().ReadLinksAsync(range, rankMin, cancellationToken);
+    }
+
     public ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         inner.ReadHeadersAsync(from, rankMin, countMax, cancellationToken);

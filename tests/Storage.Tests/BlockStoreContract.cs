@@ -76,6 +76,20 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Links_are_read_upward_until_a_gap_or_a_lower_rank()
+    {
+        await Store.AppendAsync([.. Chain.Items(3, 6), .. Chain.Items(8, 9)], Token);
+
+        Assert.Equal(
+            [Chain.Block(4).Link, Chain.Block(5).Link, Chain.Block(6).Link],
+            await Store.ReadLinksAsync(new BlockRange(4, 9), TrustRank.Signed, Token));
+        Assert.Equal([Chain.Block(8).Link], await Store.ReadLinksAsync(new BlockRange(8, 8), TrustRank.Signed, Token));
+        Assert.Empty(await Store.ReadLinksAsync(new BlockRange(7, 9), TrustRank.Signed, Token));
+        Assert.Empty(await Store.ReadLinksAsync(new BlockRange(3, 6), TrustRank.Finalized, Token));
+        Assert.Empty(await Store.ReadLinksAsync(new BlockRange(ulong.MaxValue, ulong.MaxValue), TrustRank.Signed, Token));
+    }
+
+    [Fact]
     public async Task Headers_are_read_downward_until_a_block_or_its_header_is_missing()
     {
         AppendItem[] items = Chain.Items(3, 9);

@@ -75,6 +75,9 @@ public sealed class ScriptedEngine : IAsyncDisposable
     /// <summary>True to hang on every new payload while responding to all other calls.</summary>
     public bool IsStuck { get; set; }
 
+    /// <summary>Payloads are executed only once this task has completed.</summary>
+    public Task Start { get; init; } = Task.CompletedTask;
+
     /// <summary>True once a call hangs because of <see cref="IsStuck"/>.</summary>
     public bool HasStuckCall { get; private set; }
 
@@ -196,10 +199,10 @@ public sealed class ScriptedEngine : IAsyncDisposable
         }
 
         string method = call.RootElement.GetProperty("method").GetString()!;
-        if (IsStuck && method.StartsWith("engine_newPayload", StringComparison.Ordinal))
+        if ((IsStuck || !Start.IsCompleted) && method.StartsWith("engine_newPayload", StringComparison.Ordinal))
         {
             HasStuckCall = true;
-            await Task.Delay(Timeout.Infinite, _end.Token);
+            await (IsStuck ? Task.Delay(Timeout.Infinite, _end.Token) : Start.WaitAsync(_end.Token));
         }
 
         lock (_lock) return Encoding.UTF8.GetBytes(Answer(call.RootElement));

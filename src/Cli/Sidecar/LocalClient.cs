@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text;
 using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
@@ -51,5 +50,5 @@ internal sealed class LocalClient(JsonRpcClient rpc, Uri url)
 
     private Task<(JsonElement Result, CallProblem? Problem)> CallAsync(
         string method, string parameters, JsonValueKind kind, CancellationToken cancellationToken) => rpc.CallAsync(
-        _endpoint, Encoding.UTF8.GetBytes(JsonRpcClient.Write(method, parameters)), kind, Timeout, cancellationToken);
+        _endpoint, RequestBody.Of(JsonRpcClient.Write(method, parameters)), kind, Timeout, cancellationToken);
 }

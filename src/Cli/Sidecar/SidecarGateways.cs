@@ -54,7 +54,7 @@ internal sealed class SidecarGateways
     /// <summary>Calls a JSON-RPC method that returns an object; null if it fails on all gateways.</summary>
     public async Task<JsonElement?> CallAsync(ulong chain, string method, string parameters, CancellationToken cancellationToken)
     {
-        byte[] body = Encoding.UTF8.GetBytes(JsonRpcClient.Write(method, parameters));
+        RequestBody body = RequestBody.Of(JsonRpcClient.Write(method, parameters));
         (string, string)[] headers = _settings.Token is { } token ? [("Authorization", $"Bearer {token}")] : [];
         var all = await Task.WhenAll(
             from gateway in _settings.Gateways

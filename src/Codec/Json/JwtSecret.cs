@@ -10,6 +10,7 @@ public sealed class JwtSecret
     public const int Size = 32;
 
     private readonly byte[] _bytes;
+    private volatile Authorization? _latest;
 
     /// <summary>A secret of <see cref="Size"/> bytes.</summary>
     public JwtSecret(ReadOnlySpan<byte> bytes)
@@ -28,4 +29,16 @@ public sealed class JwtSecret
         secret = Hex.TryDecodeExact(text, bytes) ? new JwtSecret(bytes) : null;
         return secret is not null;
     }
+
+    /// <summary>Returns an Authorization header value with a token issued now. All tokens of one second are equal.</summary>
+    public string AuthorizeAt(DateTimeOffset now)
+    {
+        long second = now.ToUnixTimeSeconds();
+        if (_latest is { } latest && latest.Second == second) return latest.Value;
+        string value = "Bearer " + JsonWebToken.Create(this, now);
+        _latest = new Authorization(second, value);
+        return value;
+    }
+
+    private sealed record Authorization(long Second, string Value);
 }

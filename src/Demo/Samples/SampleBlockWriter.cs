@@ -29,6 +29,7 @@ internal sealed class SampleBlockWriter
         _version = ForkSchedule.FromGenesis(options.Fork).VersionAt(options.GenesisTime);
         (_sszTarget, _transactionCount) = options.Profile switch
         {
+            _ when options.BlockBytes is { } bytes => (bytes, bytes / 500),
             SampleProfile.Default => (30_000, 60),
             SampleProfile.Small => (1_000, 2),
             SampleProfile.Huge => (1_000_000, 500),

@@ -14,6 +14,9 @@ public sealed record SampleChainOptions
 
     public SampleProfile Profile { get; init; }
 
+    /// <summary>Size of each block's SSZ, with a transaction per 500 bytes. Null for the size of <see cref="Profile"/>.</summary>
+    public int? BlockBytes { get; init; }
+
     /// <summary>The latest fork; it and all earlier ones are active from genesis.</summary>
     public Fork Fork { get; init; } = Fork.Isthmus;
 

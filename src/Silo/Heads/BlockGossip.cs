@@ -47,7 +47,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
 
     public BlockGossip(
         SiloSettings settings, ChainRegistry chains, SignerDirectory signers, IGrainFactory grains, IByteBudget budget,
-        IStoreQueue writer, RecentPayloadCache payloads,
+        IStoreQueue writer, TipBufferRegistry tips,
         SwarmEventDispatcher signal, SignedBlockFetcher signed, ClusterPeerIds silos,
         ClockSkewMonitor clock, TimeProvider time, ILogger<BlockGossip> log)
     {
@@ -61,7 +61,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         _clock = clock;
         _silos = silos;
         _chains = chains.Chains.Where(static c => c.Options.Following.IsOn)
-            .Select(c => new ChainGossip(c, signers, budget, writer, payloads, Penalize, time))
+            .Select(c => new ChainGossip(c, signers, budget, writer, tips, Penalize, time))
             .ToFrozenDictionary(static c => c.ChainId);
         _byTopic = _chains.Values.SelectMany(static c => c.Topics.Select(t => (t, c))).ToFrozenDictionary(
             static p => p.t, static p => p.c);

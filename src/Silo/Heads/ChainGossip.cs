@@ -22,7 +22,7 @@ namespace OpSync.Silo.Heads;
 /// </code>
 /// </remarks>
 internal sealed class ChainGossip(
-    ServedChain chain, SignerDirectory signers, IByteBudget budget, IStoreQueue writer, RecentPayloadCache payloads,
+    ServedChain chain, SignerDirectory signers, IByteBudget budget, IStoreQueue writer, TipBufferRegistry tips,
     Action<PeerId, ulong> penalize, TimeProvider time)
 {
     /// <summary>
@@ -141,7 +141,7 @@ internal sealed class ChainGossip(
     /// <returns>False if the block is not known to link to the chain. It is hidden until fork choice selects it.</returns>
     public async ValueTask<bool> ImportAsync(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from = null)
     {
-        payloads.OnSignedBlock(chain.Spec, stored);
+        tips.OnSignedBlock(chain.Spec, stored);
         long sequence = Interlocked.Increment(ref _importCount);
         bool isLinked = _links.TryAccept(block, out long version)
             || _links.TryAcceptAbove(block, await _canonical.FindAsync(block.Id.Number - 1).ConfigureAwait(false), version);

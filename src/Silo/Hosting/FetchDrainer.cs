@@ -1,4 +1,5 @@
 using OpSync.Silo.Fetching;
+using OpSync.Silo.Nodes;
 using OpSync.Silo.Peers;
 using OpSync.Sync.Fetching;
 
@@ -15,7 +16,8 @@ namespace OpSync.Silo.Hosting;
 /// Steps 2 to 4 each have a timeout.
 /// </remarks>
 internal sealed class FetchDrainer(
-    PeerLinks links, PeerRequestSender sender, Verifier verifier, FetchReporter reports, IByteBudget budget, TimeProvider time)
+    PeerLinks links, PeerRequestSender sender, Verifier verifier, FetchReporter reports, IByteBudget budget,
+    PayloadCallCache payloadCalls, TimeProvider time)
 {
     /// <summary>Maximum wait for responses at shutdown, including retries with another peer.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(3);
@@ -41,6 +43,9 @@ internal sealed class FetchDrainer(
     /// <summary>Interval for polling the in-flight requests and the budget usage.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>The budget usage without the calls for nodes, which need no draining.</summary>
+    private long FetchedBytes => budget.Used - payloadCalls.ReservedBytes;
+
     public async Task DrainAsync(CancellationToken cancellationToken)
     {
         links.Close();
@@ -59,13 +64,13 @@ internal sealed class FetchDrainer(
     {
         long started = time.GetTimestamp();
         long changedAt = started;
-        (int Open, long Used) last = (sender.Open, budget.Used);
+        (int Open, long Used) last = (sender.Open, FetchedBytes);
         while (last != (0, 0) && (last.Open > 0 || time.GetElapsedTime(changedAt) < DrainQuietPeriod)
             && time.GetElapsedTime(started) < DrainTimeout
             && !cancellationToken.IsCancellationRequested)
         {
             await Task.Delay(PollInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if ((sender.Open, budget.Used) is var now && now == last) continue;
+            if ((sender.Open, FetchedBytes) is var now && now == last) continue;
             last = now;
             changedAt = time.GetTimestamp();
         }
@@ -86,13 +91,13 @@ internal sealed class FetchDrainer(
     {
         long started = time.GetTimestamp();
         long changedAt = started;
-        long used = budget.Used;
+        long used = FetchedBytes;
         while (used > 0 && time.GetElapsedTime(changedAt) < SettledAfter
             && time.GetElapsedTime(started) < SettleMax && !cancellationToken.IsCancellationRequested)
         {
             await Task.Delay(PollInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (budget.Used == used) continue;
-            used = budget.Used;
+            if (FetchedBytes == used) continue;
+            used = FetchedBytes;
             changedAt = time.GetTimestamp();
         }
     }

@@ -124,7 +124,8 @@ public static class SiloHosting
         services.AddSingleton<PeerLinks>();
         services.AddSingleton<IPeerLinks>(s => s.GetRequiredService<PeerLinks>());
         services.AddSingleton<IPeerRequestSender>(s => s.GetRequiredService<PeerLinks>());
-        services.AddSingleton<RecentPayloadCache>();
+        services.AddSingleton<TipBufferRegistry>();
+        services.AddSingleton<PayloadCallCache>();
         services.AddSingleton<INodeLinks, NodeLinks>();
         services.AddSingleton<LostBlockFetcher>();
         services.AddSingleton<SyncTargetWatcher>();

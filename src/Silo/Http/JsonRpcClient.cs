@@ -44,14 +44,14 @@ internal sealed class JsonRpcClient(
     /// <returns>The result or the error.</returns>
     public Task<(JsonElement Result, CallProblem? Problem)> CallAsync(
         SourceEndpoint endpoint, string method, string parameters, JsonValueKind kind, CancellationToken cancellationToken) =>
-        CallAsync(endpoint, Encoding.UTF8.GetBytes(Write(method, parameters)), kind, Timeout, cancellationToken);
+        CallAsync(endpoint, RequestBody.Of(Write(method, parameters)), kind, Timeout, cancellationToken);
 
     /// <summary>Sends one serialized call and returns its result.</summary>
     /// <param name="body">The JSON to send.</param>
     /// <param name="kind">The expected JSON kind of the result.</param>
-    /// <param name="timeout">The response timeout.</param>
+    /// <param name="timeout">The response timeout; may be infinite.</param>
     public async Task<(JsonElement Result, CallProblem? Problem)> CallAsync(
-        SourceEndpoint endpoint, ReadOnlyMemory<byte> body, JsonValueKind kind, TimeSpan timeout,
+        SourceEndpoint endpoint, RequestBody body, JsonValueKind kind, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
         (UntrustedJsonDocument? reply, CallProblem? problem) = await SendAsync(
@@ -66,29 +66,29 @@ internal sealed class JsonRpcClient(
     /// <returns>The response, which the caller disposes, or the error.</returns>
     public Task<(UntrustedJsonDocument? Answer, CallProblem? Problem)> SendAsync(
         SourceEndpoint endpoint, string body, int bytesMax, IReadBudget? budget, CancellationToken cancellationToken) =>
-        SendAsync(endpoint, Encoding.UTF8.GetBytes(body), bytesMax, budget, Timeout, cancellationToken);
+        SendAsync(endpoint, RequestBody.Of(body), bytesMax, budget, Timeout, cancellationToken);
 
     private async Task<(UntrustedJsonDocument? Answer, CallProblem? Problem)> SendAsync(
-        SourceEndpoint endpoint, ReadOnlyMemory<byte> body, int bytesMax, IReadBudget? budget, TimeSpan timeout,
+        SourceEndpoint endpoint, RequestBody body, int bytesMax, IReadBudget? budget, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
         Redactor.Register(endpoint.Url);   // the server may repeat it in an error, and not all URLs come from the configuration
-        using CancellationTokenSource deadline = new(timeout, time);
-        using CancellationTokenRegistration link =
-            cancellationToken.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), deadline);
+        using CancellationTokenSource? deadline =
+            timeout == System.Threading.Timeout.InfiniteTimeSpan ? null : new(timeout, time);
+        using CancellationTokenRegistration link = deadline is null
+            ? default
+            : cancellationToken.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), deadline);
+        CancellationToken end = deadline?.Token ?? cancellationToken;
         try
         {
             if (endpoint.Url.Scheme is "ws" or "wss")
             {
                 UntrustedJsonDocument reply = await _sockets.CallAsync(
-                    _http, endpoint, HeadersOf(endpoint), body, ParseAsync, deadline.Token).ConfigureAwait(false);
+                    _http, endpoint, HeadersOf(endpoint), body, ParseAsync, end).ConfigureAwait(false);
                 return (reply, null);
             }
 
-            using HttpRequestMessage request = new(HttpMethod.Post, endpoint.Url)
-            {
-                Content = new ReadOnlyMemoryContent(body),
-            };
+            using HttpRequestMessage request = new(HttpMethod.Post, endpoint.Url) { Content = body.ToContent() };
             request.Content.Headers.TryAddWithoutValidation("Content-Type", "application/json");
             foreach ((string name, string value) in HeadersOf(endpoint))
             {
@@ -96,25 +96,25 @@ internal sealed class JsonRpcClient(
                 request.Headers.TryAddWithoutValidation(name, value);
             }
 
-            using HttpResponseMessage response = await _http.SendAsync(request, deadline.Token).ConfigureAwait(false);
+            using HttpResponseMessage response = await _http.SendAsync(request, end).ConfigureAwait(false);
             await using Stream content = Decompress(
-                response.Content, await response.Content.ReadAsStreamAsync(deadline.Token).ConfigureAwait(false));
+                response.Content, await response.Content.ReadAsStreamAsync(end).ConfigureAwait(false));
             return response.IsSuccessStatusCode
                 ? (await ParseAsync(content).ConfigureAwait(false), null)
-                : (null, await ReadHttpErrorAsync(response, content, deadline.Token).ConfigureAwait(false));
+                : (null, await ReadHttpErrorAsync(response, content, end).ConfigureAwait(false));
         }
         catch (Exception e) when (
             e is HttpRequestException or WebSocketException or JsonException or IOException or InvalidDataException
                     or OperationCanceledException)
         {
             cancellationToken.ThrowIfCancellationRequested();   // even if the call failed at the same time
-            return (null, deadline.IsCancellationRequested
+            return (null, end.IsCancellationRequested
                 ? new CallProblem($"no response within {timeout.TotalSeconds:0} s", e.Message, CallFault.Timeout)
                 : Explain(e));
         }
 
         Task<UntrustedJsonDocument> ParseAsync(Stream content) =>
-            UntrustedJsonDocument.ReadAsync(content, bytesMax, budget, deadline.Token);
+            UntrustedJsonDocument.ReadAsync(content, bytesMax, budget, end);
     }
 
     /// <summary>Calls <c>eth_subscribe</c> on a dedicated WebSocket, and reads the notifications.</summary>

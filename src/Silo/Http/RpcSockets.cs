@@ -21,7 +21,7 @@ internal sealed class RpcSockets(TimeProvider time) : IDisposable
     /// <param name="cancellationToken">Cancels the call and closes its socket.</param>
     public async Task<T> CallAsync<T>(
         HttpMessageInvoker http, SourceEndpoint endpoint, IEnumerable<(string Name, string Value)> headers,
-        ReadOnlyMemory<byte> body, Func<Stream, Task<T>> read, CancellationToken cancellationToken)
+        RequestBody body, Func<Stream, Task<T>> read, CancellationToken cancellationToken)
     {
         var idle = _idle.GetOrAdd(endpoint.Url, static _ => []);
         while (idle.TryTake(out (ClientWebSocket Socket, long OpenedAt) used))
@@ -75,14 +75,14 @@ internal sealed class RpcSockets(TimeProvider time) : IDisposable
     }
 
     private static async Task<T> CallAsync<T>(
-        (ClientWebSocket Socket, long OpenedAt) open, ConcurrentBag<(ClientWebSocket, long)> idle, ReadOnlyMemory<byte> body,
+        (ClientWebSocket Socket, long OpenedAt) open, ConcurrentBag<(ClientWebSocket, long)> idle, RequestBody body,
         Func<Stream, Task<T>> read, CancellationToken cancellationToken)
     {
         ClientWebSocket socket = open.Socket;
         bool isFullyRead = false;
         try
         {
-            await socket.SendAsync(body, WebSocketMessageType.Text, endOfMessage: true, cancellationToken).ConfigureAwait(false);
+            await body.WriteAsync(SendAsync, cancellationToken).ConfigureAwait(false);
             await using Stream response = WebSocketStream.CreateReadableMessageStream(socket);
             T result = await read(response).ConfigureAwait(false);
             isFullyRead = true;
@@ -99,5 +99,8 @@ internal sealed class RpcSockets(TimeProvider time) : IDisposable
             if (isFullyRead && socket.State == WebSocketState.Open) idle.Add(open);
             else socket.Dispose();
         }
+
+        ValueTask SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken token) =>
+            socket.SendAsync(bytes, WebSocketMessageType.Text, endOfMessage: true, token);
     }
 }

@@ -4,24 +4,40 @@ using OpSync.Sync.Storing;
 namespace OpSync.Silo.Nodes;
 
 /// <summary>
-/// Reads canonical entries for all nodes of the silo. At the tip, every node reads the same heights at the same time, so
+/// Reads the canonical index for all nodes of the silo. At the tip, every node reads the same heights at the same time, so
 /// concurrent reads are coalesced. Nothing is cached: a result is never older than the call.
 /// </summary>
 internal sealed class CanonicalReader
 {
-    private readonly ConcurrentDictionary<(IBlockStore Store, ulong Number), RequestCoalescer<CanonicalEntry?>> _reads = new();
+    private readonly CoalescedReads<ulong, CanonicalEntry?> _entries = new(
+        static (store, number) => store.GetCanonicalAsync(number, CancellationToken.None));
 
-    public async ValueTask<CanonicalEntry?> FindAsync(IBlockStore store, ulong number, CancellationToken cancellationToken)
+    private readonly CoalescedReads<BlockRange, IReadOnlyList<BlockLink>> _links = new(
+        static (store, range) => store.ReadLinksAsync(range, TrustRank.Signed, CancellationToken.None));
+
+    public ValueTask<CanonicalEntry?> FindAsync(IBlockStore store, ulong number, CancellationToken cancellationToken) =>
+        _entries.ReadAsync(store, number, cancellationToken);
+
+    public ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(
+        IBlockStore store, BlockRange range, CancellationToken cancellationToken) =>
+        _links.ReadAsync(store, range, cancellationToken);
+
+    private sealed class CoalescedReads<TKey, TResult>(Func<IBlockStore, TKey, ValueTask<TResult>> query)
     {
-        RequestCoalescer<CanonicalEntry?> read = _reads.GetOrAdd(
-            (store, number), static key => new(() => key.Store.GetCanonicalAsync(key.Number, CancellationToken.None).AsTask()));
-        try
+        private readonly ConcurrentDictionary<(IBlockStore Store, TKey Key), RequestCoalescer<TResult>> _reads = new();
+
+        public async ValueTask<TResult> ReadAsync(IBlockStore store, TKey key, CancellationToken cancellationToken)
         {
-            return await read.RequestAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            _reads.TryRemove(KeyValuePair.Create((store, number), read));
+            RequestCoalescer<TResult> read = _reads.GetOrAdd(
+                (store, key), static (at, run) => new(() => run(at.Store, at.Key).AsTask()), query);
+            try
+            {
+                return await read.RequestAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+            }
+            finally
+            {
+                _reads.TryRemove(KeyValuePair.Create((store, key), read));
+            }
         }
     }
 }

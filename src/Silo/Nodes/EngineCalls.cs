@@ -4,7 +4,6 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Silo.Http;
 using OpSync.Sync.Nodes;
-using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
@@ -27,13 +26,12 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
         return (heads with { AreTagsKnown = IsConclusive(safeFailure) && IsConclusive(finalizedFailure) }, null);
     }
 
-    public override PayloadForm FormatFor(StoredBlock block) => PayloadForm.Engine;
+    public override PayloadForm FormatFor(BlockId block) => PayloadForm.Engine;
 
-    public override async Task<NodeRpcResponse> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body)
+    public override async Task<NodeRpcResponse> PushAsync(BlockId block, PayloadSender sender)
     {
-        long began = Rpc.Time.GetTimestamp();
-        (JsonElement result, NodeRpcResponse? failure) = await Rpc.WorkAsync(body, JsonValueKind.Object).ConfigureAwait(false);
-        return failure ?? ReadStatus(result) with { ExecutionTime = Rpc.Time.GetElapsedTime(began) };
+        PayloadReply reply = await sender.SendAsync(block, PayloadForm.Engine, JsonValueKind.Object).ConfigureAwait(false);
+        return reply.Error ?? ReadStatus(reply.Result) with { ExecutionTime = reply.Duration };
     }
 
     /// <summary>Sends a forkchoice update.</summary>

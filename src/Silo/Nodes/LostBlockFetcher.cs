@@ -19,7 +19,7 @@ namespace OpSync.Silo.Nodes;
 /// then clients of the fleet, then RPC endpoints. One request per chain is in flight.
 /// </remarks>
 internal sealed class LostBlockFetcher(
-    JsonRpcClient rpc, RecentPayloadCache payloads, NodeSourceTransport fleet, IOptionsMonitor<RpcEndpointLimits> limits,
+    JsonRpcClient rpc, TipBufferRegistry tips, NodeSourceTransport fleet, IOptionsMonitor<RpcEndpointLimits> limits,
     TimeProvider time, ILogger<LostBlockFetcher> log) : IReadBudget, IDisposable
 {
     /// <summary>Gaps that are tried per round. The most recent one may be on a branch that no source serves.</summary>
@@ -44,7 +44,7 @@ internal sealed class LostBlockFetcher(
         }
 
         Channel<bool> added = Channel.CreateBounded<bool>(1);
-        payloads.GetTip(chain.Spec.ChainId).BlockAdded += () => added.Writer.TryWrite(true);
+        tips.GetTip(chain.Spec.ChainId).BlockAdded += () => added.Writer.TryWrite(true);
         _ = Task.Run(() => Loop.RunPeriodicAsync(
             RetryDelay, time, _ => RunAsync(chain, store, added.Reader), e => Log.Failed(log, nameof(LostBlockFetcher), e),
             _stopping.Token));
@@ -69,7 +69,7 @@ internal sealed class LostBlockFetcher(
 
     private async Task RunAsync(ServedChain chain, INodeStore store, ChannelReader<bool> added)
     {
-        TipBuffer tip = payloads.GetTip(chain.Spec.ChainId);
+        TipBuffer tip = tips.GetTip(chain.Spec.ChainId);
         LostBlockSources sources = new(chain, rpc, fleet, limits, time);
         await foreach (bool _ in added.ReadAllAsync(_stopping.Token).ConfigureAwait(false))
         {
@@ -90,8 +90,8 @@ internal sealed class LostBlockFetcher(
         {
             StoredBlock? found = await ReadStoredAsync(store, block).ConfigureAwait(false)
                 ?? await RequestAsync(sources, block).ConfigureAwait(false);
-            if (found is not null) payloads.OnSignedBlock(chain.Spec, found);
-            if (payloads.GetTip(chain.Spec.ChainId).Find(block) is not null) return true;
+            if (found is not null) tips.OnSignedBlock(chain.Spec, found);
+            if (tips.GetTip(chain.Spec.ChainId).Find(block) is not null) return true;
         }
 
         return false;

@@ -2,7 +2,6 @@ using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Nodes;
-using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
@@ -22,11 +21,10 @@ internal abstract class NodeCalls(NodeRpc rpc, ChainSpec chain)
         BlockAsync(number is null ? "latest" : string.Create(CultureInfo.InvariantCulture, $"0x{number:x}"));
 
     /// <summary>Returns the call format for sending a block.</summary>
-    public abstract PayloadForm FormatFor(StoredBlock block);
+    public abstract PayloadForm FormatFor(BlockId block);
 
     /// <summary>Sends a payload.</summary>
-    /// <param name="body">The call, as serialized by <see cref="PayloadCall"/>.</param>
-    public abstract Task<NodeRpcResponse> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body);
+    public abstract Task<NodeRpcResponse> PushAsync(BlockId block, PayloadSender sender);
 
     /// <summary>Returns the node's block for a hex height or a tag.</summary>
     protected abstract Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(string which);

@@ -1,9 +1,9 @@
-using System.Buffers;
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Http;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;
 
@@ -11,8 +11,8 @@ namespace OpSync.Silo.Nodes;
 
 /// <summary>Executes the steps that node grains decide on: polls heads, sends payloads, and sends forkchoice updates.</summary>
 internal sealed class NodeLinks(
-    JsonRpcClient client, ChainRegistry chains, RecentPayloadCache payloads, LostBlockFetcher lostBlocks, TimeProvider time,
-    ILogger<NodeLinks> log) : INodeLinks
+    JsonRpcClient client, ChainRegistry chains, TipBufferRegistry tips, PayloadCallCache payloadCalls, IByteBudget budget,
+    LostBlockFetcher lostBlocks, TimeProvider time, ILogger<NodeLinks> log) : INodeLinks
 {
     private readonly NodeSoftwareDetector _software = new(time);
 
@@ -22,6 +22,8 @@ internal sealed class NodeLinks(
 
     private readonly ConcurrentDictionary<ulong, StoreReadGuard> _guards = new();
 
+    private readonly ConcurrentDictionary<ulong, PayloadProvider> _payloads = new();
+
     /// <summary>op-nodes that do not support payload envelopes.</summary>
     private readonly ConcurrentDictionary<Uri, bool> _preEnvelope = new();
 
@@ -30,10 +32,12 @@ internal sealed class NodeLinks(
     public async Task<NodeSyncTarget?> FindTipAsync(
         ulong chainId, BlockId? top, BlockId? safe, BlockId? finalized, CancellationToken cancellationToken)
     {
-        StoredView store = ViewOf(chains.Get(chainId), StoreAccess.Normal, cancellationToken);
+        ServedChain chain = chains.Get(chainId);
+        StoredView store = ViewOf(chain, StoreAccess.Normal, cancellationToken);
         top ??= await store.FindHighestAsync().ConfigureAwait(false);
-        return top is { } found
-            ? await new NodeStepExecutor(store).FindTipAsync(found, safe, finalized).ConfigureAwait(false) : null;
+        if (top is not { } found) return null;
+        PayloadsOf(chain).SetStoredTop(found.Number);
+        return await new NodeStepExecutor(store).FindTipAsync(found, safe, finalized).ConfigureAwait(false);
     }
 
     public Task<NodeSyncTarget?> FindTipAsync(
@@ -44,7 +48,7 @@ internal sealed class NodeLinks(
     {
         ServedChain chain = chains.Get(chainId);
         lostBlocks.Watch(chain, ViewOf(chain, StoreAccess.Brief, CancellationToken.None));
-        return payloads.GetTip(chainId);
+        return tips.GetTip(chainId);
     }
 
     public Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken) =>
@@ -56,12 +60,13 @@ internal sealed class NodeLinks(
         NodeRpc rpc = new(client, node, time, cancellationToken);
         NodeCalls calls = node.Kind == NodeKind.Engine
             ? new EngineCalls(rpc, chain.Spec) : new OpNodeCalls(rpc, chain.Spec, node.Url, _preEnvelope);
+        PayloadSender sender = new(PayloadsOf(chain), rpc, step.Store, cancellationToken);
         try
         {
             NodeStepResult reply = await (step is NodeStep.FindHeads find
                 ? L2HeadFinderRunner.FindAsync(client, rpc, node, chain, find.Heads, time, cancellationToken)
                 : new NodeStepExecutor(ViewOf(chain, step.Store, cancellationToken)).DoAsync(
-                    step, new StepCalls(this, payloads, node, chain, rpc, calls, cancellationToken))).ConfigureAwait(false);
+                    step, new StepCalls(this, node, chain, rpc, calls, sender, cancellationToken))).ConfigureAwait(false);
 
             // A client that now accepts a block it had rejected was probably upgraded.
             if (reply is NodeStepResult.Failed { IsStoreFault: false }
@@ -76,27 +81,29 @@ internal sealed class NodeLinks(
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
             // Not the node's fault.
-            payloads.Clear();
             Log.BlockHandlingFailed(log, e);
             return NodeStepExecutor.StoreFault(e);
         }
     }
 
-    private StoredView ViewOf(ServedChain chain, StoreAccess access, CancellationToken cancellationToken)
+    private StoredView ViewOf(ServedChain chain, StoreAccess access, CancellationToken cancellationToken) =>
+        new(chain, _canonical, GuardOf(chain), access, cancellationToken);
+
+    private StoreReadGuard GuardOf(ServedChain chain) =>
+        _guards.GetOrAdd(chain.Spec.ChainId, static (_, clock) => new StoreReadGuard(clock), time);
+
+    private PayloadProvider PayloadsOf(ServedChain chain)
     {
-        StoreReadGuard guard = _guards.GetOrAdd(chain.Spec.ChainId, static (_, clock) => new StoreReadGuard(clock), time);
-        return new StoredView(chain, _canonical, payloads, guard, access, cancellationToken);
+        ulong id = chain.Spec.ChainId;
+        return _payloads.GetValueOrDefault(id)
+            ?? _payloads.GetOrAdd(id, new PayloadProvider(chain, tips.GetTip(id), GuardOf(chain), payloadCalls, budget, time));
     }
 
     /// <summary>The calls of one step. Uses what the silo has cached: the node's software and serialized payloads.</summary>
     private sealed class StepCalls(
-        NodeLinks links, RecentPayloadCache payloads, NodeAddress node, ServedChain chain, NodeRpc rpc, NodeCalls calls,
+        NodeLinks links, NodeAddress node, ServedChain chain, NodeRpc rpc, NodeCalls calls, PayloadSender sender,
         CancellationToken cancellationToken) : INodeCalls
     {
-        private ArrayBufferWriter<byte> _buffer = new();
-        private ArrayBufferWriter<byte> _spareBuffer = new();
-        private ReadOnlyMemory<byte> _following;
-
         public async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync()
         {
             (NodeSoftwareInfo software, NodeRpcResponse? fault) = await links._software.FindAsync(
@@ -110,11 +117,10 @@ internal sealed class NodeLinks(
 
         public Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(ulong? number) => calls.BlockAsync(number);
 
-        public Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following)
+        public Task<NodeRpcResponse> PushAsync(BlockLink block, BlockId? following)
         {
-            ReadOnlyMemory<byte> body = _following.IsEmpty ? Write(block) : _following;
-            Task<NodeRpcResponse> pending = calls.PushAsync(block, body);
-            _following = following is null ? default : Write(following);
+            Task<NodeRpcResponse> pending = calls.PushAsync(block.Id, sender);
+            if (following is { } next) sender.Prefetch(next, calls.FormatFor(next));
             return pending;
         }
 
@@ -124,15 +130,5 @@ internal sealed class NodeLinks(
             (NodeStep.Reset, OpNodeCalls opNode) => opNode.ResetAsync(),
             _ => throw new ArgumentOutOfRangeException(nameof(step), step, "A node link cannot run this step."),
         };
-
-        private ReadOnlyMemory<byte> Write(StoredBlock block)
-        {
-            PayloadForm form = calls.FormatFor(block);
-            if (payloads.FindCall(block.Hash, form) is { } written) return written;
-            (_buffer, _spareBuffer) = (_spareBuffer, _buffer);   // the previous call may still be in flight
-            _buffer.ResetWrittenCount();
-            PayloadCall.Write(_buffer, chain.Spec, block, form);
-            return _buffer.WrittenMemory;
-        }
     }
 }

@@ -1,6 +1,4 @@
-using System.Text;
 using System.Text.Json;
-using OpSync.Codec.Json;
 using OpSync.Silo.Http;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
@@ -50,17 +48,18 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
     /// Sends a long-running call and waits as long as the node responds to probes, so that a slow node is not sent the same work
     /// twice.
     /// </summary>
-    public async Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(ReadOnlyMemory<byte> body, JsonValueKind kind)
+    public async Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(RequestBody body, JsonValueKind kind)
     {
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task<(JsonElement, NodeRpcResponse?)> work = SendAsync(method: null, body, kind, WorkTimeout, end.Token);
+        long began = time.GetTimestamp();
+        Task<(JsonElement, NodeRpcResponse?)> work = SendAsync(method: null, body, kind, Timeout.InfiniteTimeSpan, end.Token);
         Task done = work;
         int missedProbes = 0;
-        while (missedProbes < MissedProbesMax)
+        while (missedProbes < MissedProbesMax && time.GetElapsedTime(began) < WorkTimeout)
         {
             if (missedProbes == 0)
             {
-                await done.WaitAsync(LivenessProbeDelay, time, cancellationToken)
+                await done.WaitAsync(LivenessProbeDelay, time, CancellationToken.None)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
@@ -69,24 +68,25 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
             missedProbes = failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable ? missedProbes + 1 : 0;
         }
 
+        if (missedProbes == 0) Interlocked.Increment(ref _failedCalls);
         await end.CancelAsync().ConfigureAwait(false);
         await done.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return (default, new NodeRpcResponse(NodeStatusCode.Timeout));
     }
 
-    private static byte[] Body(string method, string parameters) =>
-        Encoding.UTF8.GetBytes(JsonRpcClient.Write(method, parameters));
+    private static RequestBody Body(string method, string parameters) =>
+        RequestBody.Of(JsonRpcClient.Write(method, parameters));
 
     /// <summary>Sends a call. Observe mode is enforced here, whatever a driver decides.</summary>
     /// <param name="method">Null for a long-running call, which is never read-only.</param>
     private async Task<(JsonElement Result, NodeRpcResponse? Error)> SendAsync(
-        string? method, ReadOnlyMemory<byte> body, JsonValueKind kind, TimeSpan timeout, CancellationToken end)
+        string? method, RequestBody body, JsonValueKind kind, TimeSpan timeout, CancellationToken end)
     {
         if (node.IsReadOnly && !ReadOnlyMethods.Contains(method))
             return (default, new NodeRpcResponse(NodeStatusCode.NoMethod, "not sent, because OpSync only observes this node"));
 
         (string, string)[] headers = node.JwtSecret is { } secret
-            ? [("Authorization", "Bearer " + JsonWebToken.Create(secret, time.GetUtcNow()))] : [];
+            ? [("Authorization", secret.AuthorizeAt(time.GetUtcNow()))] : [];
         SourceEndpoint endpoint = new(node.Url, SourceKind.Execution, headers);
         (JsonElement result, CallProblem? problem) = await rpc.CallAsync(
             endpoint, body, kind, timeout, end).ConfigureAwait(false);

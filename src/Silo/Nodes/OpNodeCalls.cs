@@ -1,11 +1,9 @@
-using System.Buffers;
 using System.Collections.Concurrent;
 using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Nodes;
-using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
@@ -60,18 +58,17 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
         return (heads with { Reported = head ?? latest, ReportsExecuted = executed is not null }, null);
     }
 
-    public override PayloadForm FormatFor(StoredBlock block) =>
+    public override PayloadForm FormatFor(BlockId block) =>
         preEnvelope.ContainsKey(url) && !HasEnvelope(block) ? PayloadForm.BareOpNode : PayloadForm.OpNode;
 
-    public override async Task<NodeRpcResponse> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body)
+    public override async Task<NodeRpcResponse> PushAsync(BlockId block, PayloadSender sender)
     {
-        (_, NodeRpcResponse? failure) = await Rpc.WorkAsync(body, JsonValueKind.Null).ConfigureAwait(false);
+        (_, NodeRpcResponse? failure, _) = await sender.SendAsync(block, FormatFor(block), JsonValueKind.Null)
+            .ConfigureAwait(false);
         if (failure is null) return new NodeRpcResponse(NodeStatusCode.Valid);
         if (failure.Status != NodeStatusCode.HardforkMismatch || HasEnvelope(block)) return failure;
-        ArrayBufferWriter<byte> bare = new();
-        PayloadCall.Write(bare, Chain, block, PayloadForm.BareOpNode);
-        (_, NodeRpcResponse? again) = await Rpc.WorkAsync(bare.WrittenMemory, JsonValueKind.Null).ConfigureAwait(false);
-        if (again is not null) return failure;
+        PayloadReply bare = await sender.SendAsync(block, PayloadForm.BareOpNode, JsonValueKind.Null).ConfigureAwait(false);
+        if (bare.Error is not null) return failure;
         preEnvelope[url] = true;
         return new NodeRpcResponse(NodeStatusCode.Valid);
     }
@@ -122,7 +119,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     private static BlockId? Known(in L2BlockRef block) => SyncStatus.IsKnown(block) ? block.Id : null;
 
     /// <summary>op-node has supported envelopes since Ecotone. Older versions are usable only for earlier blocks.</summary>
-    private bool HasEnvelope(StoredBlock block) => Chain.VersionAt(block.Timestamp).HasEnvelope();
+    private bool HasEnvelope(BlockId block) => Chain.VersionAt(Chain.TimestampOf(block.Number)).HasEnvelope();
 
     protected override async Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(string which)
     {

@@ -188,6 +188,19 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         return blocks[..count];
     }
 
+    public async ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(
+        BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
+    {
+        if (!StoreRules.TryClip(range, out range)) return [];
+        List<BlockLink> links = await ListAsync("""
+            SELECT number, hash, parent FROM opsync_canonical
+            WHERE chain_id = $1 AND number BETWEEN $2 AND $3 AND rank >= $4 ORDER BY number
+            """,
+            static r => new BlockLink(r.Block(0), r.Hash(2)), cancellationToken, _chain, (long)range.First, (long)range.Last,
+            (short)rankMin).ConfigureAwait(false);
+        return BlockLink.TakeLinked(links, range.First);
+    }
+
     public async ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken)
     {

@@ -44,6 +44,8 @@ internal sealed class BlockQueries
             """);
         Canonical = database.Prepare("SELECT hash, rank FROM canonical WHERE number = ?1");
         Link = database.Prepare("SELECT hash, parent FROM canonical WHERE number = ?1");
+        Links = database.Prepare(
+            "SELECT number, hash, parent FROM canonical WHERE number BETWEEN ?1 AND ?2 AND rank >= ?3 ORDER BY number");
         if (version >= FirstWithHeaders)
         {
             Headers = database.Prepare("""
@@ -116,6 +118,9 @@ internal sealed class BlockQueries
 
     /// <summary>Hash and parent hash of a height.</summary>
     public Statement Link { get; }
+
+    /// <summary>Number, hash and parent hash of the heights in a range.</summary>
+    public Statement Links { get; }
 
     /// <summary>Null for a file without headers.</summary>
     public Statement? Headers { get; }

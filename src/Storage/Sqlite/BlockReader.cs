@@ -84,6 +84,13 @@ internal sealed class BlockReader : IDisposable
         }
     });
 
+    public IReadOnlyList<BlockLink> ReadLinks(BlockRange range, TrustRank rankMin)
+    {
+        List<BlockLink> links = _queries.Links.Bind(1, (long)range.First).Bind(2, (long)range.Last).Bind(3, (long)rankMin)
+            .List(static r => new BlockLink(r.Block(0), r.Hash(2)));
+        return BlockLink.TakeLinked(links, range.First);
+    }
+
     public IReadOnlyList<StoredHeader> ReadHeaders(ulong from, TrustRank rankMin, int countMax)
     {
         if (_queries.Headers is not { } rows) return [];

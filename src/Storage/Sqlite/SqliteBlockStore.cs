@@ -135,6 +135,12 @@ public sealed class SqliteBlockStore : IBlockStore
             : new ValueTask<IReadOnlyList<StoredBlock>>([]);
     }
 
+    public ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(
+        BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
+        StoreRules.TryClip(range, out BlockRange clipped)
+            ? _threads.ReadAsync(r => r.ReadLinks(clipped, rankMin), cancellationToken)
+            : new ValueTask<IReadOnlyList<BlockLink>>([]);
+
     public ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.ReadHeaders(from, rankMin, countMax), cancellationToken);

@@ -15,7 +15,8 @@ public interface INodeCalls
 
     /// <summary>Sends a payload.</summary>
     /// <param name="following">The next block, or null. Its call can be serialized while the node executes this one.</param>
-    Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following);
+    /// <exception cref="IOException">The payload could not be read, so nothing was sent.</exception>
+    Task<NodeRpcResponse> PushAsync(BlockLink block, BlockId? following);
 
     /// <summary>
     /// Executes a step specific to one kind of node: <see cref="NodeStep.UpdateForkchoice"/> or <see cref="NodeStep.Reset"/>.
@@ -39,6 +40,6 @@ public interface INodeStore
     /// <summary>Returns a stored block, canonical or not; null if it is not stored.</summary>
     ValueTask<StoredBlock?> GetAsync(BlockId block);
 
-    /// <summary>Returns at most one page of canonical blocks, from the start of the range up to the first gap.</summary>
-    Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range);
+    /// <summary>Returns the canonical blocks from the start of the range up to the first gap.</summary>
+    ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(BlockRange range);
 }

@@ -92,8 +92,8 @@ public sealed class NodeStepExecutor(INodeStore store)
 
     private async Task<NodeStepResult> ResendAsync(NodeStep.Resend resend, INodeCalls node)
     {
-        StoredBlock? block = resend.Buffered ?? await store.GetAsync(resend.Block);
-        return new NodeStepResult.Resent(resend.Block, block is null ? null : await node.PushAsync(block, null));
+        BlockLink? block = (resend.Buffered ?? await store.GetAsync(resend.Block))?.Link;
+        return new NodeStepResult.Resent(resend.Block, block is null ? null : await node.PushAsync(block.Value, null));
     }
 
     private async Task<NodeStepResult> CompareAsync(ulong number, INodeCalls node)
@@ -118,17 +118,27 @@ public sealed class NodeStepExecutor(INodeStore store)
     /// <summary>Sends blocks one at a time, each after the previous one was accepted.</summary>
     private async Task<NodeStepResult> PushAsync(NodeStep.Push push, INodeCalls node)
     {
-        IReadOnlyList<StoredBlock> blocks =
-            push.Buffered is { } buffered ? [buffered] : await store.ReadAsync(new BlockRange(push.First, push.Last));
+        IReadOnlyList<BlockLink> blocks =
+            push.Buffered is { } buffered ? [buffered.Link] : await store.ReadLinksAsync(new BlockRange(push.First, push.Last));
         if (blocks.Count == 0) return new NodeStepResult.Pushed(null, 0, PushStopReason.Missing);
         BlockId? last = null;
         TimeSpan executionTime = default;
         for (int i = 0; i < blocks.Count; i++)
         {
-            // The chain may have reorged, even in the middle of the page.
+            // The chain may have reorged, even in the middle of the batch.
             if ((last?.Hash ?? push.Parent) is { } below && blocks[i].ParentHash != below)
                 return new NodeStepResult.Pushed(last, i, PushStopReason.Detached);
-            NodeRpcResponse response = await node.PushAsync(blocks[i], i + 1 < blocks.Count ? blocks[i + 1] : null);
+            NodeRpcResponse response;
+            try
+            {
+                response = await node.PushAsync(blocks[i], i + 1 < blocks.Count ? blocks[i + 1].Id : null);
+            }
+            catch (Exception e) when (i > 0 && e is IOException or InvalidDataException)
+            {
+                // The accepted blocks must count toward the next forkchoice update. The next step reports the fault.
+                return new NodeStepResult.Pushed(last, i) { ExecutionTime = executionTime };
+            }
+
             if (response.Status != NodeStatusCode.Valid)
                 return new NodeStepResult.Pushed(last, i, PushStopReason.Refused, response, blocks[i].Id);
             last = blocks[i].Id;

@@ -97,6 +97,17 @@ public interface IBlockStore : IAsyncDisposable
         ReadAsync(range, rankMin, countMax, bytesMax, cancellationToken);
 
     /// <summary>
+    /// Returns the canonical blocks of a short range without their payloads, ending at the first height that is absent, below
+    /// <paramref name="rankMin"/> or not linked to the one before.
+    /// </summary>
+    async ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(
+        BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<StoredBlock> blocks = await ReadAsync(range, rankMin, int.MaxValue, long.MaxValue, cancellationToken);
+        return [.. blocks.Select(static b => b.Link)];
+    }
+
+    /// <summary>
     /// Reads canonical headers from a height downwards, without reading the blocks. Stops at the first height that is absent or
     /// has no stored header; blocks stored by older versions have none.
     /// </summary>

@@ -19,6 +19,9 @@ public sealed record StoredBlock(
     /// <summary>Number and hash.</summary>
     public BlockId Id => new(Number, Hash);
 
+    /// <summary>The block without its payload.</summary>
+    public BlockLink Link => new(Id, ParentHash);
+
     /// <summary>The bytes of <see cref="Wire"/> as an array, without a copy where they fill one.</summary>
     public byte[] WireArray => MemoryMarshal.TryGetArray(Wire, out ArraySegment<byte> part) && part.Count == part.Array!.Length
         ? part.Array : Wire.ToArray();

@@ -80,7 +80,7 @@ public sealed class SwarmStopTests
             null!, exclusions, links, new LocalPeerInfo(settings, holder), time, NullLogger<BlocklistSync>.Instance);
         BlockGossip gossip = new(
             settings, chains, new SignerDirectory(), null!, budget, null!,
-            new RecentPayloadCache(), new SwarmEventDispatcher(), new SignedBlockFetcher(
+            new TipBufferRegistry(), new SwarmEventDispatcher(), new SignedBlockFetcher(
                 links, null!, new SignerDirectory()),
             new ClusterPeerIds(), new ClockSkewMonitor(time), time, NullLogger<BlockGossip>.Instance);
         ExecutionNetwork nodes = new(chains, settings.Identity, time, NullLogger.Instance);
@@ -88,6 +88,7 @@ public sealed class SwarmStopTests
             settings, holder, access, new SwarmEventDispatcher(), links, null!, gossip, nodes,
             new PeerFinder(settings, chains, nodes, links, null!, null!, null!, null!, time, NullLogger<PeerFinder>.Instance),
             clusterAccess, null!,
-            new FetchDrainer(links, asker, verifier, reports, budget, time), time, NullLogger<SwarmService>.Instance);
+            new FetchDrainer(links, asker, verifier, reports, budget, new PayloadCallCache(budget, time), time), time,
+            NullLogger<SwarmService>.Instance);
     }
 }

@@ -102,7 +102,7 @@ public sealed class LostBlockFetcherTests
     {
         TipBuffer tip = world.Service<INodeLinks>().GetTip(TestChain.Id);
         tip.SetView(new ForkChoiceView(Chain.IdAt(1), default, Chain.IdAt(1), []));
-        world.Service<RecentPayloadCache>().OnSignedBlock(Chain.Spec, Chain.ItemsOf(4, 4, TrustRank.Signed)[0].Block);
+        world.Service<TipBufferRegistry>().OnSignedBlock(Chain.Spec, Chain.ItemsOf(4, 4, TrustRank.Signed)[0].Block);
         return SiloWorld.UntilAsync(() => Task.FromResult(tip.Relate(Chain.IdAt(4)) == TipRelation.Linked), "The gap remains.");
     }
 }

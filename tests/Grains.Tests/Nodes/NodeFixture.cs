@@ -30,7 +30,7 @@ internal static class NodeFixture
     /// <summary>Delivers a signed block to the silo, and waits until it is the client's head.</summary>
     public static Task GossipAsync(SiloWorld world, ScriptedEngine engine, StoredBlock block)
     {
-        world.Service<RecentPayloadCache>().OnSignedBlock(TestChain.Right.Spec, block);
+        world.Service<TipBufferRegistry>().OnSignedBlock(TestChain.Right.Spec, block);
         return SiloWorld.UntilAsync(() => Task.FromResult(engine.Model.Head == block.Id), () => $"{engine.Model.Head}");
     }
 

@@ -42,7 +42,7 @@ public sealed class ChainGossipTests : IDisposable
         _signers.Set(SampleChainOptions.DefaultChainId, new SignerSet(_sequencer.Address.ToString()));
         ServedChain served = new(Chain.Spec, new TestStore(null!)) { Options = new() { Following = new FollowOptions() } };
         _gossip = new ChainGossip(
-            served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
+            served, _signers, _budget, _store, new TipBufferRegistry(), (peer, _) => _blamed.Add(peer), _time);
         At(Blocks[10]);
     }
 
@@ -133,7 +133,7 @@ public sealed class ChainGossipTests : IDisposable
         IBlockStore store = directory.Blocks;
         ServedChain served = new(Chain.Spec, store) { Options = new() { Following = new FollowOptions() } };
         ChainGossip gossip = new(
-            served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
+            served, _signers, _budget, _store, new TipBufferRegistry(), (peer, _) => _blamed.Add(peer), _time);
         gossip.SetExclusions(new SignerSet(null, OnlyLinked: true));
         async Task<GossipRule> JudgeAsync(int number)
         {
@@ -173,7 +173,7 @@ public sealed class ChainGossipTests : IDisposable
             return entry;
         });
         ChainGossip gossip = new(
-            new ServedChain(Chain.Spec, store), _signers, _budget, _store, new RecentPayloadCache(), (_, _) => { }, _time);
+            new ServedChain(Chain.Spec, store), _signers, _budget, _store, new TipBufferRegistry(), (_, _) => { }, _time);
         SignerSet before = new(null, OnlyLinked: hasEarlierRejection);
         foreach (SampleBlock block in Blocks[7..9])
         {
@@ -204,7 +204,7 @@ public sealed class ChainGossipTests : IDisposable
             return never;
         });
         ChainGossip gossip = new(
-            new ServedChain(Chain.Spec, store), _signers, _budget, _store, new RecentPayloadCache(),
+            new ServedChain(Chain.Spec, store), _signers, _budget, _store, new TipBufferRegistry(),
             (peer, _) => _blamed.Add(peer), _time);
         gossip.SetExclusions(new SignerSet(null, OnlyLinked: true));
 

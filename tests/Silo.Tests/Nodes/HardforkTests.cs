@@ -145,8 +145,7 @@ public sealed class HardforkTests
     {
         BlockInfo facts = block.Facts;
         StoredBlock stored = new(facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, block.ToWire());
-        ArrayBufferWriter<byte> buffer = new();
-        PayloadCall.Write(buffer, chain, stored, form);
-        return JsonElement.Parse(buffer.WrittenSpan);
+        byte[] buffer = new byte[PayloadCall.SizeMax(stored)];
+        return JsonElement.Parse(buffer.AsSpan(0, PayloadCall.Write(buffer, chain, stored, form)));
     }
 }

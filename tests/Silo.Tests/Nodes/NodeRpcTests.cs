@@ -30,13 +30,30 @@ public sealed class NodeRpcTests
             "engine_forkchoiceUpdatedV3", "[]", JsonValueKind.Object);
         while (time.Elapsed < TimeSpan.FromMinutes(5))
         {
-            await time.WhenArmedAsync(2, Token);   // the call's timeout and the next liveness probe
+            await time.WhenArmedAsync(1, Token);   // the next liveness probe
             time.Advance(TimeSpan.FromSeconds(5));
         }
 
         work.SetResult("\"result\":{}");
         Assert.Null((await call).Error);
         Assert.Single(answers.Methods, "engine_forkchoiceUpdatedV3");
+    }
+
+    [Fact]
+    public async Task Call_that_hangs_while_the_client_responds_to_probes_times_out_after_30_minutes()
+    {
+        FakeTime time = new();
+        Task<string> never = new TaskCompletionSource<string>().Task;
+        Answers answers = new(method => method == "eth_blockNumber" ? Task.FromResult("\"result\":\"0x1\"") : never);
+        using JsonRpcClient client = new(time, handler: answers);
+        NodeRpc rpc = new(client, Node, time, Token);
+        Task<(JsonElement Result, NodeRpcResponse? Error)> call = rpc.WorkAsync(
+            "engine_newPayloadV4", "[]", JsonValueKind.Object);
+
+        time.Advance(TimeSpan.FromMinutes(30));
+
+        Assert.Equal(NodeStatusCode.Timeout, (await call).Error?.Status);
+        Assert.Equal(1, rpc.FailedCalls);
     }
 
     [Fact]
@@ -48,7 +65,7 @@ public sealed class NodeRpcTests
             "engine_newPayloadV4", "[]", JsonValueKind.Object);
         while (!call.IsCompleted)
         {
-            await Task.WhenAny(time.WhenArmedAsync(2, Token), call);
+            await Task.WhenAny(time.WhenArmedAsync(1, Token), call);
             time.AdvanceToNext();
         }
 

@@ -33,11 +33,11 @@ public interface IFedChain : INodeStore
     ValueTask<StoredBlock?> INodeStore.GetAsync(BlockId block) =>
         new(ParentOf(block.Hash) is { } parent ? new StoredBlock(block.Number, block.Hash, parent, 0, default) : null);
 
-    Task<IReadOnlyList<StoredBlock>> INodeStore.ReadAsync(BlockRange range)
+    ValueTask<IReadOnlyList<BlockLink>> INodeStore.ReadLinksAsync(BlockRange range)
     {
-        List<StoredBlock> blocks = [];
+        List<BlockLink> blocks = [];
         for (ulong n = range.First; n <= range.Last && At(n) is { Rank: >= TrustRank.Signed } row; n++)
-            blocks.Add(new StoredBlock(n, row.Hash, ParentOf(row.Hash)!.Value, 0, default));
-        return Task.FromResult<IReadOnlyList<StoredBlock>>(blocks);
+            blocks.Add(new BlockLink(new BlockId(n, row.Hash), ParentOf(row.Hash)!.Value));
+        return new ValueTask<IReadOnlyList<BlockLink>>(blocks);
     }
 }

@@ -28,7 +28,7 @@ public abstract class SimCalls : INodeCalls
             : At(number) is { } block ? (block, null) : (null, new NodeRpcResponse(NodeStatusCode.Lacking)), default),
         (null, Unreachable));
 
-    public Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following) =>
+    public Task<NodeRpcResponse> PushAsync(BlockLink block, BlockId? following) =>
         CallAsync(() => Take(block), Unreachable);
 
     public Task<NodeStepResult> DoAsync(NodeStep step) => CallAsync(() => Do(step), new NodeStepResult.Failed(Unreachable));
@@ -42,7 +42,7 @@ public abstract class SimCalls : INodeCalls
     /// <param name="number">Null for the latest block.</param>
     protected abstract BlockId? At(ulong? number);
 
-    protected abstract (NodeRpcResponse Answer, TimeSpan Work) Take(StoredBlock block);
+    protected abstract (NodeRpcResponse Answer, TimeSpan Work) Take(BlockLink block);
 
     protected abstract (NodeStepResult Reply, TimeSpan Work) Do(NodeStep step);
 
@@ -89,7 +89,7 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
 
     protected override BlockId? At(ulong? number) => model.At(number ?? model.Head.Number);
 
-    protected override (NodeRpcResponse Answer, TimeSpan Work) Take(StoredBlock block)
+    protected override (NodeRpcResponse Answer, TimeSpan Work) Take(BlockLink block)
     {
         int sides = model.SidePayloads;
         return (model.NewPayload(block.Id, block.ParentHash), (model.SidePayloads - sides) * SideBlock);
@@ -122,7 +122,7 @@ public sealed class SimOpNodeCalls(OpNodeModel model, Func<TimeSpan> reset) : Si
 
     protected override BlockId? At(ulong? number) => model.At(number ?? model.Executed.Number);
 
-    protected override (NodeRpcResponse Answer, TimeSpan Work) Take(StoredBlock block)
+    protected override (NodeRpcResponse Answer, TimeSpan Work) Take(BlockLink block)
     {
         model.Take(block.Id, block.ParentHash);
         return (new NodeRpcResponse(NodeStatusCode.Valid), default);

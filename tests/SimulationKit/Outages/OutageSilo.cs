@@ -132,7 +132,8 @@ internal sealed class OutageSilo
 
         public async ValueTask<StoredBlock?> GetAsync(BlockId block) => await (await OpenAsync()).GetAsync(block);
 
-        public async Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range) => await (await OpenAsync()).ReadAsync(range);
+        public async ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(BlockRange range) =>
+            await (await OpenAsync()).ReadLinksAsync(range);
 
         private async Task<INodeStore> OpenAsync()
         {

@@ -60,12 +60,12 @@ internal class ListStore : INodeStore
         _left.Contains(block.Hash) || block == Hidden
             ? new StoredBlock(block.Number, block.Hash, At(block.Number - 1).Hash, 0, default) : null);
 
-    public Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range)
+    public ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(BlockRange range)
     {
-        List<StoredBlock> blocks = [];
+        List<BlockLink> blocks = [];
         for (ulong n = range.First; n <= range.Last && Has(n); n++)
-            blocks.Add(new StoredBlock(n, At(n).Hash, n == BrokenAt ? default : At(n - 1).Hash, 0, default));
-        return Task.FromResult<IReadOnlyList<StoredBlock>>(blocks);
+            blocks.Add(new BlockLink(At(n), n == BrokenAt ? default : At(n - 1).Hash));
+        return new ValueTask<IReadOnlyList<BlockLink>>(blocks);
     }
 
     private bool Has(ulong number) => number >= Lowest && number <= Top;

@@ -1,6 +1,8 @@
 using OpSync.Codec.Primitives;
+using OpSync.SimulationKit;
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Storing;
 using static OpSync.Model.TrustRank;
 
 namespace OpSync.Sync.Tests.Nodes;
@@ -41,6 +43,18 @@ public sealed class NodeStepExecutorTests
         Assert.Equal(isNotified, reply is not NodeStepResult.Outdated);
 
         BlockId? Id(int? number) => number is not { } n ? null : n == dead ? new BlockId((ulong)n, default) : _store.Chain[n];
+    }
+
+    [Fact]
+    public void Unreadable_payload_ends_a_batch_with_the_accepted_blocks_and_fails_the_next_step()
+    {
+        SimEngineCalls client = new(new ClientModel(_store.Genesis));
+        INodeCalls node = StubProxy.Of<INodeCalls>((_, arguments) => arguments[0] is BlockLink { Id.Number: < 3 } block
+            ? client.PushAsync(block, null)
+            : throw new IOException("disk error"));
+
+        Assert.Equal(new NodeStepResult.Pushed(_store.At(2), 2), _store.Do(new NodeStep.Push(1, 5, null), node));
+        Assert.True(_store.Do(new NodeStep.Push(3, 5, null), node) is NodeStepResult.Failed { IsStoreFault: true });
     }
 
     [Theory]
