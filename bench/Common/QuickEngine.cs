@@ -16,6 +16,8 @@ internal sealed class QuickEngine : IDisposable
     private readonly IReadOnlyDictionary<string, BlockId> _blocks;
     private readonly Lock _lock = new();
     private BlockId _head;
+    private BlockId? _safe;
+    private BlockId? _finalized;
     private long _calls;
 
     /// <summary>Starts the server.</summary>
@@ -36,6 +38,20 @@ internal sealed class QuickEngine : IDisposable
 
     /// <summary>Time that it takes to execute a block.</summary>
     public TimeSpan Work { get; init; }
+
+    /// <summary>Payloads get no response until this task completes.</summary>
+    public Task Start { get; init; } = Task.CompletedTask;
+
+    /// <summary>True once a payload has arrived.</summary>
+    public bool HasPayload { get; private set; }
+
+    public BlockId Head
+    {
+        get
+        {
+            lock (_lock) return _head;
+        }
+    }
 
     /// <summary>Called with the parent hash of each received block.</summary>
     public Action<string> BlockGot { get; set; } = static _ => { };
@@ -82,14 +98,27 @@ internal sealed class QuickEngine : IDisposable
                 }
 
                 string begin = Encoding.ASCII.GetString(buffer, body, Math.Min(512, filled - body));
-                while (left > 0) left -= await socket.ReceiveAsync(buffer.AsMemory(0, Math.Min(buffer.Length, left)));
-                if (Work > TimeSpan.Zero && begin.Contains("newPayload", StringComparison.Ordinal)) await Task.Delay(Work);
+                while (left > 0)
+                {
+                    int read = await socket.ReceiveAsync(buffer.AsMemory(0, Math.Min(buffer.Length, left)));
+                    if (read == 0) return;
+                    left -= read;
+                }
+
+                if (begin.Contains("newPayload", StringComparison.Ordinal)) await ExecuteAsync();
                 byte[] answer = Encoding.ASCII.GetBytes($"{{\"jsonrpc\":\"2.0\",\"id\":1,\"result\":{Answer(begin)}}}");
                 byte[] head = Encoding.ASCII.GetBytes(
                     $"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {answer.Length}\r\n\r\n");
                 await socket.SendAsync((byte[])[.. head, .. answer]);
             }
         }
+    }
+
+    private async Task ExecuteAsync()
+    {
+        HasPayload = true;
+        await Start;
+        if (Work > TimeSpan.Zero) await Task.Delay(Work);
     }
 
     private static int LengthOf(ReadOnlySpan<byte> headers)
@@ -108,19 +137,32 @@ internal sealed class QuickEngine : IDisposable
         }
 
         if (call.Contains("chainId", StringComparison.Ordinal)) return $"\"0x{_chainId:x}\"";
-        if (call.Contains("\"safe\"", StringComparison.Ordinal) || call.Contains("\"finalized\"", StringComparison.Ordinal))
-            return "null";
         if (call.Contains("getBlock", StringComparison.Ordinal))
         {
-            lock (_lock) return $"{{\"number\":\"0x{_head.Number:x}\",\"hash\":\"{_head.Hash}\"}}";
+            return FindBlock(call) is { } block ? $"{{\"number\":\"0x{block.Number:x}\",\"hash\":\"{block.Hash}\"}}" : "null";
         }
 
         if (!call.Contains("forkchoice", StringComparison.Ordinal)) return "false";
         string head = HashAfter(call, "headBlockHash\":\"");
         SetHead(_blocks[head]);
+        _safe = FindTag(call, "safeBlockHash\":\"") ?? _safe;
+        _finalized = FindTag(call, "finalizedBlockHash\":\"") ?? _finalized;
         HeadTold(head);
         return "{\"payloadStatus\":{\"status\":\"VALID\"}}";
     }
+
+    private BlockId? FindBlock(string call)
+    {
+        if (call.Contains("\"safe\"", StringComparison.Ordinal)) return _safe;
+        if (call.Contains("\"finalized\"", StringComparison.Ordinal)) return _finalized;
+        if (call.Contains("\"latest\"", StringComparison.Ordinal)) return Head;
+        return _blocks.Values.Cast<BlockId?>().FirstOrDefault(
+            b => b!.Value.Number <= Head.Number && call.Contains($"\"0x{b.Value.Number:x}\"", StringComparison.Ordinal));
+    }
+
+    private BlockId? FindTag(string call, string name) =>
+        call.Contains(name, StringComparison.Ordinal) && _blocks.TryGetValue(HashAfter(call, name), out BlockId block)
+            ? block : null;
 
     private static string HashAfter(string call, string name) =>
         call.Substring(call.IndexOf(name, StringComparison.Ordinal) + name.Length, 66);

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace OpSync.Bench.Gossip;
 
 /// <summary>The silo or the plain poster, in a child process that is controlled through its standard input and output.</summary>
@@ -20,30 +18,23 @@ internal sealed class MeasuredProcess : IDisposable
     public static readonly TimeSpan PhaseTimeout = TimeSpan.FromMinutes(2);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("opsync-bench-").FullName;
-    private readonly Process _process;
+    private readonly ChildProcess _process;
 
     /// <param name="program">This benchmark's DLL from another build; null for this build.</param>
     public MeasuredProcess(Mode mode, Load load, string? program)
     {
-        program ??= Path.Combine(AppContext.BaseDirectory, "OpSync.Bench.Gossip.dll");
-        ProcessStartInfo start = new("dotnet", ["exec", program, Command, $"{mode}", _directory, .. load.ToArguments()])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        };
-        _process = Process.Start(start)!;
-        _process.StandardInput.AutoFlush = true;
-        Input = TextWriter.Synchronized(_process.StandardInput);
+        _process = new ChildProcess(
+            "dotnet", ["exec", program ?? ChildProcess.Benchmark, Command, $"{mode}", _directory, .. load.ToArguments()]);
     }
 
-    public TextWriter Input { get; }
+    public TextWriter Input => _process.Input;
 
-    public TimeSpan ProcessorTime => Refreshed().TotalProcessorTime;
+    public TimeSpan ProcessorTime => _process.ProcessorTime;
 
-    /// <summary>Current and peak resident memory, in MiB.</summary>
-    public (long Now, long Peak) Memory => (Refreshed().WorkingSet64 >> 20, _process.PeakWorkingSet64 >> 20);
+    /// <inheritdoc cref="ChildProcess.Memory"/>
+    public (long Now, long Peak) Memory => _process.Memory;
 
-    public async Task<string> ReadLineAsync() => await _process.StandardOutput.ReadLineAsync().WaitAsync(PhaseTimeout)
+    public async Task<string> ReadLineAsync() => await _process.Output.ReadLineAsync().WaitAsync(PhaseTimeout)
         ?? throw new IOException("The measured process exited early.");
 
     /// <summary>Prints the child's output until it is ready for the next phase.</summary>
@@ -54,15 +45,7 @@ internal sealed class MeasuredProcess : IDisposable
 
     public void Dispose()
     {
-        _process.Kill();
-        _process.WaitForExit();
         _process.Dispose();
         Directory.Delete(_directory, recursive: true);
-    }
-
-    private Process Refreshed()
-    {
-        _process.Refresh();
-        return _process;
     }
 }

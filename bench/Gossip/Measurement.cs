@@ -59,6 +59,12 @@ internal static class Measurement
 
     public static void PrintLine(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 
+    public static double Median(IEnumerable<double> values)
+    {
+        double[] sorted = [.. values.Order()];
+        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
+    }
+
     private static async Task<RunResult> MeasureAsync(
         Load load, MeasuredProcess child, FedClients clients, CancellationTokenSource ended)
     {

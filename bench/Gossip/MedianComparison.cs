@@ -26,9 +26,10 @@ internal static class MedianComparison
         }
 
         PrintLine($"\nMedians of {runs} runs of {load.Seconds} s; {load.Clients} clients, {load.BlockMilliseconds} ms blocks:\n");
-        PrintLine($"| Mode | p50, ms | p99, ms | Range of p99, ms | p99 / plain | CPU per block, ms |");
-        PrintLine($"|---|---|---|---|---|---|");
+        PrintLine($"| Mode | p50, ms | p99, ms | Range of p99, ms | p99 / plain | p99 / verifying | CPU per block, ms |");
+        PrintLine($"|---|---|---|---|---|---|---|");
         double plain = subjects[0].Median(static r => r.Head.P99);
+        double verifying = subjects[1].Median(static r => r.Head.P99);
         foreach (Subject subject in subjects)
         {
             double p50 = subject.Median(static r => r.Head.P50);
@@ -36,7 +37,8 @@ internal static class MedianComparison
             double min = subject.Results.Min(static r => r.Head.P99);
             double max = subject.Results.Max(static r => r.Head.P99);
             double cpu = subject.Median(static r => r.Cpu);
-            PrintLine($"| {subject.Name} | {p50:0.0} | {p99:0.0} | {min:0.0} to {max:0.0} | {p99 / plain:0.00} | {cpu:0.0} |");
+            Console.Write(FormattableString.Invariant($"| {subject.Name} | {p50:0.0} | {p99:0.0} | {min:0.0} to {max:0.0} "));
+            PrintLine($"| {p99 / plain:0.00} | {p99 / verifying:0.00} | {cpu:0.0} |");
         }
     }
 
@@ -44,10 +46,6 @@ internal static class MedianComparison
     {
         public List<RunResult> Results { get; } = [];
 
-        public double Median(Func<RunResult, double> select)
-        {
-            double[] sorted = [.. Results.Select(select).Order()];
-            return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
-        }
+        public double Median(Func<RunResult, double> select) => Measurement.Median(Results.Select(select));
     }
 }

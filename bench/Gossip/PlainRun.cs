@@ -73,7 +73,7 @@ internal static class PlainRun
         await PostAsync(client, url, forkchoice);
     }
 
-    private static async Task PostAsync(HttpClient client, string url, byte[] body)
+    public static async Task PostAsync(HttpClient client, string url, byte[] body)
     {
         using ByteArrayContent content = new(body);
         content.Headers.ContentType = new MediaTypeHeaderValue("application/json");

@@ -1,4 +1,5 @@
 using OpSync.Bench.Gossip;
+using OpSync.Bench.Gossip.CatchUp;
 
 // A silo in its own process receives 30 kB blocks from a sequencer and relays them to the other peers in its mesh.
 // With clients, blocks are 60 kB and the silo also drives the clients.
@@ -6,6 +7,8 @@ const string Usage = """
     usage: compare [SECONDS [CLIENTS...]]   all modes, by default for 25 s each with 40 and 400 clients
            median RUNS SECONDS BLOCK-MILLISECONDS CLIENTS [DLL]   medians of all modes but failover; DLL is another build
            [MODE] CHAINS BLOCK-MILLISECONDS SECONDS PEERS [CLIENTS [WORK]], such as 1 200 60 8, or plain 1 200 60 1 40
+           catch-up RUNS CLIENTS KILOBYTES LAG WORK sqlite|postgres [OPSYNC...]   a lagging fleet, such as 5 400 60 600 0 sqlite
+           tip-cpu RUNS SECONDS [OPSYNC...]   four clients at the tip; OPSYNC is an executable, by default that of this build
     modes:
       default   the clients have no other driver, which the silo has to detect
       sole      the clients have "driver": "opsync"
@@ -22,6 +25,19 @@ switch (args)
             Mode.Verifying => await VerifyingRun.RunAsync(Load.Parse(load)),
             var silo => await SiloRun.RunAsync(Load.Parse(load), directory, silo),
         };
+    case [LaggingClients.Command]:
+        return LaggingClients.Run();
+    case [CatchUpPoster.Command]:
+        return await CatchUpPoster.RunAsync();
+    case ["catch-up", _, _, _, _, _, "sqlite" or "postgres", .. string[] programs] when args[1..6].All(IsNumber):
+        int[] sizes = Array.ConvertAll(args[1..6], int.Parse);
+        CatchUpLoad fleet = new(sizes[1], sizes[2], sizes[3], sizes[4], UsesPostgres: args[6] == "postgres");
+        await CatchUpComparison.RunAsync(runs: sizes[0], fleet, OrThisBuild(programs));
+        return 0;
+    case ["tip-cpu", _, _, .. string[] programs] when args[1..3].All(IsNumber):
+        int[] periods = Array.ConvertAll(args[1..3], int.Parse);
+        await TipCpuRun.RunAsync(runs: periods[0], seconds: periods[1], OrThisBuild(programs));
+        return 0;
     case ["compare", .. string[] numbers] when numbers.All(IsNumber):
         int[] values = Array.ConvertAll(numbers, int.Parse);
         await Comparison.RunAsync(values is [int seconds, ..] ? seconds : 25, values.Length > 1 ? values[1..] : [40, 400]);
@@ -43,3 +59,5 @@ switch (args)
 }
 
 static bool IsNumber(string text) => int.TryParse(text, out int number) && number >= 0;
+
+static string[] OrThisBuild(string[] programs) => programs is [] ? [Path.Combine(AppContext.BaseDirectory, "opsync")] : programs;

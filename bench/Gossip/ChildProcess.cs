@@ -1,0 +1,46 @@
+using System.Diagnostics;
+
+namespace OpSync.Bench.Gossip;
+
+/// <summary>A process whose processor time and memory are measured. It is killed on disposal.</summary>
+internal sealed class ChildProcess : IDisposable
+{
+    private readonly Process _process;
+
+    public ChildProcess(string program, string[] arguments)
+    {
+        ProcessStartInfo start = new(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        _process = Process.Start(start)!;
+        _process.StandardInput.AutoFlush = true;
+        Input = TextWriter.Synchronized(_process.StandardInput);
+    }
+
+    /// <summary>This benchmark's DLL.</summary>
+    public static string Benchmark => Path.Combine(AppContext.BaseDirectory, "OpSync.Bench.Gossip.dll");
+
+    public TextWriter Input { get; }
+
+    public TextReader Output => _process.StandardOutput;
+
+    public bool HasExited => _process.HasExited;
+
+    public TimeSpan ProcessorTime => Refreshed().TotalProcessorTime;
+
+    /// <summary>Current and peak resident memory, in MiB.</summary>
+    public (long Now, long Peak) Memory => (Refreshed().WorkingSet64 >> 20, _process.PeakWorkingSet64 >> 20);
+
+    public static ChildProcess StartBenchmark(string command) => new("dotnet", ["exec", Benchmark, command]);
+
+    public void Dispose()
+    {
+        _process.Kill();
+        _process.WaitForExit();
+        _process.Dispose();
+    }
+
+    private Process Refreshed()
+    {
+        _process.Refresh();
+        return _process;
+    }
+}
