@@ -19,7 +19,7 @@ internal abstract class SourceLink : IFetchSource
     public const int RangesMax = 256;
 
     /// <summary>Delay after an unexpected exception.</summary>
-    private static readonly TimeSpan AfterFault = TimeSpan.FromSeconds(10);
+    internal static readonly TimeSpan AfterFault = TimeSpan.FromSeconds(10);
 
     private readonly LinkContext _context;
     private readonly CancellationTokenSource _stop;

@@ -106,8 +106,8 @@ public sealed class EndpointLinkTests : IAsyncDisposable
         Assert.Equal(FetchOutcome.Good, (await _link.QueryAsync(right, request, room, Token)).Outcome);
     }
 
-    /// <summary>The link's loop always has one timer, so the backoff timer is the second.</summary>
-    private Task WhenPausedAsync() => _time.WhenArmedAsync(2, Token);
+    /// <summary>Besides the backoff timer, the link's loop has one timer at first.</summary>
+    private Task WhenPausedAsync() => _time.WhenArmedAsync(_time.Elapsed < SourceLink.AfterFault ? 2 : 1, Token);
 
     private async Task AskAsync()
     {

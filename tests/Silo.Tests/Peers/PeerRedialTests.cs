@@ -51,7 +51,8 @@ public sealed class PeerRedialTests
         link.Stop();
         Assert.InRange(log.All.Count(static line => line.Contains("Failed to dial", StringComparison.Ordinal)), least, most);
 
-        // The link's loop always has one timer, so the backoff timer is the second.
-        Task WhenBackingOffAsync() => time.WhenArmedAsync(2, TestContext.Current.CancellationToken);
+        // Besides the backoff timer, the link's loop has one timer at first.
+        Task WhenBackingOffAsync() =>
+            time.WhenArmedAsync(time.Elapsed < SourceLink.AfterFault ? 2 : 1, TestContext.Current.CancellationToken);
     }
 }
