@@ -26,6 +26,9 @@ public static class TransientErrors
     public static bool IsVersionMismatch(Exception e) =>
         e.GetBaseException().Message.Contains("No active nodes are compatible", StringComparison.Ordinal);
 
-    /// <summary>Orleans throws an invalid operation for an activation that has ended.</summary>
-    private static bool IsFromOrleans(Exception e) => e.Source?.StartsWith("Orleans.", StringComparison.Ordinal) == true;
+    /// <summary>
+    /// Orleans throws an invalid operation for an ended activation or a stopping directory. Only the stack trace shows that
+    /// origin, because the exception's source is lost between silos.
+    /// </summary>
+    private static bool IsFromOrleans(Exception e) => e.StackTrace.AsSpan().TrimStart().StartsWith("at Orleans.");
 }

@@ -30,7 +30,8 @@ internal static class Settings
     public static readonly Setting<bool> PostgresMigrate = Switch(
         "postgresMigrate", true, "Migrate an older database schema at startup");
     public static readonly Setting<int> MemoryBudgetMib = Whole(
-        "memoryBudgetMib", SiloSettings.DefaultMemoryBudget >> 20, "Memory for payloads that are being fetched, in MiB") with
+        "memoryBudgetMib", SiloSettings.DefaultMemoryBudget >> 20,
+        "Memory for payloads that are being fetched or sent to nodes, in MiB") with
     {
         Min = 32,
         Max = 1 << 20,

@@ -51,7 +51,7 @@ public sealed record SiloSettings
     public NetworkSettings Network { get; init; } = new();
 
     /// <summary>
-    /// Memory budget for payloads, 32 MiB or more. Covers payloads being read, in quarantine, or queued for the store.
+    /// Memory budget for payloads, 32 MiB or more. Covers payloads being read, quarantined, stored or sent to nodes.
     /// </summary>
     public long MemoryBudget { get; init; } = DefaultMemoryBudget;
 

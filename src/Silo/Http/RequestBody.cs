@@ -3,17 +3,21 @@ using System.Text;
 
 namespace OpSync.Silo.Http;
 
+/// <summary>Writes a part of a request to its connection. The bytes are valid only until it completes.</summary>
+internal delegate ValueTask BodyWriter(ReadOnlyMemory<byte> bytes, bool isLast, CancellationToken cancellationToken);
+
 /// <summary>The JSON of a call. It may be written more than once, for example after a proxy has asked for credentials.</summary>
 internal abstract class RequestBody
 {
     /// <summary>Length in bytes.</summary>
     public abstract int Length { get; }
 
+    /// <summary>True if the server has stopped reading the body.</summary>
+    public virtual bool IsStalled => false;
+
     public static RequestBody Of(string json) => new FixedBody(Encoding.UTF8.GetBytes(json));
 
-    /// <summary>Passes the bytes to a connection. They are valid only until <paramref name="write"/> completes.</summary>
-    public abstract ValueTask WriteAsync(
-        Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellationToken);
+    public abstract ValueTask WriteAsync(BodyWriter write, CancellationToken cancellationToken);
 
     public HttpContent ToContent() => new BodyContent(this);
 
@@ -21,9 +25,8 @@ internal abstract class RequestBody
     {
         public override int Length => bytes.Length;
 
-        public override ValueTask WriteAsync(
-            Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellationToken) =>
-            write(bytes, cancellationToken);
+        public override ValueTask WriteAsync(BodyWriter write, CancellationToken cancellationToken) =>
+            write(bytes, isLast: true, cancellationToken);
     }
 
     private sealed class BodyContent(RequestBody body) : HttpContent
@@ -33,7 +36,7 @@ internal abstract class RequestBody
 
         protected override Task SerializeToStreamAsync(
             Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
-            body.WriteAsync(stream.WriteAsync, cancellationToken).AsTask();
+            body.WriteAsync((bytes, _, token) => stream.WriteAsync(bytes, token), cancellationToken).AsTask();
 
         protected override bool TryComputeLength(out long length)
         {

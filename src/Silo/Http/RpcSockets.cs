@@ -100,7 +100,7 @@ internal sealed class RpcSockets(TimeProvider time) : IDisposable
             else socket.Dispose();
         }
 
-        ValueTask SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken token) =>
-            socket.SendAsync(bytes, WebSocketMessageType.Text, endOfMessage: true, token);
+        ValueTask SendAsync(ReadOnlyMemory<byte> bytes, bool isLast, CancellationToken token) =>
+            socket.SendAsync(bytes, WebSocketMessageType.Text, endOfMessage: isLast, token);
     }
 }

@@ -45,8 +45,8 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
         WorkAsync(Body(method, parameters), kind);
 
     /// <summary>
-    /// Sends a long-running call and waits as long as the node responds to probes, so that a slow node is not sent the same work
-    /// twice.
+    /// Sends a long-running call and waits as long as the node reads it and responds to probes, so that a slow node is not sent
+    /// the same work twice.
     /// </summary>
     public async Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(RequestBody body, JsonValueKind kind)
     {
@@ -55,7 +55,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
         Task<(JsonElement, NodeRpcResponse?)> work = SendAsync(method: null, body, kind, Timeout.InfiniteTimeSpan, end.Token);
         Task done = work;
         int missedProbes = 0;
-        while (missedProbes < MissedProbesMax && time.GetElapsedTime(began) < WorkTimeout)
+        while (missedProbes < MissedProbesMax && time.GetElapsedTime(began) < WorkTimeout && !body.IsStalled)
         {
             if (missedProbes == 0)
             {

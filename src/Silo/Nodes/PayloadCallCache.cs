@@ -17,8 +17,8 @@ namespace OpSync.Silo.Nodes;
 ///               └── Fail ──► freed                  ▲────────── Acquire ──────┘
 /// </code>
 /// Thread-safe. Calls use at most half of the budget, because a backfill usually runs while nodes catch up. Two exceptions
-/// guarantee progress when blocks that wait for a full disk hold the budget: <see cref="Fill"/> never waits, and one call is
-/// always admitted.
+/// guarantee progress when other blocks hold the whole budget, as with a full disk: <see cref="Fill"/> never waits, and an eighth
+/// of the budget, or one call, is always admitted.
 /// </remarks>
 internal sealed class PayloadCallCache : IDisposable
 {
@@ -48,6 +48,10 @@ internal sealed class PayloadCallCache : IDisposable
     public long ReservedBytes => Volatile.Read(ref _reservedBytes);
 
     private long BytesMax => _budget.Capacity / 2;
+
+    private long GuaranteedBytes => _budget.Capacity / 8;
+
+    private long BytesInUse => _bytes - _idleBytes;
 
     /// <summary>Returns the call for a block, and protects it from eviction until it is released.</summary>
     /// <param name="isNew">True if the caller must fill the call or fail it.</param>
@@ -108,7 +112,7 @@ internal sealed class PayloadCallCache : IDisposable
                 lock (_lock)
                 {
                     if (call.IsClaimed) return;
-                    if (TryClaim(call, size, mayExceed: _bytes == _idleBytes)) break;
+                    if (TryClaim(call, size, mayExceed: BytesInUse == 0 || BytesInUse + size <= GuaranteedBytes)) break;
                     _released ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                     released = _released.Task;
                 }
@@ -142,10 +146,10 @@ internal sealed class PayloadCallCache : IDisposable
 
     private bool TryClaim(Call call, int size, bool mayExceed)
     {
-        if (!mayExceed && _bytes - _idleBytes + size > BytesMax) return false;
+        if (!mayExceed && BytesInUse + size > BytesMax) return false;
         while (_bytes + size > BytesMax && _idle.Count > 0) EvictOldest();
         BudgetLease? lease = BudgetLease.TryTake(_budget, size, urgent: false);
-        while (lease is null && _idle.Count > 0)
+        while (lease is null && _idle.Count > 0 && _bytes + size > GuaranteedBytes)
         {
             EvictOldest();
             lease = BudgetLease.TryTake(_budget, size, urgent: false);

@@ -11,13 +11,16 @@ namespace OpSync.Silo.Nodes;
 internal sealed class PayloadProvider(
     ServedChain chain, TipBuffer tip, StoreReadGuard guard, PayloadCallCache cache, IByteBudget budget, TimeProvider time)
 {
-    /// <summary>Number of latest blocks that count as the tip. It bounds the calls that do not wait for memory.</summary>
-    private const int TipBlocks = 4;
+    /// <summary>Minimum number of latest blocks that count as the tip. Their calls do not wait for memory.</summary>
+    private const ulong TipBlocksMin = 4;
 
     /// <summary>Concurrent reads for lagging nodes. Each holds one stored block until there is memory for its call.</summary>
     private const int ReadsMax = 4;
 
-    /// <summary>Exceeds the 25 s after which a frozen node's call is canceled, which releases its memory.</summary>
+    /// <summary>On a fast chain, the blocks of this time count as the tip, which covers a probe or a client's pause.</summary>
+    private static readonly TimeSpan TipDuration = TimeSpan.FromSeconds(5);
+
+    /// <summary>Exceeds the 25 s after which a stalled or frozen node's call is canceled, which releases its memory.</summary>
     private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(30);
 
     private readonly SemaphoreSlim _reads = new(ReadsMax);
@@ -29,7 +32,7 @@ internal sealed class PayloadProvider(
     public bool IsAtTip(BlockId block)
     {
         ulong top = Math.Max(Volatile.Read(ref _storedTop), tip.Newest?.Number ?? 0);
-        return block.Number + TipBlocks > top;
+        return block.Number + Math.Max(TipBlocksMin, chain.Spec.BlocksIn(TipDuration, top)) > top;
     }
 
     /// <summary>Returns the call for a block. The caller releases it.</summary>

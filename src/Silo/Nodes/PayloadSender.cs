@@ -30,7 +30,7 @@ internal sealed class PayloadSender(
     public async Task<PayloadReply> SendAsync(BlockId block, PayloadForm form, JsonValueKind kind)
     {
         PayloadCallCache.Call call = await payloads.AcquireAsync(block, form, access, cancellationToken).ConfigureAwait(false);
-        using PayloadBody body = new(payloads, block, call);
+        using PayloadBody body = new(payloads, block, call, rpc.Time);
         Task<PayloadReply> reply = payloads.IsAtTip(block) ? CallAsync(body, kind) : StartInTurn(body, kind);
         return await reply.ConfigureAwait(false);
     }
@@ -46,35 +46,5 @@ internal sealed class PayloadSender(
         long began = rpc.Time.GetTimestamp();
         (JsonElement result, NodeRpcResponse? error) = await rpc.WorkAsync(body, kind).ConfigureAwait(false);
         return new PayloadReply(result, error, rpc.Time.GetElapsedTime(began));
-    }
-
-    /// <summary>Releases its call once that is written, so that a node holds no memory while it executes the block.</summary>
-    private sealed class PayloadBody(PayloadProvider payloads, BlockId block, PayloadCallCache.Call call)
-        : RequestBody, IDisposable
-    {
-        private readonly PayloadForm _form = call.Form;
-        private PayloadCallCache.Call? _unwritten = call;
-
-        public override int Length { get; } = call.Bytes.Length;
-
-        public override async ValueTask WriteAsync(
-            Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellationToken)
-        {
-            PayloadCallCache.Call current = Interlocked.Exchange(ref _unwritten, null)
-                ?? await payloads.AcquireAsync(block, _form, StoreAccess.Normal, cancellationToken).ConfigureAwait(false);
-            try
-            {
-                await write(current.Bytes, cancellationToken).ConfigureAwait(false);
-            }
-            finally
-            {
-                payloads.Release(current);
-            }
-        }
-
-        public void Dispose()
-        {
-            if (Interlocked.Exchange(ref _unwritten, null) is { } unwritten) payloads.Release(unwritten);
-        }
     }
 }

@@ -1,6 +1,6 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>The silo's one byte budget for payloads in memory: reading, in quarantine, or waiting for the store.</summary>
+/// <summary>The silo's one byte budget for payloads in memory: being read, quarantined, stored or sent to nodes.</summary>
 /// <remarks>Thread-safe. One reserve of the largest message belongs to urgent requests, so that half-read bodies cannot
 /// deadlock.</remarks>
 public interface IByteBudget

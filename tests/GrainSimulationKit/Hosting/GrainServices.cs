@@ -116,5 +116,5 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
 /// <summary>Mirrors the exception that Orleans throws when a deactivated grain calls another grain.</summary>
 internal sealed class ActivationEndedException() : InvalidOperationException("The activation has ended.")
 {
-    public override string? Source { get; set; } = "Orleans.Runtime";
+    public override string StackTrace => $"   at Orleans.Runtime.GrainRuntime.CheckRuntimeContext()\n{base.StackTrace}";
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.IO.Pipelines;
 using System.Net;
 using System.Text.Json;
 using OpSync.Demo.Samples;
@@ -28,6 +29,8 @@ public sealed class PayloadProviderTests : IDisposable
         .. Chain.Blocks(Top).Select(
             static b => new StoredBlock(b.Facts.Number, b.Facts.Hash, b.Facts.ParentHash, b.Facts.Timestamp, b.ToWire())),
     ];
+
+    private static readonly NodeAddress Node = new(Chain.Spec.ChainId, NodeKind.Engine, new Uri("http://client.invalid"), null);
 
     private readonly FakeTime _time = new();
     private readonly ByteBudget _budget = new(32 << 20);
@@ -170,8 +173,7 @@ public sealed class PayloadProviderTests : IDisposable
     {
         using SlowClient client = new();
         using JsonRpcClient http = new(TimeProvider.System, handler: client);
-        NodeAddress node = new(Chain.Spec.ChainId, NodeKind.Engine, new Uri("http://client.invalid"), null);
-        PayloadSender sender = new(_payloads, new NodeRpc(http, node, new FakeTime(), Token), StoreAccess.Normal, Token);
+        PayloadSender sender = new(_payloads, new NodeRpc(http, Node, new FakeTime(), Token), StoreAccess.Normal, Token);
 
         Task<PayloadReply> reply = sender.SendAsync(Block(1).Id, PayloadForm.Engine, JsonValueKind.Object);
         HttpContent body = await client.Received.Task;
@@ -180,6 +182,22 @@ public sealed class PayloadProviderTests : IDisposable
         Assert.Contains($"{Block(1).Hash}", await body.ReadAsStringAsync(Token));
         client.Executed.SetResult();
         Assert.Null((await reply).Error);
+    }
+
+    [Fact]
+    public async Task Node_that_stops_reading_a_call_but_responds_to_probes_times_out_and_releases_its_memory()
+    {
+        FakeTime callTime = new();
+        using StalledClient client = new();
+        using JsonRpcClient http = new(TimeProvider.System, handler: client);
+        PayloadSender sender = new(_payloads, new NodeRpc(http, Node, callTime, Token), StoreAccess.Normal, Token);
+
+        Task<PayloadReply> reply = sender.SendAsync(Block(1).Id, PayloadForm.Engine, JsonValueKind.Object);
+        while (await Task.WhenAny(reply, callTime.WhenArmedAsync(1, Token)) != reply) callTime.AdvanceToNext();
+
+        Assert.Equal(NodeStatusCode.Timeout, (await reply).Error?.Status);
+        Assert.InRange(callTime.Elapsed, TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(25));
+        await TestTime.SpinUntilAsync(() => _budget.Used == 0, () => _time.Advance(TimeSpan.FromSeconds(5)));
     }
 
     private static StoredBlock Block(int number) => Blocks[number - 1];
@@ -192,6 +210,17 @@ public sealed class PayloadProviderTests : IDisposable
 
     private Task<Call> AcquireAsync(int number) =>
         _payloads.AcquireAsync(Block(number).Id, PayloadForm.Engine, StoreAccess.Normal, Token).AsTask();
+
+    /// <summary>Responds to probes, but never reads a payload.</summary>
+    private sealed class StalledClient : HttpMessageHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            await request.Content!.CopyToAsync(new Pipe().Writer.AsStream(), cancellationToken);
+            return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent("""{"result":"0x1"}""") };
+        }
+    }
 
     /// <summary>Reads a request immediately, and responds when the test allows it.</summary>
     private sealed class SlowClient : HttpMessageHandler
