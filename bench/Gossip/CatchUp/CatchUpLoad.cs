@@ -9,7 +9,8 @@ namespace OpSync.Bench.Gossip.CatchUp;
 /// <param name="Work">Time that a client takes per block, in milliseconds.</param>
 internal sealed record CatchUpLoad(int Clients, int Kilobytes, int Lag, int Work, bool UsesPostgres)
 {
-    public const int BlockMilliseconds = 1_000;
+    /// <summary>Large blocks are further apart, because two cores cannot deliver one a second to 1,000 clients.</summary>
+    public int BlockMilliseconds => Kilobytes < 1_000 ? 1_000 : 4_000;
 
     /// <summary>The last block that is stored before the run. All later ones are gossiped.</summary>
     public ulong Stored => (ulong)Lag + 1;
@@ -20,7 +21,7 @@ internal sealed record CatchUpLoad(int Clients, int Kilobytes, int Lag, int Work
     public SampleChain Chain(ulong genesisTime) => new(new SampleChainOptions
     {
         GenesisTime = genesisTime,
-        BlockMilliseconds = BlockMilliseconds,
+        BlockMilliseconds = (ulong)BlockMilliseconds,
         BlockBytes = 1_000 * Kilobytes,
     });
 

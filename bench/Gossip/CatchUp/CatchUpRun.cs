@@ -30,7 +30,7 @@ internal static class CatchUpRun
     public static async Task<CatchUpResult> RunAsync(CatchUpLoad load, string? program, PostgresServer? postgres)
     {
         ulong now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
-        SampleChain chain = load.Chain(now - (load.Stored * CatchUpLoad.BlockMilliseconds / 1_000));
+        SampleChain chain = load.Chain(now - (load.Stored * (ulong)load.BlockMilliseconds / 1_000));
         SampleBlock[] stored = [.. chain.Blocks(load.Stored)];
         using LaggingFleet fleet = new(chain.Spec.ChainId, load, Array.ConvertAll(stored, static b => b.Facts.Id));
         if (program is null)
@@ -95,7 +95,7 @@ internal static class CatchUpRun
                 await publish();
 
                 // Building the next block immediately would take a core from the delivery of this one.
-                if (early > TimeSpan.Zero) await Task.Delay(CatchUpLoad.BlockMilliseconds / 2, ended.Token);
+                if (early > TimeSpan.Zero) await Task.Delay(load.BlockMilliseconds / 2, ended.Token);
             }
         });
         try

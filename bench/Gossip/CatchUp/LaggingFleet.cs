@@ -33,7 +33,7 @@ internal sealed class LaggingFleet : IDisposable
     public IReadOnlyList<(string Url, ulong Head)> Clients { get; }
 
     /// <summary>True once every lagging client holds a payload, and the other one follows gossip.</summary>
-    public bool IsReady => _tipHead + 1 >= _latest && _gossipedAt.Count > 3 && _lagging.GetStatus().HavePayloads;
+    public bool IsReady => _tipHead == _latest && _gossipedAt.Count > 1 && _lagging.GetStatus().HavePayloads;
 
     public bool IsCaughtUp => _lagging.GetStatus().LowestHead + 1 >= _latest;
 
