@@ -35,8 +35,7 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
         output.WriteLine(
             "| Fault | Stall (goal) | Clients of other silos (goal) | Wrong checks | Lower heads | Status | New alerts |");
 
-        // The faults of a cluster share a deployment. Each of the others needs a new disk.
-        foreach (IGrouping<Fault, Fault> group in faults.GroupBy(static f => NeedsCluster(f) ? Fault.None : f))
+        foreach (IGrouping<Fault, Fault> group in faults.GroupBy(static f => SharesCluster(f) ? Fault.None : f))
         {
             FleetOptions options = FaultInjector.NeedsSingleInstance(group.Key)
                 ? new FleetOptions { Silos = 0, Profile = SampleProfile.Default }
@@ -72,7 +71,12 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
             + $"longest stall {recorder.Stalls.Max():F1} s, of which {recorder.LongestWait:F1} s behind the chain");
     }
 
-    private static bool NeedsCluster(Fault fault) => !FaultInjector.NeedsSingleInstance(fault) && !FaultInjector.NeedsPair(fault);
+    /// <summary>
+    /// False for faults that need their own deployment: those without a cluster, and those that could make a silo fail for the
+    /// third time, after which the status reports a crash loop for 30 minutes.
+    /// </summary>
+    private static bool SharesCluster(Fault fault) => !FaultInjector.NeedsSingleInstance(fault) && !FaultInjector.NeedsPair(fault)
+        && fault is not (Fault.SiloLosesSilos or Fault.SiloStoppedDuringOutage or Fault.InterruptionDuringOutage);
 
     /// <summary>Returns the goal for the affected clients, in seconds.</summary>
     private static int GoalOf(Fault fault) => fault switch
