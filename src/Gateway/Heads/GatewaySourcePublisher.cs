@@ -25,8 +25,8 @@ internal sealed class GatewaySourcePublisher(
         [
             Task.Delay(Timeout.Infinite, stoppingToken),   // keep running even without chains
             .. chains.All.Select(static c => c.ChainId).Select(id => Loop.RunPeriodicAsync(
-                PollInterval, time, _ => ReconcileAsync(chains.Find(id)!), e => RpcLog.SourceNotOffered(log, id, e),
-                stoppingToken)),
+                PollInterval, time, stop => ReconcileAsync(chains.Find(id)!).WaitAsync(stop),
+                e => RpcLog.SourceNotOffered(log, id, e), stoppingToken)),
         ]);
 
     private async Task ReconcileAsync(GatewayChain chain)

@@ -20,7 +20,7 @@ internal sealed class OutageMonitor(
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
-        Period, time, _ => ProbeAsync(), e => Log.PartFailed(log, nameof(OutageMonitor), e), stoppingToken);
+        Period, time, stop => ProbeAsync().WaitAsync(stop), e => Log.PartFailed(log, nameof(OutageMonitor), e), stoppingToken);
 
     private async Task ProbeAsync()
     {

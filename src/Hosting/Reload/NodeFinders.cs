@@ -32,8 +32,10 @@ internal sealed class NodeFinders(ServiceConfig config, IServiceProvider service
         finder.Dispose();
     }
 
-    public async Task StopAsync(CancellationToken cancellationToken)
+    /// <summary>Cancels discovery without waiting for its grain calls, which hang during a database outage.</summary>
+    public Task StopAsync(CancellationToken cancellationToken)
     {
-        foreach (string name in _finders.Keys.ToArray()) await EndAsync(name);
+        foreach (DnsNodeDiscovery finder in _finders.Values) finder.Dispose();
+        return Task.CompletedTask;
     }
 }

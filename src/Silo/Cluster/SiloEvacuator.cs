@@ -11,8 +11,9 @@ namespace OpSync.Silo.Cluster;
 /// <see cref="HealthySiloDirector"/> selects the destinations.
 /// </remarks>
 internal sealed class SiloEvacuator(
-    ClusterMonitor cluster, LocalActivations activations, ChainWakeUpService wakeUp,
-    [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time, ILogger<SiloEvacuator> log) : BackgroundService
+    ClusterMonitor cluster, LocalActivations activations, ChainWakeUpService wakeUp, IHostApplicationLifetime lifetime,
+    [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time, ILogger<SiloEvacuator> log)
+    : BackgroundService, IHostedLifecycleService
 {
     /// <summary>Maximum wait for grains to leave. A grain finishes its current call first, which may hang on the store.</summary>
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(2);
@@ -22,12 +23,21 @@ internal sealed class SiloEvacuator(
 
     private bool _isEvacuating;
 
-    /// <summary>Runs before the swarm stops, so that nodes receive gossiped blocks until they have moved.</summary>
-    public override async Task StopAsync(CancellationToken cancellationToken)
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>
+    /// Runs before any service stops. Nodes thus receive gossiped blocks until they have moved, and a service that waits for the
+    /// database cannot use up the shutdown timeout first.
+    /// </summary>
+    public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        await base.StopAsync(cancellationToken).ConfigureAwait(false);
         if (cluster.Current is { HasStore: false, Others.Count: > 0 }) Log.StoppingWithoutDatabase(log);
         if (cancellationToken.IsCancellationRequested || !cluster.Current.Others.Any(static s => s.IsAvailable)) return;
+
+        // Placement avoids a stopping silo, but the host announces the shutdown only after this method.
+        lifetime.StopApplication();
         IGrainContext[] grains = [.. activations.All.Where(Migrates)];
         await MoveAsync(grains, cancellationToken).ConfigureAwait(false);
         foreach (IGrainContext late in grains.Where(static g => !g.Deactivated.IsCompleted))
@@ -35,6 +45,8 @@ internal sealed class SiloEvacuator(
             Log.HandoverTimedOut(log, late.GrainId);
         }
     }
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
         ClusterMonitor.Period, time, CheckAsync, e => Log.Failed(log, nameof(SiloEvacuator), e), stoppingToken);

@@ -147,8 +147,8 @@ public static class SiloHosting
         services.AddSingleton<IPairLink>(s => new PairLink(
             () => current.CurrentValue.Pair, s.GetRequiredService<OutboundHttpHandler>(), s.GetRequiredService<TimeProvider>()));
 
-        // Hosted services stop in reverse order: nodes move to other silos, then the swarm stops, then the grains. The store
-        // writer stops last and persists what they submitted.
+        // Hosted services stop in reverse order: the swarm, then the grains. The store writer stops last and persists what they
+        // submitted.
         services.AddHostedService(s => s.GetRequiredService<StoreWriter>());
         services.AddHostedService(s => s.GetRequiredService<Verifier>());
         if (settings.Cluster is not null) services.AddHostedService<WarmUp>();

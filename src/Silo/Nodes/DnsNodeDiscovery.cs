@@ -55,6 +55,7 @@ internal sealed class DnsNodeDiscovery(
         }
 
         problem = await ReconcileAsync(resolved).ConfigureAwait(false) ?? problem;
+        stop.ThrowIfCancellationRequested();   // calls fail during a shutdown, which is no fault
         if (problem is not null && problem != _problem) Log.NodesNotFound(log, group.Name, problem);
         _problem = problem;
     }

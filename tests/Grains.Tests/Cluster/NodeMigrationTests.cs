@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
@@ -16,9 +17,9 @@ public sealed class NodeMigrationTests
     private const string Node = "replica-0";
 
     [Fact]
-    public async Task Stopping_silo_hands_over_its_nodes_with_their_last_report_and_without_the_store()
+    public async Task Stopping_silo_hands_over_its_nodes_with_their_last_report_while_the_store_and_its_shutdown_hang()
     {
-        await using FleetCluster fleet = new();
+        await using FleetCluster fleet = new() { ConfigureServices = static s => s.AddHostedService<SlowStoppingService>() };
         await fleet.StartAsync(silos: 2, clients: 1);
         InProcessSiloHandle stopping = fleet.FindSilo(Node)!;
         InProcessSiloHandle other = fleet.Silos.Single(s => s != stopping);
@@ -26,12 +27,17 @@ public sealed class NodeMigrationTests
         foreach (SiloFaults faults in fleet.Faults) faults.Store.Begin();
         Get<SiloFaults>(other).Clients.Begin();   // its first poll cannot supply the head
 
-        Get<IHostApplicationLifetime>(stopping).StopApplication();
-        await Get<IEnumerable<IHostedService>>(stopping).OfType<SiloEvacuator>().Single().StopAsync(CancellationToken.None);
+        SlowStoppingService slow = Get<IEnumerable<IHostedService>>(stopping).OfType<SlowStoppingService>().Single();
+        using CancellationTokenSource shutdown = new();
+        slow.IsHanging = true;
+        Task stop = stopping.SiloHost.StopAsync(shutdown.Token);
 
         await UntilAsync(() => fleet.FindSilo(Node) == other && fleet.FindSilo(fleet.Heads) == other, "The grains did not move.");
         NodeReport after = (await fleet.Grains.GetNode(Node).GetReport())!;
         Assert.InRange(after.Head!.Value.Number, before.Head!.Value.Number, fleet.Tip);
+        Assert.False(stop.IsCompleted);
+        await shutdown.CancelAsync();
+        await stop.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
     }
 
     [Theory]
@@ -118,5 +124,19 @@ public sealed class NodeMigrationTests
         await fleet.ClientsAdvanceAsync();
         Assert.Same(other, fleet.FindSilo(Node));
         Assert.Null(await Get<INodePlacement>(other).FindAssignedSiloAsync(Node, url));
+    }
+
+    /// <summary>Stops first, and can use up the shutdown timeout, like a service that waits for the store.</summary>
+    private sealed class SlowStoppingService : IHostedService
+    {
+        public bool IsHanging { get; set; }
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public async Task StopAsync(CancellationToken cancellationToken)
+        {
+            if (!IsHanging) return;
+            await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 }
