@@ -4,12 +4,14 @@ using OpSync.Abuse.Kit;
 using OpSync.Codec.Primitives;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Rlpx;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Abuse;
 
 /// <summary>Abuse of <c>opsync serve</c> by untrusted execution clients.</summary>
 [Collection(TargetCollection.Name)]
+[Long]
 public sealed class ExecutionAbuseTests(Target target)
 {
     /// <summary>The target applies limits per subnet, so no other test uses these subnets.</summary>

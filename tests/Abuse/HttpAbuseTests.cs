@@ -13,6 +13,7 @@ namespace OpSync.Abuse;
 /// HTTP abuse of a running service. Each attempt must end with a clear error, and the next caller must be served.
 /// </summary>
 [Collection(TargetCollection.Name)]
+[Long]
 public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<GatewayTarget>
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;

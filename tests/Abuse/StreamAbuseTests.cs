@@ -7,6 +7,7 @@ namespace OpSync.Abuse;
 
 /// <summary>Stream-level abuse of <c>opsync serve</c> by connected untrusted peers.</summary>
 [Collection(TargetCollection.Name)]
+[Long]
 public sealed class StreamAbuseTests(Target target)
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;

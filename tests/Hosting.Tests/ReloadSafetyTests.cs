@@ -206,6 +206,7 @@ public sealed class ReloadSafetyTests : IDisposable
         Assert.Equal(HttpStatusCode.OK, await service.StatusOfAsync(HttpMethod.Get, "/v1/nodes", "y"));
     }
 
+    [Long]
     [Fact]
     public async Task Random_edits_apply_only_the_last_valid_configuration_file()
     {

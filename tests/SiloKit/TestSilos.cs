@@ -85,6 +85,7 @@ internal sealed class TestSilos
                 foreach (string clock in OwnClocks) host.Services.AddKeyedSingleton(clock, TimeProvider.System);
             }
 
+            FastSiloStart.AddTo(host.Services);
             if (_options.Hostile is { } seed) HostileCalls.AddTo(host.Services, seed);
             _add(host, (services, settings) => SiloOrleans.Add(services, settings, silo =>
             {

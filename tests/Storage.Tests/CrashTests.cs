@@ -23,6 +23,7 @@ public sealed class CrashTests : IDisposable
 
     public void Dispose() => _temp.Dispose();
 
+    [Long]
     [Fact]
     public async Task Writer_killed_at_random_moments_loses_nothing_it_acknowledged()
     {
@@ -122,6 +123,7 @@ public sealed class CrashTests : IDisposable
     }
 
     /// <summary>A crash after a payload is moved but before the index is updated.</summary>
+    [Long]
     [Fact]
     public async Task Interrupted_move_of_old_payloads_loses_nothing_and_resumes()
     {

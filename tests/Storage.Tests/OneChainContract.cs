@@ -1,6 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;
@@ -131,6 +132,7 @@ public abstract class OneChainContract : IAsyncLifetime
     /// For any writers in any order, no reader sees adjacent blocks that do not link, and a consumer of all changes can maintain
     /// a replica.
     /// </summary>
+    [Long]
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

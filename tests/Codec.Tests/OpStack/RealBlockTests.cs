@@ -131,6 +131,7 @@ public class RealBlockTests
             Assert.False(IsAccepted(block.Ssz.AsSpan(0, length), block), $"accepted at {length}");
     }
 
+    [Long]
     [Theory]
     [MemberData(nameof(Blocks))]
     public void Mutated_payload_never_throws_and_is_never_accepted_as_another_block(string name)
@@ -151,6 +152,7 @@ public class RealBlockTests
         Assert.True(refused > count / 2);
     }
 
+    [Long]
     [Theory]
     [MemberData(nameof(Blocks))]
     public void Mutated_response_never_throws_and_only_the_original_block_is_accepted(string name)

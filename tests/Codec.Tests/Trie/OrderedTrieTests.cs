@@ -15,6 +15,7 @@ public class OrderedTrieTests
     public void Root_of_no_values_is_the_empty_root() =>
         Assert.Equal("0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421", OrderedTrie.Root([], []).ToString());
 
+    [Long]
     [Theory]
     [MemberData(nameof(Backends))]
     public void Root_for_every_count_matches_the_reference_trie(KeccakBackend backend)

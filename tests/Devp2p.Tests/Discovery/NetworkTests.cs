@@ -10,6 +10,7 @@ public class NetworkTests
 {
     private const int Count = 50;
 
+    [Long]
     [Fact]
     public void Fifty_nodes_discover_each_other_from_one_bootnode_despite_packet_loss()
     {

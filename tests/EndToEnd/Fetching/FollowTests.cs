@@ -99,6 +99,7 @@ public sealed class FollowTests : IDisposable
         Assert.Equal((byte)ResultCode.InvalidRequest, Assert.Single(await AskAsync(asker, dialled.Connection!.Peer, 50_000)));
     }
 
+    [Long]
     [Fact]
     public async Task Sync_without_anchor_or_last_height_ends_at_the_latest_signed_block()
     {

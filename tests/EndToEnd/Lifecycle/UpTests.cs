@@ -16,6 +16,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
 
     public void Dispose() => _temp.Dispose();
 
+    [Long]
     [Fact]
     public async Task Up_serves_remote_sync_status_and_peer_commands_and_its_blocks_verify_after_SIGTERM()
     {

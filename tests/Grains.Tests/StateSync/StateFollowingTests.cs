@@ -10,6 +10,7 @@ using Xunit;
 namespace OpSync.Grains.Tests.StateSync;
 
 /// <summary>A chain whose latest states are synced and retained automatically.</summary>
+[Long]
 public sealed class StateFollowingTests
 {
     private const ulong Interval = StateFollower.Interval;

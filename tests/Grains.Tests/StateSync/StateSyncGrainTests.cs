@@ -9,6 +9,7 @@ using Xunit;
 namespace OpSync.Grains.Tests.StateSync;
 
 /// <summary>States that are synced, superseded by newer ones, canceled and pruned.</summary>
+[Long]
 public sealed class StateSyncGrainTests
 {
     private readonly TestState _state = new(seed: 8, accounts: 900, slotsMax: 12);

@@ -23,6 +23,7 @@ public sealed class RouterStormTests
         OpportunityBeats = 5,
     };
 
+    [Long]
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

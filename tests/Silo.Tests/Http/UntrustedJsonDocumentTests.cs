@@ -78,6 +78,7 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
             TimeProvider.System, url);
     }
 
+    [Long]
     [Fact]
     public async Task Ancestors_and_headers_requests_do_not_throw_on_mutated_block_JSON()
     {

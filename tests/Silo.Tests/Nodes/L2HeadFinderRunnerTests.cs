@@ -26,6 +26,7 @@ public sealed class L2HeadFinderRunnerTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
+    [Long]
     [Fact]
     public async Task Ten_thousand_blocks_are_walked_without_a_call_to_the_client()
     {

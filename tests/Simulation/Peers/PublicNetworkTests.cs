@@ -1,6 +1,7 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.GrainSimulationKit.PublicNetwork;
+using OpSync.TestKit;
 
 namespace OpSync.Simulation.Peers;
 
@@ -128,6 +129,7 @@ public sealed class PublicNetworkTests : IDisposable
         Assert.InRange(_world.PeerGrains, 3, 20);
     }
 
+    [Long]
     [Fact]
     public void Discovery_without_gossip_peers_keeps_finding_a_matching_record_every_5_seconds()
     {

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
+using OpSync.TestKit;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
 
@@ -147,6 +148,7 @@ public sealed class PostTests
         Assert.Equal((3, 0, 3 * BlockSize), (report.Requests, report.Copies, report.Bytes));
     }
 
+    [Long]
     [Fact]
     public void With_256_open_user_ranges_another_is_rejected_until_one_ends_but_an_internal_one_is_not()
     {

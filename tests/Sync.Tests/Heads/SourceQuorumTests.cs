@@ -5,6 +5,7 @@ using OpSync.SimulationKit;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Tests.Ranges;
+using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads;
 
@@ -21,6 +22,7 @@ public sealed class SourceQuorumTests
 
     private static readonly Instant Start = (Instant)DateTimeOffset.UnixEpoch;
 
+    [Long]
     [Fact]
     public void Majority_of_sources_wins_regardless_of_how_the_others_fail()
     {

@@ -34,6 +34,7 @@ public sealed class RecordedSourceTests
         { Pool, "light", 0 },
     };
 
+    [Long]
     [Theory]
     [MemberData(nameof(Sources))]
     public void Replay_finalizes_no_dead_block_and_resumes_after_the_repair(string name, string node, ulong finalizedMin) =>
