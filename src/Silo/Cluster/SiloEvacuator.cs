@@ -33,17 +33,12 @@ internal sealed class SiloEvacuator(
     /// </summary>
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        if (cluster.Current is { HasStore: false, Others.Count: > 0 }) Log.StoppingWithoutDatabase(log);
-        if (cancellationToken.IsCancellationRequested || !cluster.Current.Others.Any(static s => s.IsAvailable)) return;
+        if (cancellationToken.IsCancellationRequested || cluster.Current.Others.Count == 0) return;
+        if (cluster.Current.Others.Any(static s => s.IsAvailable)) await HandOverAsync(cancellationToken).ConfigureAwait(false);
 
-        // Placement avoids a stopping silo, but the host announces the shutdown only after this method.
-        lifetime.StopApplication();
-        IGrainContext[] grains = [.. activations.All.Where(Migrates)];
-        await MoveAsync(grains, cancellationToken).ConfigureAwait(false);
-        foreach (IGrainContext late in grains.Where(static g => !g.Deactivated.IsCompleted))
-        {
-            Log.HandoverTimedOut(log, late.GrainId);
-        }
+        // The periodic probes do not show an outage that has just begun.
+        bool hasStore = cluster.Current.HasStore && await cluster.ProbeStoreAsync(cancellationToken).ConfigureAwait(false);
+        if (!hasStore) Log.StoppingWithoutDatabase(log);
     }
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -53,6 +48,18 @@ internal sealed class SiloEvacuator(
 
     private static bool Migrates(IGrainContext grain) =>
         grain.GrainId.Type == LocalActivations.NodeType || grain.GrainId.Type == LocalActivations.HeadType;
+
+    private async Task HandOverAsync(CancellationToken cancellationToken)
+    {
+        // Placement avoids a stopping silo, but the host announces the shutdown only after this step.
+        lifetime.StopApplication();
+        IGrainContext[] grains = [.. activations.All.Where(Migrates)];
+        await MoveAsync(grains, cancellationToken).ConfigureAwait(false);
+        foreach (IGrainContext late in grains.Where(static g => !g.Deactivated.IsCompleted))
+        {
+            Log.HandoverTimedOut(log, late.GrainId);
+        }
+    }
 
     private async Task CheckAsync(CancellationToken stop)
     {

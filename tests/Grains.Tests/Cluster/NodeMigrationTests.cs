@@ -1,8 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
 using OpSync.Silo.Cluster;
+using OpSync.SiloKit;
 using OpSync.TestKit;
 using Orleans.TestingHost;
 using Xunit;
@@ -19,7 +21,11 @@ public sealed class NodeMigrationTests
     [Fact]
     public async Task Stopping_silo_hands_over_its_nodes_with_their_last_report_while_the_store_and_its_shutdown_hang()
     {
-        await using FleetCluster fleet = new() { ConfigureServices = static s => s.AddHostedService<SlowStoppingService>() };
+        LogLines<SiloEvacuator> log = new();
+        await using FleetCluster fleet = new()
+        {
+            ConfigureServices = s => s.AddHostedService<SlowStoppingService>().AddSingleton<ILogger<SiloEvacuator>>(log),
+        };
         await fleet.StartAsync(silos: 2, clients: 1);
         InProcessSiloHandle stopping = fleet.FindSilo(Node)!;
         InProcessSiloHandle other = fleet.Silos.Single(s => s != stopping);
@@ -35,6 +41,9 @@ public sealed class NodeMigrationTests
         await UntilAsync(() => fleet.FindSilo(Node) == other && fleet.FindSilo(fleet.Heads) == other, "The grains did not move.");
         NodeReport after = (await fleet.Grains.GetNode(Node).GetReport())!;
         Assert.InRange(after.Head!.Value.Number, before.Head!.Value.Number, fleet.Tip);
+        await UntilAsync(
+            () => log.All.Any(static line => line.StartsWith("Stopping without the database", StringComparison.Ordinal)),
+            "The silo did not log the outage.");
         Assert.False(stop.IsCompleted);
         await shutdown.CancelAsync();
         await stop.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
