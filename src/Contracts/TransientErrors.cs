@@ -6,6 +6,12 @@ namespace OpSync.Contracts;
 public static class TransientErrors
 {
     /// <summary>
+    /// If a call expires while it waits for its grain's placement, as in a database outage, Orleans cancels all calls that wait
+    /// with it, including new ones. Only this message distinguishes that from the caller's own cancellation.
+    /// </summary>
+    public const string PlacementExpired = "Message expired before placement could complete";
+
+    /// <summary>
     /// The messages of a silo that lacks a chain, has not started, or is older than a stored document. They have no exception
     /// type, because silos of the previous release neither throw nor catch one.
     /// </summary>
@@ -18,6 +24,7 @@ public static class TransientErrors
     {
         TimeoutException or OrleansException or IOException or DbException or TypeLoadException => true,
         ObjectDisposedException => true,   // the silo is stopping
+        OperationCanceledException => e.Message.StartsWith(PlacementExpired, StringComparison.Ordinal),
         InvalidOperationException => IsFromOrleans(e) || SiloMessages.Any(m => e.Message.Contains(m, StringComparison.Ordinal)),
         _ => false,
     };

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
@@ -75,7 +76,7 @@ internal sealed class StartupConfigService(
         }
     }
 
-    /// <summary>Runs an idempotent operation, retrying if a silo does not respond.</summary>
+    /// <summary>Runs an idempotent operation, retrying if a silo does not respond. The caller handles a failed store.</summary>
     private async Task RetryAsync(Func<Task> work, CancellationToken cancellationToken)
     {
         for (long started = time.GetTimestamp(); ;)
@@ -86,7 +87,7 @@ internal sealed class StartupConfigService(
                 return;
             }
             catch (Exception e) when (
-                e is TimeoutException or OrleansException && config.Silo.Cluster is not null
+                TransientErrors.IsTransient(e) && e is not IOException && config.Silo.Cluster is not null
                     && time.GetElapsedTime(started) < RetryTimeout)
             {
                 LogMessages.Warning(log, $"Failed to apply this silo's configuration to the cluster; retrying: {e.Message}");

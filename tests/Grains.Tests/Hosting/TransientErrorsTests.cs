@@ -1,3 +1,4 @@
+using System.Text;
 using OpSync.Contracts;
 using OpSync.Contracts.Serving;
 using OpSync.SiloKit;
@@ -12,6 +13,17 @@ public sealed class TransientErrorsTests
     [Fact]
     public void Invalid_operation_of_a_bug_is_not_transient() =>
         Assert.False(TransientErrors.IsTransient(Assert.Throws<InvalidOperationException>(static () => new Queue<int>().Peek())));
+
+    [Fact]
+    public void Cancellation_is_not_transient() => Assert.False(TransientErrors.IsTransient(new OperationCanceledException()));
+
+    [Fact]
+    public void Orleans_still_has_the_message_of_an_expired_placement()
+    {
+        byte[] runtime = File.ReadAllBytes(typeof(Orleans.Runtime.Silo).Assembly.Location);
+
+        Assert.NotEqual(-1, runtime.AsSpan().IndexOf(Encoding.Unicode.GetBytes(TransientErrors.PlacementExpired)));
+    }
 
     [Fact]
     public async Task Invalid_operation_of_Orleans_is_transient_also_when_another_silo_sent_it()
