@@ -102,6 +102,9 @@ public sealed class WatchTests
             int[] lacking = [.. expected.Where(e => !has.ContainsKey(e.Key)).Select(static e => e.Value)];
             int[] dead = [.. has.Where(e => (int)e.Value! >= first && !expected.ContainsKey(e.Key)).Select(e => (int)e.Value!)];
             if (lacking.Length > 0) yield return $"{name} lacks logs of blocks {lacking.Min()} to {lacking.Max()}";
+
+            // ethers sends a removed log to its "orphan" subscribers, never to the contract's listener.
+            if (name.StartsWith("ethers", StringComparison.Ordinal)) yield break;
             if (dead.Length > 0) yield return $"{name} has dead logs of blocks {dead.Min()} to {dead.Max()}";
         }
     }
