@@ -34,6 +34,8 @@ internal sealed partial class SyncRangeGrain(
     /// <summary>Delay before retrying a call that got no response.</summary>
     private static readonly TimeSpan CallRetryDelay = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan GenerationCheckInterval = TimeSpan.FromSeconds(5);
+
     private const int ConflictsMax = 16;
 
     private readonly long _start = time.GetTimestamp();
@@ -41,6 +43,8 @@ internal sealed partial class SyncRangeGrain(
     private RangeRunner? _runner;
     private HeaderDownloader? _headers;
     private TimeSpan _confirmAt;
+    private TimeSpan _generationCheckAt = GenerationCheckInterval;
+    private Task _checkingGeneration = Task.CompletedTask;
     private IGrainTimer? _timer;
     private RangeKey _key;
     private long _contextSequence = -1;
@@ -234,6 +238,18 @@ internal sealed partial class SyncRangeGrain(
         if (!Epoch.IsHeld && !await ConfirmAsync()) return;
         Epoch.Renew();
         _runner?.Tick();
+        CheckGeneration();
+    }
+
+    /// <summary>
+    /// Of two activations on silos with different views of the cluster, Orleans may keep the earlier one. The links then cancel
+    /// its requests, which looks like low memory. Its write conflicts, so a new activation with a higher generation replaces it.
+    /// </summary>
+    private void CheckGeneration()
+    {
+        if (Now < _generationCheckAt || !_checkingGeneration.IsCompleted) return;
+        _generationCheckAt = Now + GenerationCheckInterval;
+        if (IsOpen && _runner?.Status.Stall == StallReason.MemoryShort) _checkingGeneration = TryAsync(WriteAsync());
     }
 
     /// <summary>After a possible freeze, writes the state to check whether a later activation has taken over.</summary>

@@ -1,8 +1,14 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Storing;
 using OpSync.Silo.Fetching;
 using OpSync.SiloKit;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
 using OpSync.TestKit;
+using Orleans.Storage;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Peers;
@@ -47,6 +53,34 @@ public sealed class EpochTests
 
         Assert.Equal(asked, old.ScriptedPeers.Log.Count(a => a.Range.Generation == 1));
         await successor.AssertHoldsAsync(1, 400);
+    }
+
+    [Fact]
+    public async Task Range_completes_after_a_duplicate_activation_has_raised_the_generation_and_ended()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync();
+        ScriptedPeer peer = ScriptedPeer.Slow("peer", TimeSpan.FromMilliseconds(1)).Held();   // honors cancellation
+        await world.AddAsync(peer);
+        string range = await world.PostAsync(1, 400);
+        await UntilAskedAsync(world, new PeerPolicyOptions().InFlightStart);
+
+        // The duplicate stores its generation and sends it to the peer's link.
+        IGrainStorage storage = world.Silos.Services[0].GetRequiredKeyedService<IGrainStorage>(GrainStorageNames.OpSync);
+        GrainId grain = world.Range(range).GetGrainId();
+        GrainState<StateBlob> state = new(new StateBlob());
+        await storage.ReadStateAsync("range", grain, state);
+        JsonNode document = JsonNode.Parse(state.State!.Json)!;
+        document["Generation"] = 2;
+        state.State.Json = JsonSerializer.SerializeToUtf8Bytes(document);
+        await storage.WriteStateAsync("range", grain, state);
+        RangeKey duplicate = new(TestChain.Id, range, Generation: 2);
+        world.Service<IPeerLinks>().Fetch(new PeerKey(peer.Id), duplicate, [], default!, epoch: 1);
+        world.ExpectFaults();
+        peer.LetGo();
+
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
+        Assert.Contains(world.ScriptedPeers.Log, static asked => asked.Range.Generation == 3);
+        await world.AssertHoldsAsync(1, 400);
     }
 
     [Fact]
