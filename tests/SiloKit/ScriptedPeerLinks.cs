@@ -45,6 +45,8 @@ internal sealed class ScriptedPeerLinks(
         if (_epochs.Get(peer) <= epoch) EndRequests(peer);
     }
 
+    public long GetEpoch(PeerKey peer) => _epochs.Get(peer);
+
     public bool IsGone(PeerKey peer) => false;
 
     public void Unblock(PeerKey peer) => peers.NoteLink(peer, "readmitted");

@@ -316,6 +316,13 @@ internal sealed partial class PeerGrain(
 
     private async Task OnTick()
     {
+        // Of two activations, Orleans may keep the earlier one. This silo's links ignore it once they have seen the later one.
+        if (Epoch.Value > 0 && links.GetEpoch(Key) > Epoch.Value)
+        {
+            DeactivateOnIdle();
+            return;
+        }
+
         if (Epoch.Value > 0 && !Epoch.IsHeld && !await ConfirmEpochAsync()) return;
         Epoch.Renew();
         if (_options != CurrentOptions) RenewPolicy();

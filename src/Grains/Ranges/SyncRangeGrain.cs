@@ -36,6 +36,12 @@ internal sealed partial class SyncRangeGrain(
 
     private static readonly TimeSpan GenerationCheckInterval = TimeSpan.FromSeconds(5);
 
+    /// <summary>
+    /// Time for which a context supersedes those with a lower sequence number. The chain resends it every 2 s, unless Orleans has
+    /// ended that activation in favor of an earlier duplicate, whose numbers are lower.
+    /// </summary>
+    private static readonly TimeSpan ContextLifetime = TimeSpan.FromSeconds(10);
+
     private const int ConflictsMax = 16;
 
     private readonly long _start = time.GetTimestamp();
@@ -48,6 +54,7 @@ internal sealed partial class SyncRangeGrain(
     private IGrainTimer? _timer;
     private RangeKey _key;
     private long _contextSequence = -1;
+    private TimeSpan _contextAt;
     private long _stateChanges;
     private long _bytes;
     private readonly RangeTrace _trace = new();
@@ -115,8 +122,9 @@ internal sealed partial class SyncRangeGrain(
 
     public Task SetContext(RangeContext context)
     {
-        if (context.Sequence <= _contextSequence) return Task.CompletedTask;
+        if (context.Sequence <= _contextSequence && Now - _contextAt < ContextLifetime) return Task.CompletedTask;
         _contextSequence = context.Sequence;
+        _contextAt = Now;
         _runner?.Priority = context.Priority;
         _headers?.SetSources(context.Peers);
         Step(new RangeEvent.Withheld(context.Withheld));

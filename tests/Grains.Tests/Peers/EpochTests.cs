@@ -84,6 +84,39 @@ public sealed class EpochTests
     }
 
     [Fact]
+    public async Task Peer_reconnects_after_its_link_has_seen_the_epoch_of_a_duplicate_activation()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync();
+        ScriptedPeer peer = ScriptedPeer.Honest("peer");
+        await world.AddAsync(peer);
+        world.Lose(peer.Id);
+        await SiloWorld.UntilAsync(async () => !await IsConnectedAsync(), "The peer stays connected.");
+
+        world.Service<IPeerLinks>().Connect(new PeerKey(peer.Id), [], epoch: 2);
+
+        await SiloWorld.UntilAsync(IsConnectedAsync, "The peer does not reconnect.");
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(await world.PostAsync(1, 20))).State);
+
+        async Task<bool> IsConnectedAsync() => (await world.Peer(peer.Id).GetReport()).Connected;
+    }
+
+    [Fact]
+    public async Task Range_follows_its_chain_again_after_a_duplicate_activation_of_the_chain_has_ended()
+    {
+        ShiftedTime time = new();
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Time = time });
+        string range = await world.PostAsync(1, 20);
+        await world.Range(range).SetContext(new RangeContext(Sequence: 2L << 32, Peers: [], Withheld: []));
+        await world.AddAsync(ScriptedPeer.Honest("peer"));
+        await world.Chain.Poke();
+        Assert.Empty(world.ScriptedPeers.Log);
+
+        time.Skip(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
+    }
+
+    [Fact]
     public void Epoch_lower_than_the_highest_seen_for_the_same_peer_is_rejected()
     {
         PeerEpochs epochs = new();
