@@ -29,6 +29,9 @@ public static class TransientErrors
         _ => false,
     };
 
+    /// <summary>True if the caller canceled a grain call. False if Orleans did, which is a failure of that call.</summary>
+    public static bool IsCancellation(Exception e) => e is OperationCanceledException && !IsTransient(e);
+
     /// <summary>True if all silos are older than the called interface. Orleans has no exception type for this.</summary>
     public static bool IsVersionMismatch(Exception e) =>
         e.GetBaseException().Message.Contains("No active nodes are compatible", StringComparison.Ordinal);

@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -42,7 +43,7 @@ internal sealed class LiveSource(
                 {
                     await ReadAsync(chain, log, known);
                 }
-                catch (Exception e) when (e is not OperationCanceledException)
+                catch (Exception e) when (!TransientErrors.IsCancellation(e))
                 {
                     failure ??= ExceptionDispatchInfo.Capture(e);
                 }

@@ -1,7 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Contracts;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Serving;
 using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -74,6 +76,16 @@ public sealed class ServeLeasesTests : IAsyncLifetime
         _time.Advance(TimeSpan.FromMilliseconds(1));
 
         Assert.Equal(default, await taken);
+    }
+
+    [Fact]
+    public async Task Peer_request_is_admitted_if_Orleans_cancels_the_lease_call()
+    {
+        IGrainFactory grains = StubProxy.Of<IGrainFactory>(
+            static (_, _) => throw new OperationCanceledException(TransientErrors.PlacementExpired));
+        ServeLeases leases = new(grains, _options, _time, NullLogger<ServeLeases>.Instance);
+
+        Assert.Equal(default, await leases.TakeAsync(_peer, Token));
     }
 
     [Fact]
