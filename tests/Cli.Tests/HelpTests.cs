@@ -39,6 +39,13 @@ public sealed class HelpTests
         Assert.Equal(order, order.OrderBy(o => help.IndexOf(o, StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData("runs locally", "blocks", "prune")]
+    [InlineData("runs locally", "sync")]
+    [InlineData("then the local opsync.json", "status")]
+    public async Task Help_states_what_a_command_does_without_a_gateway(string expected, params string[] command) =>
+        Assert.Contains(expected, await HelpAsync([.. command, "--help"]), StringComparison.Ordinal);
+
     [Fact]
     public async Task Every_top_level_command_except_help_and_version_has_examples_that_parse()
     {

@@ -19,7 +19,7 @@ internal static class GapCommands
     public static Command Missing(StoreOptions stores)
     {
         Option<ulong?> first = First();
-        RemoteOptions remote = new();
+        RemoteOptions remote = new(hasLocalMode: true);
         Command command = new("missing", "List the gaps between stored blocks.") { first };
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
@@ -48,7 +48,7 @@ internal static class GapCommands
         Option<ulong?> first = First();
         Option<string[]> peers = CommonOptions.Peers("Peer to fetch from, in addition to previously used peers");
         Option<double?> peerRate = CommonOptions.PeerRate();
-        RemoteOptions remote = new();
+        RemoteOptions remote = new(hasLocalMode: true);
         Command command = new("fill", "Backfill the gaps between stored blocks.") { first, peers, peerRate };
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>

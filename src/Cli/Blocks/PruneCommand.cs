@@ -32,7 +32,7 @@ internal static class PruneCommand
         };
         Option<bool> yes = new("--yes", "-y") { Description = "Delete without confirmation, unless the blocks are still needed" };
         Option<bool> dryRun = new("--dry-run") { Description = "Show what would be deleted, without deleting it" };
-        RemoteOptions remote = new();
+        RemoteOptions remote = new(hasLocalMode: true);
         Command command = new("prune", "Delete old blocks, locally or in a running service.") { below, yes, force, dryRun };
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>

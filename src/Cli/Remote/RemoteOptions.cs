@@ -12,12 +12,16 @@ namespace OpSync.Cli.Remote;
 /// Resolves the gateway's address and token from flags, then <c>OPSYNC_GATEWAY</c> and <c>OPSYNC_TOKEN</c>, then the local
 /// configuration.
 /// </summary>
-internal sealed class RemoteOptions
+/// <param name="hasLocalMode">True for a command that does the work itself unless a gateway is specified.</param>
+internal sealed class RemoteOptions(bool hasLocalMode = false)
 {
     public const string Variable = "OPSYNC_GATEWAY";
 
     private readonly Option<string?> _gateway = Flag.Of<string?>(
-        "--gateway", "URL", $"URL of a running service (default: {Variable}, then the local opsync.json)");
+        "--gateway", "URL",
+        hasLocalMode
+            ? $"URL of a running service (default: {Variable}). Without one, the command runs locally"
+            : $"URL of a running service (default: {Variable}, then the local opsync.json)");
 
     private readonly Option<string?> _token =
         new("--token-file")

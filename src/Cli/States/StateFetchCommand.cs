@@ -32,7 +32,7 @@ internal static class StateFetchCommand
         RpcEndpointOptions endpoints = new("Execution client that stores its state by hash and supports debug_dbGet");
         Option<double> timeout = Flag.Of<double>(
             "--timeout", "S", "Timeout in seconds (exit code 3); default: stop after a minute without progress");
-        RemoteOptions remote = new();
+        RemoteOptions remote = new(hasLocalMode: true);
         Command command = new("fetch", "Fetch the state of a block from other services, verified by its state root.")
         {
             block, peers, timeout,

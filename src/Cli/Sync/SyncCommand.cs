@@ -38,7 +38,7 @@ internal static class SyncCommand
             "Trusted block at --last or up to 8192 above it; default: the latest block signed by the sequencer");
         Option<string?> signer = Flag.Of<string?>("--signer", "ADDRESS", "Address that signs the chain's new blocks");
         Option<string> dataDir = CommonOptions.DataDir();
-        RemoteOptions remote = new();
+        RemoteOptions remote = new(hasLocalMode: true);
         Option<double?> peerRate = CommonOptions.PeerRate();
         Option<double> timeout = new("--timeout")
         {
