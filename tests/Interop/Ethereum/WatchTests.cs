@@ -25,8 +25,11 @@ public sealed class WatchTests
         await using JsPeer watcher = await StartAsync(service.Url, service.Contract, past: false);
         int first = await MeetAsync(service.Anvil, watcher, service.Contract);
         await service.Contract.MineAsync(4);
+        int lastWithLogs = await FindHeightAsync(service.Anvil);
         await UntilSameAsync(service.Anvil, watcher, first);
-        await service.Anvil.ReplaceAsync(3);
+
+        // Waiting mines empty blocks, so the reorg must reach below them to remove logs.
+        await service.Anvil.ReplaceAsync(await FindHeightAsync(service.Anvil) - lastWithLogs + 2);
         await service.Contract.MineAsync(2);
         await UntilSameAsync(service.Anvil, watcher, first);
 
