@@ -9,6 +9,7 @@ namespace OpSync.Demo;
 internal sealed class DemoRpcServer : IAsyncDisposable
 {
     private readonly HttpListener _listener = new();
+    private readonly CancellationTokenSource _closed = new();
     private readonly Func<string, JsonElement, Task<string?>> _handle;
     private readonly Task _serving;
 
@@ -30,6 +31,7 @@ internal sealed class DemoRpcServer : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _listener.Close();
+        await _closed.CancelAsync();   // an accept that starts while the listener is closing never completes
         await _serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -37,7 +39,7 @@ internal sealed class DemoRpcServer : IAsyncDisposable
     {
         while (true)
         {
-            HttpListenerContext context = await _listener.GetContextAsync();
+            HttpListenerContext context = await _listener.GetContextAsync().WaitAsync(_closed.Token);
             try
             {
                 using JsonDocument request = await JsonDocument.ParseAsync(context.Request.InputStream);

@@ -114,7 +114,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
 
     private async Task ServeAsync()
     {
-        while (true) _ = AnswerAsync(await _listener.GetContextAsync());
+        while (true) _ = AnswerAsync(await _listener.AcceptAsync());
     }
 
     private async Task AnswerAsync(HttpListenerContext context)

@@ -152,7 +152,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
 
     private async Task ServeAsync()
     {
-        while (true) _ = AnswerAsync(await _listener.GetContextAsync());
+        while (true) _ = AnswerAsync(await _listener.AcceptAsync());
     }
 
     private async Task AnswerAsync(HttpListenerContext context)

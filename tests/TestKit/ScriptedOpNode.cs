@@ -69,7 +69,7 @@ public sealed class ScriptedOpNode : IAsyncDisposable
     {
         while (true)
         {
-            HttpListenerContext context = await _listener.GetContextAsync();
+            HttpListenerContext context = await _listener.AcceptAsync();
             using JsonDocument call = await JsonDocument.ParseAsync(context.Request.InputStream);
             string answer;
             lock (_lock) answer = Answer(

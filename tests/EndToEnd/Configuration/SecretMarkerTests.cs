@@ -139,7 +139,7 @@ public sealed class SecretMarkerTests : IDisposable
         {
             try
             {
-                HttpListenerContext context = await listener.GetContextAsync();
+                HttpListenerContext context = await listener.AcceptAsync();
                 using StreamReader reader = new(context.Request.InputStream);
                 string body = await reader.ReadToEndAsync(), url = context.Request.RawUrl!;
                 if (url.StartsWith("/hook/", StringComparison.Ordinal)) notifications.Enqueue(body);

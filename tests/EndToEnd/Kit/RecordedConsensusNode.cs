@@ -37,7 +37,7 @@ internal sealed class RecordedConsensusNode : IAsyncDisposable
     {
         while (true)
         {
-            HttpListenerContext context = await _listener.GetContextAsync();
+            HttpListenerContext context = await _listener.AcceptAsync();
             JsonNode request = (await JsonNode.ParseAsync(context.Request.InputStream))!;
             JsonObject? call = Array.Find(_calls, c =>
                 ((string?)c["path"] ?? "/") == context.Request.Url!.AbsolutePath && $"{c["method"]}" == $"{request["method"]}");

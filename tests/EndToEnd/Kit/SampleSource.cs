@@ -93,7 +93,7 @@ internal sealed class SampleSource : IAsyncDisposable
     {
         while (true)
         {
-            HttpListenerContext context = await _listener.GetContextAsync();
+            HttpListenerContext context = await _listener.AcceptAsync();
             using JsonDocument call = await JsonDocument.ParseAsync(context.Request.InputStream);
             string answer = Answer(call.RootElement.GetProperty("method").GetString()!, call.RootElement.GetProperty("params"));
             context.Response.Headers["Date"] = $"{TimeProvider.System.GetUtcNow() + ClockAhead:R}";

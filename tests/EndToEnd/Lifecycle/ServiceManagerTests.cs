@@ -80,7 +80,7 @@ public sealed class ServiceManagerTests(SharedChains chains)
         {
             for (int i = 0; i < times; i++)
             {
-                using HttpListenerResponse response = (await listener.GetContextAsync()).Response;
+                using HttpListenerResponse response = (await listener.AcceptAsync()).Response;
                 response.StatusCode = (int)status;
             }
         }

@@ -15,7 +15,7 @@ internal sealed class TextServer : IDisposable
         _listener.Start();
         _ = Task.Run(async () =>
         {
-            while (true) _ = RespondAsync(await _listener.GetContextAsync());
+            while (true) _ = RespondAsync(await _listener.AcceptAsync());
         });
 
         async Task RespondAsync(HttpListenerContext context)

@@ -200,7 +200,7 @@ public sealed class WebhookTests
             {
                 while (true)
                 {
-                    HttpListenerContext context = await listener.GetContextAsync();
+                    HttpListenerContext context = await listener.AcceptAsync();
                     if (context.Request.Url!.AbsolutePath == "/elsewhere") Interlocked.Increment(ref elsewhere);
                     context.Response.Redirect("/elsewhere");
                     context.Response.StatusCode = 307;
