@@ -39,9 +39,13 @@ public sealed partial class ConditionTests
     public void Troubleshooting_page_lists_every_condition()
     {
         const string path = "docs/troubleshooting.md";
+        ILookup<bool, Condition> isNotice = Conditions.All.OrderBy(static c => c.Code, StringComparer.Ordinal)
+            .ToLookup(static c => c.Severity == Severity.Notice);
         Expect(path, Split(Read(path), "Conditions.cs. -->\n").Head
-            + "\n| Code | Severity | Alert | Meaning | What to do |\n|---|---|---|---|---|\n"
-            + string.Concat(Conditions.All.OrderBy(static c => c.Code, StringComparer.Ordinal).Select(RowOf)));
+            + "\n| Code | Severity | Alert | Meaning and action |\n|---|---|---|---|\n"
+            + string.Concat(isNotice[false].Select(RowOf))
+            + "\nNotices are only displayed:\n\n| Code | Meaning and action |\n|---|---|\n"
+            + string.Concat(isNotice[true].Select(static c => $"| `{c.Code}` | {TextOf(c)} |\n")));
     }
 
     [Fact]
@@ -82,7 +86,9 @@ public sealed partial class ConditionTests
         $"| `{c.Code}` | "
         + $"{c.Severity.ToString().ToLowerInvariant()}{(c.CriticalWhen is { } when ? $"; critical when {when}" : "")}"
         + $"{(c.NoticeWhen is { } minor ? $"; notice when {minor}" : "")} | "
-        + $"{(c.Severity > Severity.Notice ? $"`{c.Alert}`" : "none")} | {AsMarkdown(c.Summary)} | {AsMarkdown(c.Advice)} |\n";
+        + $"`{c.Alert}` | {TextOf(c)} |\n";
+
+    private static string TextOf(Condition c) => AsMarkdown($"{c.Summary} {c.Advice}");
 
     /// <summary>The one-minute range keeps an alert firing for as long as OpSync delays the incident's resolution.</summary>
     /// <remarks>The label repeats that of the series, because promtool rejects rules with the same name and labels.</remarks>

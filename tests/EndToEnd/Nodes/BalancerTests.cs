@@ -36,7 +36,8 @@ public sealed partial class BalancerTests : IDisposable
             InDirectory("service"), ["--set", "chains[0].follow.depth=all", .. nodes]);
         using HttpListener first = Serve("node-1", out string firstAt), second = Serve("node-2", out string secondAt);
         int port = FreePort.Find();
-        string lines = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "load-balancing.md"), Token);
+        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "load-balancing.md"), Token);
+        GroupCollection sections = Configuration().Match(page).Groups;
         (string, string)[] places =
         [
             ("bind :8080", $"bind 127.0.0.1:{port}"), ("hdr Authorization \"Bearer TOKEN\"", "hdr Host localhost"),
@@ -45,7 +46,7 @@ public sealed partial class BalancerTests : IDisposable
         ];
         await File.WriteAllTextAsync(
             InDirectory("haproxy.cfg"), places.Aggregate(
-                Configuration().Match(lines).Groups[1].Value, static (text, place) =>
+                sections["common"].Value + sections["backend"].Value, static (text, place) =>
                     text.Replace(place.Item1, place.Item2, StringComparison.Ordinal)), Token);
         using Process proxy = Process.Start("haproxy", ["-db", "-f", InDirectory("haproxy.cfg")]);
         try
@@ -112,11 +113,13 @@ public sealed partial class BalancerTests : IDisposable
         listener.Start();
         _ = Task.Run(async () =>
         {
-            while (true) (await listener.GetContextAsync()).Response.Close(Encoding.UTF8.GetBytes(name), willBlock: false);
+            while (true) (await listener.AcceptAsync()).Response.Close(Encoding.UTF8.GetBytes(name), willBlock: false);
         });
         return listener;
     }
 
-    [GeneratedRegex("```\n(defaults\n.*?)```", RegexOptions.Singleline)]
+    /// <summary>The first example up to its backend, and the backend that replaces it.</summary>
+    [GeneratedRegex(
+        "```haproxy\n(?<common>.*?\n)backend fleet\n.*?```\n(?<backend>backend fleet\n.*?)```", RegexOptions.Singleline)]
     private static partial Regex Configuration();
 }
