@@ -146,6 +146,7 @@ internal sealed partial class SyncRangeGrain(
         }
 
         _runner?.OnReplies(batch.Items, isCurrent: batch.Generation == _key.Generation);
+        if (batch.Items.Any(static r => r.Outcome == FetchOutcome.OurFault)) CheckGeneration();
         return Task.CompletedTask;
     }
 
@@ -246,7 +247,6 @@ internal sealed partial class SyncRangeGrain(
         if (!Epoch.IsHeld && !await ConfirmAsync()) return;
         Epoch.Renew();
         _runner?.Tick();
-        CheckGeneration();
     }
 
     /// <summary>
@@ -256,8 +256,9 @@ internal sealed partial class SyncRangeGrain(
     private void CheckGeneration()
     {
         if (Now < _generationCheckAt || !_checkingGeneration.IsCompleted) return;
+        if (!IsOpen || _runner?.Status.Stall != StallReason.MemoryShort) return;
         _generationCheckAt = Now + GenerationCheckInterval;
-        if (IsOpen && _runner?.Status.Stall == StallReason.MemoryShort) _checkingGeneration = TryAsync(WriteAsync());
+        _checkingGeneration = TryAsync(WriteAsync());
     }
 
     /// <summary>After a possible freeze, writes the state to check whether a later activation has taken over.</summary>

@@ -55,14 +55,18 @@ public sealed class EpochTests
         await successor.AssertHoldsAsync(1, 400);
     }
 
-    [Fact]
-    public async Task Range_completes_after_a_duplicate_activation_has_raised_the_generation_and_ended()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(400)]
+    public async Task Range_completes_after_a_duplicate_activation_has_raised_the_generation_and_ended(int unrequested)
     {
         await using SiloWorld world = await SiloWorld.StartAsync();
         ScriptedPeer peer = ScriptedPeer.Slow("peer", TimeSpan.FromMilliseconds(1)).Held();   // honors cancellation
         await world.AddAsync(peer);
-        string range = await world.PostAsync(1, 400);
-        await UntilAskedAsync(world, new PeerPolicyOptions().InFlightStart);
+        int requested = new PeerPolicyOptions().InFlightStart;
+        ulong last = (ulong)(requested + unrequested);
+        string range = await world.PostAsync(1, last);
+        await UntilAskedAsync(world, requested);
 
         // The duplicate stores its generation and sends it to the peer's link.
         IGrainStorage storage = world.Silos.Services[0].GetRequiredKeyedService<IGrainStorage>(GrainStorageNames.OpSync);
@@ -80,7 +84,7 @@ public sealed class EpochTests
 
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
         Assert.Contains(world.ScriptedPeers.Log, static asked => asked.Range.Generation == 3);
-        await world.AssertHoldsAsync(1, 400);
+        await world.AssertHoldsAsync(1, last);
     }
 
     [Fact]
