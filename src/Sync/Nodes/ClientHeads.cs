@@ -46,6 +46,9 @@ internal sealed class ClientHeads
     /// <summary>True if the last poll found the client on a branch that was reorged out.</summary>
     public bool IsReorgedOut => Relation is HeadRelation.Left or HeadRelation.Replaced;
 
+    /// <summary>The client's finalized block; null if it has none, or if that block was reorged out.</summary>
+    public BlockId? FinalizedOnChain => Known?.Finalized == _deadFinalized ? null : Known?.Finalized;
+
     /// <summary>True if the client stores zero hashes and may have a tag that no poll has returned yet.</summary>
     public bool MayLoseTags =>
         Known?.Client == ClientName.Nethermind && !_wereTagsKnown && (_tags.Safe is null || _tags.Finalized is null);

@@ -107,5 +107,6 @@ internal sealed class ClientLocator(
         return new RetryStatus(NodeState.Stopped, text, RetryStatus.UsualDelay);
     }
 
-    private CommonAncestorSearch SearchFrom(ulong height) => new(height, options.Genesis, recovery.ExtraRewindDepth);
+    private CommonAncestorSearch SearchFrom(ulong height) =>
+        new(height, options.Genesis, recovery.ExtraRewindDepth, floor: heads.FinalizedOnChain?.Number ?? 0);
 }

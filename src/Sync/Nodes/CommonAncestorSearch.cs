@@ -14,15 +14,18 @@ namespace OpSync.Sync.Nodes;
 /// <param name="newest">Height of the node's newest block.</param>
 /// <param name="genesis">Height of the first block of the chain.</param>
 /// <param name="deeper">
-/// If the node cannot report the common ancestor, the search ends this many blocks below the highest candidate.
+/// If the node cannot report the common ancestor, the search ends this many blocks below the highest candidate, or at the lowest
+/// stored block if that is higher.
 /// </param>
-internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong deeper = 0)
+/// <param name="floor">Height of a block that the node is known to share, below which no guess is needed.</param>
+internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong deeper = 0, ulong floor = 0)
 {
     private BlockId? _low;
     private ulong? _nextHeight;
     private ulong? _high;
     private ulong _step = 1;
-    private bool _isLast;
+    private bool _isLowering;   // the highest candidate is known, and the search continues for a lower guess
+    private ulong? _unstored;   // the highest guess that is not stored
 
     /// <summary>True once the search has finished.</summary>
     public bool IsOver { get; private set; }
@@ -47,7 +50,7 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     /// <summary>True if the result was not verified on both sides.</summary>
     public bool IsAssumed { get; private set; }
 
-    /// <summary>True if it was not verified because the node cannot report that block.</summary>
+    /// <summary>True if the result is a guess, because the node cannot report the blocks where the branches diverge.</summary>
     public bool IsBlind { get; private set; }
 
     /// <summary>Height to compare next.</summary>
@@ -64,7 +67,8 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
             return;
         }
 
-        if (ours is null || ours == block) OnMatch(block, isAssumed: ours is null, isBlind: false);
+        if (ours is null && _isLowering) OnUnstoredGuess();
+        else if (ours is null || ours == block) OnMatch(block, isAssumed: ours is null, isBlind: false);
         else OnMismatch(block.Number);
     }
 
@@ -74,6 +78,10 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
         if (ours is { } block && block.Number < newest)
         {
             OnMatch(block, isAssumed: true, isBlind: true);
+        }
+        else if (_isLowering)
+        {
+            OnUnstoredGuess();
         }
         else
         {
@@ -86,15 +94,16 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     {
         _low = block;
         IsAssumed = isAssumed;
-        IsBlind = isBlind;
-        if (_high is { } high && !_isLast) Bisect(block, high);
-        else End(block);
+        IsBlind = isBlind || _isLowering;
+        if (_isLowering) BisectStored(block);
+        else if (_high is { } high) Bisect(block, high);
+        else OnHighestCandidate(block);
     }
 
     private void OnMismatch(ulong at)
     {
         _high = at;
-        _isLast = false;
+        _isLowering = false;
         if (_low is { } low && low.Number < at)
         {
             Bisect(low, at);
@@ -108,21 +117,35 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
 
     private void Bisect(BlockId low, ulong high)
     {
-        if (high - low.Number == 1) End(low);
+        if (high - low.Number == 1) OnHighestCandidate(low);
         else _nextHeight = low.Number + ((high - low.Number) / 2);
+    }
+
+    private void OnHighestCandidate(BlockId candidate)
+    {
+        ulong reachable = candidate.Number - Math.Min(deeper, candidate.Number);
+        ulong guess = Math.Max(reachable, Math.Max(genesis, floor));
+        _isLowering = IsBlind && guess < candidate.Number;
+        if (_isLowering) _nextHeight = guess;
+        else End(candidate);
+    }
+
+    private void OnUnstoredGuess()
+    {
+        _unstored = _nextHeight;
+        BisectStored(_low!.Value);
+    }
+
+    /// <summary>Ends at the guess. If a lower guess was not stored, continues toward the lowest stored block.</summary>
+    private void BisectStored(BlockId guess)
+    {
+        if (_unstored is { } low && low + 1 < guess.Number) _nextHeight = low + ((guess.Number - low) / 2);
+        else End(guess);
     }
 
     private void End(BlockId found)
     {
-        if (!IsBlind || _isLast || deeper == 0 || found.Number <= genesis)
-        {
-            Found = found;
-            IsOver = true;
-        }
-        else
-        {
-            _nextHeight = found.Number - Math.Min(deeper, found.Number - genesis);
-            _isLast = true;
-        }
+        Found = found;
+        IsOver = true;
     }
 }

@@ -7,6 +7,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
 {
     private ulong _known;        // the client already had the blocks up to this height
     private bool _isAssumed;     // the common ancestor is unverified
+    private bool _isBlind;       // the client cannot report the blocks where the branches diverge
     private int _first;          // blocks of a new branch to send before the first forkchoice update
     private bool _isOnStoredBranch;        // the client's head is on the stored branch
     private BlockId? _brokenAt;  // the last block that was not the parent of the next stored one
@@ -16,8 +17,8 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <summary>The highest stored block that the client has; null if unknown.</summary>
     public BlockId? Delivered { get; private set; }
 
-    /// <summary>True if the client cannot report whether it has the common ancestor.</summary>
-    public bool IsBlind { get; private set; }
+    /// <summary>True if the common ancestor is a guess, and the client has not yet accepted a block on top of it.</summary>
+    public bool IsAncestorUnproven => _isBlind && IsFork && Delivered == CommonAncestor;
 
     /// <summary>The common ancestor of the client's chain and the stored chain at the last comparison.</summary>
     public BlockId? CommonAncestor { get; private set; }
@@ -59,13 +60,13 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         CommonAncestor = found;
         IsFork = common.IsFork || common.IsAhead;
         _isAssumed = common.IsAssumed;
-        IsBlind = common.IsBlind;
+        _isBlind = common.IsBlind;
         _known = IsFork ? found.Number : newest;
         _isOnStoredBranch = false;
 
         // A client executes side-branch blocks many times slower, so it switches after the first one. If the common ancestor is
         // unverified, the first blocks may be its own, so send up to one block above its head.
-        _first = IsBlind && newest > found.Number ? (int)Math.Min(newest - found.Number + 1, int.MaxValue) : 1;
+        _first = _isBlind && newest > found.Number ? (int)Math.Min(newest - found.Number + 1, int.MaxValue) : 1;
     }
 
     /// <summary>Starts delivery at the client's head, after execution-layer sync or on the tip path.</summary>
@@ -87,7 +88,8 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
 
         if (IsForkchoiceDue) return null;
         BlockId delivered = Delivered!.Value;
-        ulong last = Math.Min(top.Number, delivered.Number + (ulong)(BatchMax - SinceForkchoice));
+        int count = Math.Min(BatchMax - SinceForkchoice, EngineDriverOptions.ForkchoiceInterval);
+        ulong last = Math.Min(top.Number, delivered.Number + (ulong)count);
         if (refused > delivered.Number) last = Math.Min(last, refused.Value - 1);
         return last > delivered.Number ? new NodeStep.Push(delivered.Number + 1, last, delivered.Hash) : null;
     }

@@ -12,6 +12,9 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
 {
     private const int ImmediateRetries = 2;
 
+    /// <summary>More than the 12-hour sequencing window of a chain with 200 ms blocks, which bounds a reorg.</summary>
+    private const ulong ExtraRewindDepthMax = 262_144;
+
     /// <summary>Delay before the status recommends a rewind, which discards blocks and is therefore the last resort.</summary>
     private static readonly TimeSpan RewindAdviceDelay = TimeSpan.FromSeconds(15);
 
@@ -62,13 +65,13 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
     public void CancelRewind() => _pendingRewind = null;
 
     /// <summary>
-    /// Returns true if the common ancestor was only assumed, because the client has pruned that height, and turned out to be
-    /// wrong. The next attempt starts further down.
+    /// Abandons an unproven guess of the common ancestor, and returns true if the next guess is further down. A busy
+    /// client also refuses a correct guess, so the guesses start over after the deepest.
     /// </summary>
     public bool TryDeeper()
     {
-        if (blocks is not { IsBlind: true, IsFork: true, CommonAncestor: { } ancestor }) return false;
-        ExtraRewindDepth = ancestor.Number > genesis ? Math.Max(1, 4 * ExtraRewindDepth) : 0;
+        if (!blocks.IsAncestorUnproven) return false;
+        ExtraRewindDepth = ExtraRewindDepth < ExtraRewindDepthMax ? Math.Max(1, 4 * ExtraRewindDepth) : 0;
         return ExtraRewindDepth > 0;
     }
 
@@ -78,6 +81,7 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
     /// </summary>
     public bool TryForkchoiceFirst()
     {
+        if (blocks.IsAncestorUnproven) return false;   // the update could rewind the client to a guess
         if (_syncingResponses > 0) return blocks.SinceForkchoice > 0;
         _syncingResponses = 1;
         return true;
@@ -90,7 +94,8 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
         if (!blocks.IsFork) _resends++;
         _syncingResponses++;
         if (_syncingResponses <= ImmediateRetries) return null;
-        if (blocks.IsFork) return AwaitRewind(blocks.CommonAncestor!.Value.Number, problem, client, now);
+        bool canRewind = blocks.IsFork && !blocks.IsAncestorUnproven;
+        if (canRewind) return AwaitRewind(blocks.CommonAncestor!.Value.Number, problem, client, now);
         string advice = blocks.Delivered?.Number == genesis && client == ClientName.Geth
             ? "op-geth does this with an empty database unless it runs with --syncmode=full."
             : "It may be in execution-layer sync. If this persists, restart it.";
