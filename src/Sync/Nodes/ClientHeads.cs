@@ -46,8 +46,8 @@ internal sealed class ClientHeads
     /// <summary>True if the last poll found the client on a branch that was reorged out.</summary>
     public bool IsReorgedOut => Relation is HeadRelation.Left or HeadRelation.Replaced;
 
-    /// <summary>The client's finalized block; null if it has none, or if that block was reorged out.</summary>
-    public BlockId? FinalizedOnChain => Known?.Finalized == _deadFinalized ? null : Known?.Finalized;
+    /// <summary>The client's finalized block if the last poll found it canonical; otherwise null.</summary>
+    public BlockId? CanonicalFinalized { get; private set; }
 
     /// <summary>True if the client stores zero hashes and may have a tag that no poll has returned yet.</summary>
     public bool MayLoseTags =>
@@ -126,6 +126,7 @@ internal sealed class ClientHeads
     {
         (NodeHeads heads, HeadRelation relation) = polled;
         _ranked = polled.Rank is { } rank ? (heads.Unsafe, rank, polled.RunEnd) : null;
+        CanonicalFinalized = polled.IsFinalizedCanonical ? heads.Finalized : null;
         if (polled.IsFinalizedReorgedOut) _deadFinalized = heads.Finalized;
         heads = RecordTags(heads);
         BlockId? expected = blocks.Delivered is null ? null : Known?.Unsafe;

@@ -7,6 +7,7 @@ internal sealed class ClientLocator(
     EngineDriverOptions options, ClientHeads heads, PayloadDeliveryCursor blocks, StuckClientRecovery recovery)
 {
     private CommonAncestorSearch? _search;
+    private ulong? _unstored;   // the last search needs this block
     private bool _isCheckedAgainstL1;
     private bool _hasTrustedHeads;   // a trusted source supplies the safe or finalized head
     private bool _isAheadSuspected;   // the client is ahead, or its blocks were just reorged out
@@ -25,11 +26,12 @@ internal sealed class ClientLocator(
         return !IsSearching && !NeedsL1Check(target) && !mustResend;
     }
 
-    /// <summary>Returns the next query: the check against L1 if it is needed, then the comparisons with the store.</summary>
+    /// <summary>Returns the next step: the check against L1 if it is needed, then comparisons, or the backfill for one.</summary>
     public NodeStep Next(NodeSyncTarget target)
     {
         _hasTrustedHeads = target.Safe is not null || target.Finalized is not null;
         if (NeedsL1Check(target)) return new NodeStep.FindHeads(heads.Known!);
+        if (_unstored is { } missing) return new NodeStep.Fetch(missing, target.Top.Number);
         _search ??= SearchFrom(recovery.ResumeHeight(heads.Known!.Unsafe.Number));
         return new NodeStep.Compare(_search.Next(target.Top.Number));
     }
@@ -57,11 +59,13 @@ internal sealed class ClientLocator(
     }
 
     /// <summary>If the search is over, starts delivery at the common ancestor.</summary>
-    /// <returns>The reason that delivery cannot start; null if it has started or the search continues.</returns>
+    /// <returns>The reason that delivery cannot start; null if it has started, or the search continues or needs a backfill.</returns>
     public RetryStatus? Conclude(NodeStatus status)
     {
         if (_search is not { IsOver: true } search) return null;
         _search = null;
+        _unstored = search.Unstored;
+        if (_unstored is not null) return null;
         if (search.Found is not { } ancestor) return DescribeFailure(search);
         if (search.IsAhead && heads.Relation != HeadRelation.Left) return DescribeAhead(ancestor, status);
         _isAheadSuspected = false;
@@ -70,7 +74,11 @@ internal sealed class ClientLocator(
     }
 
     /// <summary>Abandons the search.</summary>
-    public void Reset() => _search = null;
+    public void Reset()
+    {
+        _search = null;
+        _unstored = null;
+    }
 
     private static RetryStatus DescribeFailure(CommonAncestorSearch search)
     {
@@ -102,11 +110,16 @@ internal sealed class ClientLocator(
         }
 
         if (heads.Known.Finalized is not { } finalized || finalized.Number <= ancestor.Number) return null;
+        if (finalized == heads.CanonicalFinalized) return null;   // the ancestor is a guess below it
         string text = $"The client finalized block {finalized.Number}, which is not on the stored chain. "
             + "Configure a trusted source (chains[].source) to decide which branch is canonical.";
         return new RetryStatus(NodeState.Stopped, text, RetryStatus.UsualDelay);
     }
 
-    private CommonAncestorSearch SearchFrom(ulong height) =>
-        new(height, options.Genesis, recovery.ExtraRewindDepth, floor: heads.FinalizedOnChain?.Number ?? 0);
+    private CommonAncestorSearch SearchFrom(ulong height)
+    {
+        // The deepest guess is the parent of the client's finalized block, which the client confirms by accepting that block.
+        ulong floor = heads.CanonicalFinalized is { Number: > 0 } finalized ? finalized.Number - 1 : 0;
+        return new CommonAncestorSearch(height, options.Genesis, recovery.ExtraRewindDepth, floor);
+    }
 }

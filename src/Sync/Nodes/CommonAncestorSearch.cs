@@ -14,10 +14,9 @@ namespace OpSync.Sync.Nodes;
 /// <param name="newest">Height of the node's newest block.</param>
 /// <param name="genesis">Height of the first block of the chain.</param>
 /// <param name="deeper">
-/// If the node cannot report the common ancestor, the search ends this many blocks below the highest candidate, or at the lowest
-/// stored block if that is higher.
+/// If the node cannot report the common ancestor, the search ends this many blocks below the highest candidate.
 /// </param>
-/// <param name="floor">Height of a block that the node is known to share, below which no guess is needed.</param>
+/// <param name="floor">The lowest height that such a guess may have.</param>
 internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong deeper = 0, ulong floor = 0)
 {
     private BlockId? _low;
@@ -25,7 +24,7 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     private ulong? _high;
     private ulong _step = 1;
     private bool _isLowering;   // the highest candidate is known, and the search continues for a lower guess
-    private ulong? _unstored;   // the highest guess that is not stored
+
 
     /// <summary>True once the search has finished.</summary>
     public bool IsOver { get; private set; }
@@ -40,6 +39,9 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
 
     /// <summary>True if the node cannot report its blocks.</summary>
     public bool IsUnavailable { get; private set; }
+
+    /// <summary>The height at which the search ended because neither side has the block; null if it did not.</summary>
+    public ulong? Unstored { get; private set; }
 
     /// <summary>True if the node is ahead of the stored chain on the same branch.</summary>
     public bool IsAhead => Found is { } found && _high is null && found.Number < newest;
@@ -67,8 +69,7 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
             return;
         }
 
-        if (ours is null && _isLowering) OnUnstoredGuess();
-        else if (ours is null || ours == block) OnMatch(block, isAssumed: ours is null, isBlind: false);
+        if (ours is null || ours == block) OnMatch(block, isAssumed: ours is null, isBlind: false);
         else OnMismatch(block.Number);
     }
 
@@ -79,12 +80,9 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
         {
             OnMatch(block, isAssumed: true, isBlind: true);
         }
-        else if (_isLowering)
-        {
-            OnUnstoredGuess();
-        }
         else
         {
+            if (_nextHeight < newest) Unstored = _nextHeight;
             IsUnavailable = true;
             IsOver = true;
         }
@@ -95,7 +93,7 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
         _low = block;
         IsAssumed = isAssumed;
         IsBlind = isBlind || _isLowering;
-        if (_isLowering) BisectStored(block);
+        if (_isLowering) End(block);
         else if (_high is { } high) Bisect(block, high);
         else OnHighestCandidate(block);
     }
@@ -128,19 +126,6 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
         _isLowering = IsBlind && guess < candidate.Number;
         if (_isLowering) _nextHeight = guess;
         else End(candidate);
-    }
-
-    private void OnUnstoredGuess()
-    {
-        _unstored = _nextHeight;
-        BisectStored(_low!.Value);
-    }
-
-    /// <summary>Ends at the guess. If a lower guess was not stored, continues toward the lowest stored block.</summary>
-    private void BisectStored(BlockId guess)
-    {
-        if (_unstored is { } low && low + 1 < guess.Number) _nextHeight = low + ((guess.Number - low) / 2);
-        else End(guess);
     }
 
     private void End(BlockId found)

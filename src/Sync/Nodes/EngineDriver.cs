@@ -242,7 +242,7 @@ public sealed class EngineDriver : NodeDriver
             case NodeStepResult.Outdated: OnOutdated(now); break;
             case NodeStepResult.BackfillRequested backfill:
                 if (Refused is null) _elSync.OnBackfillNeeded();
-                _recovery.TryDeeper();   // another guess of the common ancestor may need no backfill
+                _recovery.RestartGuesses();
                 Restart(RetryStatus.ForChain(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
                 break;
             case NodeStepResult.Failed { IsStoreFault: true } failed: OnStoreFault(failed.Response.Text, now); break;

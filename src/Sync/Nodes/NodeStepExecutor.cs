@@ -80,13 +80,13 @@ public sealed class NodeStepExecutor(INodeStore store)
     {
         (HeadRelation relation, TrustRank? rank) = await GetRelationAsync(heads.Unsafe);
         ulong? runEnd = rank == TrustRank.Safe ? await store.FindRunEndAsync(heads.Unsafe.Number) : null;
-        bool isFinalizedDead = heads.Finalized is { } finalized
-            && (await GetRelationAsync(finalized)).Relation is HeadRelation.Replaced or HeadRelation.Left;
+        HeadRelation? ofFinalized = heads.Finalized is { } finalized ? (await GetRelationAsync(finalized)).Relation : null;
         return new NodeStepResult.HeadsReported(heads, relation)
         {
             Rank = rank,
             RunEnd = runEnd,
-            IsFinalizedReorgedOut = isFinalizedDead,
+            IsFinalizedCanonical = ofFinalized == HeadRelation.Canonical,
+            IsFinalizedReorgedOut = ofFinalized is HeadRelation.Replaced or HeadRelation.Left,
         };
     }
 

@@ -25,6 +25,9 @@ public abstract record NodeStepResult
         /// <summary>Last height of the contiguous run that contains the node's head; null unless its rank is safe.</summary>
         public ulong? RunEnd { get; init; }
 
+        /// <summary>True if the node's finalized block is known to be canonical.</summary>
+        public bool IsFinalizedCanonical { get; init; }
+
         /// <summary>True if the node's finalized block is known to be non-canonical.</summary>
         public bool IsFinalizedReorgedOut { get; init; }
     }

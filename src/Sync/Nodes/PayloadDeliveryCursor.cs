@@ -8,6 +8,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     private ulong _known;        // the client already had the blocks up to this height
     private bool _isAssumed;     // the common ancestor is unverified
     private bool _isBlind;       // the client cannot report the blocks where the branches diverge
+    private bool _isConfirmed;   // the client has accepted a child of the common ancestor
     private int _first;          // blocks of a new branch to send before the first forkchoice update
     private bool _isOnStoredBranch;        // the client's head is on the stored branch
     private BlockId? _brokenAt;  // the last block that was not the parent of the next stored one
@@ -18,7 +19,13 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     public BlockId? Delivered { get; private set; }
 
     /// <summary>True if the common ancestor is a guess, and the client has not yet accepted a block on top of it.</summary>
-    public bool IsAncestorUnproven => _isBlind && IsFork && Delivered == CommonAncestor;
+    public bool IsAncestorUnproven => MayBeResending && !_isConfirmed;
+
+    /// <summary>
+    /// True if the delivered blocks may be the client's own, because the common ancestor is a guess. A forkchoice update to one
+    /// of them would rewind op-geth.
+    /// </summary>
+    public bool MayBeResending => _isBlind && IsReorging;
 
     /// <summary>The common ancestor of the client's chain and the stored chain at the last comparison.</summary>
     public BlockId? CommonAncestor { get; private set; }
@@ -61,6 +68,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         IsFork = common.IsFork || common.IsAhead;
         _isAssumed = common.IsAssumed;
         _isBlind = common.IsBlind;
+        _isConfirmed = false;
         _known = IsFork ? found.Number : newest;
         _isOnStoredBranch = false;
 
@@ -84,7 +92,8 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <param name="refused">Height of a block that the client rejected, or null.</param>
     public NodeStep? Next(BlockId top, ulong? refused)
     {
-        if (_missing is { } missing) return SinceForkchoice == 0 ? new NodeStep.Fetch(missing, top.Number) : null;
+        bool canBackfill = SinceForkchoice == 0 || MayBeResending;
+        if (_missing is { } missing) return canBackfill ? new NodeStep.Fetch(missing, top.Number) : null;
 
         if (IsForkchoiceDue) return null;
         BlockId delivered = Delivered!.Value;
@@ -99,8 +108,12 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     public bool OnPushed(NodeStepResult.Pushed pushed)
     {
         if (pushed.End == PushStopReason.Missing) _missing = (pushed.Last ?? Delivered)!.Value.Number + 1;
+
+        // The client accepts its own blocks, so a guessed common ancestor moves up to the parent of one that it refuses.
+        if (pushed.End == PushStopReason.Refused && MayBeResending) CommonAncestor = pushed.Last ?? Delivered;
         if (pushed.Last is not { } last) return false;
         Delivered = last;
+        _isConfirmed = true;
         if (_missing <= last.Number) _missing = null;   // the tip path has supplied it
         KeepsOldBranch = false;
         Detached = 0;

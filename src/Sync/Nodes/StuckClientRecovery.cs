@@ -61,6 +61,9 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
     /// <summary>Lets delivery resume at the client's head, because older blocks cannot be read.</summary>
     public void CancelResend() => _resends = 0;
 
+    /// <summary>Returns to the highest guess of the common ancestor, because the blocks of a deeper one may never arrive.</summary>
+    public void RestartGuesses() => ExtraRewindDepth = 0;
+
     /// <summary>Records that the client has followed a forkchoice update, so it needs no rewind.</summary>
     public void CancelRewind() => _pendingRewind = null;
 
@@ -81,7 +84,7 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
     /// </summary>
     public bool TryForkchoiceFirst()
     {
-        if (blocks.IsAncestorUnproven) return false;   // the update could rewind the client to a guess
+        if (blocks.MayBeResending) return false;
         if (_syncingResponses > 0) return blocks.SinceForkchoice > 0;
         _syncingResponses = 1;
         return true;

@@ -16,8 +16,8 @@ public sealed class PrunedClientReorgTests
     [InlineData(0, null, null)]
     [InlineData(0, null, 240)]
     [InlineData(0, 80, 240)]
-    [InlineData(245, null, null)]
-    [InlineData(245, 70, 100)]
+    [InlineData(50, null, null)]
+    [InlineData(50, 70, null)]
     public void Client_that_was_busy_during_the_reorg_follows_it(int lowest, int? safeLag, int? finalized)
     {
         for (int busySeconds = 0; busySeconds <= 120; busySeconds += 5)
@@ -30,7 +30,7 @@ public sealed class PrunedClientReorgTests
 
             Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(60));
             Assert.All(world.Choices, static update => Assert.True(update.Head.Number >= FirstReplaced, $"{update}"));
-            Assert.All(world.Steps.OfType<NodeStep.Push>(), push => Assert.True(push.First > (ulong)(finalized ?? 0), $"{push}"));
+            Assert.All(world.Steps.OfType<NodeStep.Push>(), push => Assert.True(push.First >= (ulong)(finalized ?? 0), $"{push}"));
         }
     }
 
@@ -52,15 +52,49 @@ public sealed class PrunedClientReorgTests
     }
 
     /// <summary>op-geth has no state 128 blocks below its head, so it needs a rewind, but not one to the genesis.</summary>
-    [Fact]
-    public void Rewind_advice_names_the_first_guess_that_the_client_confirms()
+    [Theory]
+    [InlineData(null)]
+    [InlineData(FirstReplaced - 1)]
+    public void Rewind_advice_names_the_common_ancestor(int? finalized)
     {
-        EngineWorld world = Reorged(ClientKind.Geth, lowest: 0, safeLag: null, finalized: null, head: 390);
+        EngineWorld world = Reorged(ClientKind.Geth, lowest: 0, safeLag: null, finalized, head: 390);
         world.RunUntil(() => world.Queue.Status.State == NodeState.Stopped);
 
-        // The highest block that it cannot report is 379, and the guesses are 1, 4, 16, 64 and 256 blocks below that.
-        Assert.Contains($"debug.setHead(\"0x{379 - 256:x}\")", world.Queue.Status.Text, StringComparison.Ordinal);
-        world.Engine.SetHead(379 - 256);
+        Assert.Contains($"debug.setHead(\"0x{FirstReplaced - 1:x}\")", world.Queue.Status.Text, StringComparison.Ordinal);
+        world.Engine.SetHead(FirstReplaced - 1);
+        world.RunUntilTip();
+    }
+
+    /// <summary>The client also accepts its own blocks, and op-geth would move its head back to one of them.</summary>
+    [Fact]
+    public void Refusal_of_any_batch_causes_no_update_to_a_shared_block()
+    {
+        for (int refused = 1; refused <= 14; refused++)
+        {
+            EngineWorld world = Reorged(ClientKind.Geth, lowest: 0, safeLag: null, finalized: null);
+            int pushes = 0;
+            world.Fault = () => world.Steps[^1] is NodeStep.Push && ++pushes == refused ? NodeStatusCode.Syncing : null;
+            world.RunUntilTip();
+            Assert.All(world.Choices, static update => Assert.True(update.Head.Number >= FirstReplaced, $"{update}"));
+        }
+    }
+
+    [Fact]
+    public void Blocks_are_backfilled_if_the_common_ancestor_is_not_stored()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, Lowest = 300 };
+        world.GiveFork(FirstReplaced, 350, finalized: 200);
+        world.Engine.Keeps = 10;
+        world.RunUntilTip();
+    }
+
+    /// <summary>The store cannot show that this block is non-canonical, so it must not limit the guesses.</summary>
+    [Fact]
+    public void Client_follows_if_its_finalized_block_is_above_the_stored_chain()
+    {
+        EngineWorld world = Reorged(ClientKind.Reth, lowest: 0, safeLag: 20, finalized: null);
+        world.Engine.Choose(world.Engine.Head, world.Engine.At(348), world.Engine.At(348));
+        world.Top = 345;
         world.RunUntilTip();
     }
 
