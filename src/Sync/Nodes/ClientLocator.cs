@@ -31,7 +31,7 @@ internal sealed class ClientLocator(
     {
         _hasTrustedHeads = target.Safe is not null || target.Finalized is not null;
         if (NeedsL1Check(target)) return new NodeStep.FindHeads(heads.Known!);
-        if (_unstored is { } missing) return new NodeStep.Fetch(missing, target.Top.Number);
+        if (_unstored <= target.Top.Number) return new NodeStep.Fetch(_unstored.Value, target.Top.Number);
         _search ??= SearchFrom(recovery.ResumeHeight(heads.Known!.Unsafe.Number));
         return new NodeStep.Compare(_search.Next(target.Top.Number));
     }
@@ -59,11 +59,12 @@ internal sealed class ClientLocator(
     }
 
     /// <summary>If the search is over, starts delivery at the common ancestor.</summary>
-    /// <returns>The reason that delivery cannot start; null if it has started, or the search continues or needs a backfill.</returns>
+    /// <returns>The reason that delivery cannot start; null if it has started or the search is unfinished.</returns>
     public RetryStatus? Conclude(NodeStatus status)
     {
         if (_search is not { IsOver: true } search) return null;
         _search = null;
+        if (search.IsUnavailable) recovery.CancelResend();
         _unstored = search.Unstored;
         if (_unstored is not null) return null;
         if (search.Found is not { } ancestor) return DescribeFailure(search);
@@ -110,16 +111,11 @@ internal sealed class ClientLocator(
         }
 
         if (heads.Known.Finalized is not { } finalized || finalized.Number <= ancestor.Number) return null;
-        if (finalized == heads.CanonicalFinalized) return null;   // the ancestor is a guess below it
         string text = $"The client finalized block {finalized.Number}, which is not on the stored chain. "
             + "Configure a trusted source (chains[].source) to decide which branch is canonical.";
         return new RetryStatus(NodeState.Stopped, text, RetryStatus.UsualDelay);
     }
 
-    private CommonAncestorSearch SearchFrom(ulong height)
-    {
-        // The deepest guess is the parent of the client's finalized block, which the client confirms by accepting that block.
-        ulong floor = heads.CanonicalFinalized is { Number: > 0 } finalized ? finalized.Number - 1 : 0;
-        return new CommonAncestorSearch(height, options.Genesis, recovery.ExtraRewindDepth, floor);
-    }
+    private CommonAncestorSearch SearchFrom(ulong height) =>
+        new(height, options.Genesis, recovery.ExtraRewindDepth, floor: heads.CanonicalFinalized?.Number ?? 0);
 }

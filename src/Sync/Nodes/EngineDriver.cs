@@ -471,8 +471,8 @@ public sealed class EngineDriver : NodeDriver
         }
         else if (response.Status == NodeStatusCode.TooDeep && _blocks.CommonAncestor is { } ancestor)
         {
-            string problem = $"The client refuses to reorg to block {ancestor.Number}: the reorg is too deep.";
-            Restart(_recovery.AwaitRewind(ancestor.Number, problem, Client, now), now);
+            const string Problem = "The client refuses the reorg because it is too deep.";
+            Restart(_recovery.AwaitRewind(ancestor.Number, Problem, Client, now), now);
         }
         else
         {

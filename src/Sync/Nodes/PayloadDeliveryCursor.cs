@@ -18,6 +18,9 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <summary>The highest stored block that the client has; null if unknown.</summary>
     public BlockId? Delivered { get; private set; }
 
+    /// <summary>True if the client has diverged at a height that it cannot report, so the common ancestor is a guess.</summary>
+    public bool IsAncestorGuessed => _isBlind && IsFork;
+
     /// <summary>True if the common ancestor is a guess, and the client has not yet accepted a block on top of it.</summary>
     public bool IsAncestorUnproven => MayBeResending && !_isConfirmed;
 
@@ -25,7 +28,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// True if the delivered blocks may be the client's own, because the common ancestor is a guess. A forkchoice update to one
     /// of them would rewind op-geth.
     /// </summary>
-    public bool MayBeResending => _isBlind && IsReorging;
+    public bool MayBeResending => IsAncestorGuessed && IsReorging;
 
     /// <summary>The common ancestor of the client's chain and the stored chain at the last comparison.</summary>
     public BlockId? CommonAncestor { get; private set; }

@@ -12,7 +12,7 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
 {
     private const int ImmediateRetries = 2;
 
-    /// <summary>More than the 12-hour sequencing window of a chain with 200 ms blocks, which bounds a reorg.</summary>
+    /// <summary>More than the 12-hour sequencing window of a chain with 200 ms blocks.</summary>
     private const ulong ExtraRewindDepthMax = 262_144;
 
     /// <summary>Delay before the status recommends a rewind, which discards blocks and is therefore the last resort.</summary>
@@ -61,7 +61,7 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
     /// <summary>Lets delivery resume at the client's head, because older blocks cannot be read.</summary>
     public void CancelResend() => _resends = 0;
 
-    /// <summary>Returns to the highest guess of the common ancestor, because the blocks of a deeper one may never arrive.</summary>
+    /// <summary>Returns to the highest guess of the common ancestor, because a deeper one's backfill may never finish.</summary>
     public void RestartGuesses() => ExtraRewindDepth = 0;
 
     /// <summary>Records that the client has followed a forkchoice update, so it needs no rewind.</summary>
@@ -97,8 +97,7 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
         if (!blocks.IsFork) _resends++;
         _syncingResponses++;
         if (_syncingResponses <= ImmediateRetries) return null;
-        bool canRewind = blocks.IsFork && !blocks.IsAncestorUnproven;
-        if (canRewind) return AwaitRewind(blocks.CommonAncestor!.Value.Number, problem, client, now);
+        if (blocks.IsFork) return AwaitRewind(blocks.CommonAncestor!.Value.Number, problem, client, now);
         string advice = blocks.Delivered?.Number == genesis && client == ClientName.Geth
             ? "op-geth does this with an empty database unless it runs with --syncmode=full."
             : "It may be in execution-layer sync. If this persists, restart it.";
@@ -109,8 +108,9 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
     public RetryStatus AwaitRewind(ulong to, string problem, string? client, Instant now)
     {
         if (_pendingRewind?.To != to) _pendingRewind = (to, now);
+        string advice = blocks.IsAncestorGuessed ? RewindAdvice.UnknownHeight : RewindAdvice.Describe(client, to);
         return now - _pendingRewind.Value.Since < RewindAdviceDelay
             ? new RetryStatus(NodeState.Waiting, $"{problem} Retrying.", RetryStatus.UsualDelay)
-            : new RetryStatus(NodeState.Stopped, $"{problem} {RewindAdvice.Describe(client, to)}", RewindPollInterval);
+            : new RetryStatus(NodeState.Stopped, $"{problem} {advice}", RewindPollInterval);
     }
 }

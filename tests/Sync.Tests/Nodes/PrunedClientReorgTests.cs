@@ -30,7 +30,7 @@ public sealed class PrunedClientReorgTests
 
             Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(60));
             Assert.All(world.Choices, static update => Assert.True(update.Head.Number >= FirstReplaced, $"{update}"));
-            Assert.All(world.Steps.OfType<NodeStep.Push>(), push => Assert.True(push.First >= (ulong)(finalized ?? 0), $"{push}"));
+            Assert.All(world.Steps.OfType<NodeStep.Push>(), push => Assert.True(push.First > (ulong)(finalized ?? 0), $"{push}"));
         }
     }
 
@@ -51,17 +51,52 @@ public sealed class PrunedClientReorgTests
         world.RunUntilTip();
     }
 
-    /// <summary>op-geth has no state 128 blocks below its head, so it needs a rewind, but not one to the genesis.</summary>
+    /// <summary>op-geth cannot follow without state 128 blocks below its head, or while it is frozen after a kill.</summary>
     [Theory]
-    [InlineData(null)]
-    [InlineData(FirstReplaced - 1)]
-    public void Rewind_advice_names_the_common_ancestor(int? finalized)
+    [InlineData(390, null, false)]
+    [InlineData(390, FirstReplaced - 1, false)]
+    [InlineData(350, null, true)]
+    public void Client_that_cannot_follow_gets_no_advice_with_a_guessed_height(int head, int? finalized, bool isFrozen)
     {
-        EngineWorld world = Reorged(ClientKind.Geth, lowest: 0, safeLag: null, finalized, head: 390);
+        EngineWorld world = Reorged(ClientKind.Geth, lowest: 0, safeLag: null, finalized, head);
+        world.Engine.Restart(lost: 0, isFrozen: isFrozen);
         world.RunUntil(() => world.Queue.Status.State == NodeState.Stopped);
 
-        Assert.Contains($"debug.setHead(\"0x{FirstReplaced - 1:x}\")", world.Queue.Status.Text, StringComparison.Ordinal);
-        world.Engine.SetHead(FirstReplaced - 1);
+        Assert.EndsWith("restore it from a snapshot.", world.Queue.Status.Text, StringComparison.Ordinal);
+        world.Engine.SetHead(100);
+        world.RunUntilTip();
+    }
+
+    /// <summary>The poll found the finalized block canonical, but the stored chain reorgs below it during the search.</summary>
+    [Theory]
+    [InlineData(10)]
+    [InlineData(1_000)]
+    public void Client_is_not_reorged_below_its_finalized_block_without_a_trusted_source(int keeps)
+    {
+        EngineWorld world = Reorged(ClientKind.Reth, lowest: 0, safeLag: null, finalized: 240);
+        world.Engine.Keeps = (ulong)keeps;
+        int comparisons = 0;
+        world.Fault = () =>
+        {
+            if (world.Steps[^1] is NodeStep.Compare && ++comparisons == 1) world.Reorganise(200);
+            return null;
+        };
+        world.RunFor(TimeSpan.FromMinutes(5));
+
+        Assert.Empty(world.Choices);
+        Assert.StartsWith("The client finalized block 240", world.Queue.Status.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>Each refusal lowers the height from which blocks are resent, until the client has pruned it.</summary>
+    [Fact]
+    public void Client_resumes_after_it_refused_several_blocks()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth) { Top = 350 };
+        world.RunUntilTip();
+        world.Engine.Keeps = 10;
+        world.Top = 360;
+        int pushes = 0;
+        world.Fault = () => world.Steps[^1] is NodeStep.Push && ++pushes <= 4 ? NodeStatusCode.Syncing : null;
         world.RunUntilTip();
     }
 
@@ -77,6 +112,28 @@ public sealed class PrunedClientReorgTests
             world.RunUntilTip();
             Assert.All(world.Choices, static update => Assert.True(update.Head.Number >= FirstReplaced, $"{update}"));
         }
+    }
+
+    [Fact]
+    public void Gap_among_the_resent_blocks_causes_no_update_to_a_shared_block()
+    {
+        EngineWorld world = new() { Top = 400 };
+        world.GiveFork(FirstReplaced, 350);
+        world.Engine.Keeps = 10;
+        world.RunUntil(() => world.Steps.LastOrDefault() is NodeStep.Push { Last: < FirstReplaced });
+        world.Lowest = 200;
+        world.RunUntilTip();
+        Assert.All(world.Choices, static update => Assert.True(update.Head.Number >= FirstReplaced, $"{update}"));
+    }
+
+    /// <summary>op-reth correctly ignores the forkchoice update to the rejected block's parent, so it is not stuck.</summary>
+    [Fact]
+    public void Client_that_rejects_the_new_branch_is_not_advised_to_restore_a_snapshot()
+    {
+        EngineWorld world = Reorged(ClientKind.Reth, lowest: 0, safeLag: null, finalized: null);
+        world.Engine.Bad.Add(world.At(FirstReplaced).Hash);
+        world.RunFor(TimeSpan.FromMinutes(5));
+        Assert.Contains("upgrade it", world.Queue.Status.Text, StringComparison.Ordinal);
     }
 
     [Fact]
