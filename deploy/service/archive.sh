@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the archives that docs/systemd.md installs: artifacts/opsync-VERSION-SYSTEM.tar.gz, each with its checksum.
+# Builds the archives that docs/reference/systemd.md installs: artifacts/opsync-VERSION-SYSTEM.tar.gz, each with its checksum.
 #   archive.sh [linux-x64] [linux-arm64]    default: the architecture of this machine
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -16,7 +16,7 @@ for system in $systems; do
   rm -rf "$made"
   dotnet publish -c Release src/Cli -r "$system" -o "$made"
   cp deploy/service/opsync.{service,json} docs/opsync.schema.json CHANGELOG.md THIRD-PARTY-NOTICES.md "$made"
-  { cat docs/systemd.md; echo; cat docs/upgrading.md; } >"$made/README.md"
+  { cat docs/reference/systemd.md; echo; cat docs/reference/upgrading.md; } >"$made/README.md"
   [ "$system" != "$own" ] || runs=$made/opsync
   for shell in bash zsh fish; do "${runs:?Also specify $own, which generates the completions}" completion $shell >"$made/completion.$shell"; done
   tar -C artifacts/archive --sort=name --mtime="@$(git log -1 --format=%ct)" --owner=0 --group=0 --numeric-owner -c "$name" |

@@ -74,7 +74,7 @@ spec:
             # Requests keep arriving until the pod is removed from all endpoints.
             preStop: { sleep: { seconds: 10 } }
           resources:
-            # Memory: docs/cluster.md, "Sizing".
+            # Memory: docs/reference/cluster.md, "Sizing".
             requests: { cpu: 250m, memory: 768Mi, ephemeral-storage: 64Mi }
             limits: { memory: 768Mi, ephemeral-storage: 256Mi }
           securityContext:

@@ -1,5 +1,5 @@
 # The cluster's common resources. Overlays add the namespace, configuration and sizes. Create the Secrets manually: see
-# docs/cluster.md.
+# docs/reference/cluster.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:

@@ -92,7 +92,7 @@ spec:
             # Lets new peer connections stop arriving before SIGTERM starts the drain.
             preStop: { sleep: { seconds: 5 } }
           resources:
-            # No CPU limit: other silos would declare a throttled silo dead. Memory: docs/cluster.md, "Sizing".
+            # No CPU limit: other silos would declare a throttled silo dead. Memory: docs/reference/cluster.md, "Sizing".
             requests: { cpu: 500m, memory: 1Gi, ephemeral-storage: 64Mi }
             limits: { memory: 1Gi, ephemeral-storage: 256Mi }
           securityContext:

@@ -1,7 +1,7 @@
 namespace OpSync.Model;
 
 /// <summary>How much an anchor, and every block linked to it, can be relied on. A greater value outranks a smaller one.</summary>
-/// <remarks>The order is that of docs/adr/0003. Values are persisted: never renumber them.</remarks>
+/// <remarks>The order is that of docs/internals/adr/0003. Values are persisted: never renumber them.</remarks>
 public enum TrustRank : byte
 {
     /// <summary>The block is not trusted.</summary>

@@ -3,7 +3,7 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>Renders the tables of docs/configuration.md, one per task.</summary>
+/// <summary>Renders the tables of docs/reference/configuration.md, one per task.</summary>
 internal static class SettingsReference
 {
     /// <summary>A setting belongs to the group with the longest prefix of its path.</summary>

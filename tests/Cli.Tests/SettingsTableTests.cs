@@ -15,7 +15,7 @@ public sealed class SettingsTableTests
     [Fact]
     public async Task Documented_settings_table_matches_the_program()
     {
-        string path = RepositoryRoot.Combine("docs", "configuration.md");
+        string path = RepositoryRoot.Combine("docs", "reference", "configuration.md");
         string page = await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken);
         string table = SettingsReference.Render();
         int start = page.IndexOf('\n', page.IndexOf(Again, StringComparison.Ordinal)) + 1;
@@ -24,7 +24,7 @@ public sealed class SettingsTableTests
         if (Environment.GetEnvironmentVariable("OPSYNC_WRITE_DOCS") == "1")
             await File.WriteAllTextAsync(path, page[..start] + table + page[end..], TestContext.Current.CancellationToken);
         else
-            Assert.True(page[start..end] == table, $"docs/configuration.md is out of date. To regenerate it:\n{Again}");
+            Assert.True(page[start..end] == table, $"docs/reference/configuration.md is out of date. To regenerate it:\n{Again}");
         Assert.Contains(Again, page, StringComparison.Ordinal);
     }
 

@@ -13,7 +13,7 @@ namespace OpSync.GrainSimulationKit;
 public sealed class Checks(GrainWorld world)
 {
     /// <summary>
-    /// Lowest allowed score of an honest peer: the maximum effect of timeouts and failed responses (docs/adr/0003).
+    /// Lowest allowed score of an honest peer: the maximum effect of timeouts and failed responses (docs/internals/adr/0003).
     /// </summary>
     public const double HonestScoreMin = -9;
 

@@ -1,4 +1,4 @@
-# One "opsync up" with a volume and no database. ../standalone-ha runs two. Create the Secrets first: see docs/standalone.md.
+# One "opsync up" with a volume and no database. ../standalone-ha runs two. Create the Secrets first: see docs/reference/standalone.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: opsync

@@ -88,7 +88,7 @@ public enum HoldVerdict : byte
 }
 
 /// <summary>Requests promotion of a candidate that has been verified to be on the chain.</summary>
-/// <param name="Rank">Rank of the anchor it links to; see docs/adr/0003.</param>
+/// <param name="Rank">Rank of the anchor it links to; see docs/internals/adr/0003.</param>
 /// <param name="Range">The range that receives the acknowledgment once the block is durable.</param>
 [GenerateSerializer, Immutable, Alias("opsync.promote-order")]
 public sealed record PromoteRequest(
@@ -116,7 +116,7 @@ public enum PromoteVerdict : byte
 /// <param name="ParentHash">Hash of the parent block.</param>
 /// <param name="Timestamp">Unix time in seconds.</param>
 /// <param name="Wire">The success response of payload_by_number. Exact size, never modified, never pooled.</param>
-/// <param name="Rank">Trust rank (docs/adr/0003); 0 if untrusted.</param>
+/// <param name="Rank">Trust rank (docs/internals/adr/0003); 0 if untrusted.</param>
 /// <param name="SkipQuarantine">True to drop the block instead of quarantining it if it is untrusted.</param>
 [GenerateSerializer, Immutable, Alias("opsync.posted-block")]
 public sealed record PostedBlock(

@@ -79,7 +79,7 @@ public static class RangeGrainKey
 
 /// <summary>Request to start a range: its heights, its anchor and its initial context.</summary>
 /// <param name="Anchor">The trusted block, at <paramref name="Last"/> or up to 8,192 above it.</param>
-/// <param name="AnchorRank">Trust rank of the anchor; see docs/adr/0003.</param>
+/// <param name="AnchorRank">Trust rank of the anchor; see docs/internals/adr/0003.</param>
 /// <param name="LowerLink">The block to which the range must attach below, or null.</param>
 /// <param name="Context">Peers and withheld heights.</param>
 /// <param name="PreferredPeer">Base58 id of the peer to try first for every request, or null.</param>

@@ -28,7 +28,7 @@ public interface IBlockReaderGrain : IGrainWithIntegerKey
     [Alias("ping")]
     Task Ping();
 
-    /// <summary>The rank of a block that is canonical and served (docs/adr/0003), or null.</summary>
+    /// <summary>The rank of a block that is canonical and served (docs/internals/adr/0003), or null.</summary>
     [Alias("rank")]
     Task<byte?> GetRank(BlockId block);
 }

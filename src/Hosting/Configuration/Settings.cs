@@ -9,7 +9,7 @@ namespace OpSync.Hosting.Configuration;
 
 /// <summary>
 /// Declares all settings of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>. Parsed types, defaults, bounds, flags, variables,
-/// help, docs/configuration.md and the JSON Schema come from these fields, in this order.
+/// help, docs/reference/configuration.md and the JSON Schema come from these fields, in this order.
 /// </summary>
 internal static class Settings
 {

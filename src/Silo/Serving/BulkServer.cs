@@ -9,7 +9,7 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>Serves the requests of OpSync peers from the store (docs/protocols.md, "OpSync to OpSync").</summary>
+/// <summary>Serves the requests of OpSync peers from the store (docs/internals/protocols.md, "OpSync to OpSync").</summary>
 /// <remarks>
 /// <code>
 /// request ──► tokens ──► page ──► end

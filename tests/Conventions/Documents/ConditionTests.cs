@@ -38,7 +38,7 @@ public sealed partial class ConditionTests
     [Fact]
     public void Troubleshooting_page_lists_every_condition()
     {
-        const string path = "docs/troubleshooting.md";
+        const string path = "docs/reference/troubleshooting.md";
         ILookup<bool, Condition> isNotice = Conditions.All.OrderBy(static c => c.Code, StringComparer.Ordinal)
             .ToLookup(static c => c.Severity == Severity.Notice);
         Expect(path, Split(Read(path), "Conditions.cs. -->\n").Head

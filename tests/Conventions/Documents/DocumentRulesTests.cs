@@ -15,7 +15,7 @@ public class DocumentRulesTests
 
     [Fact]
     public void Decision_records_are_numbered() =>
-        Faults.None(DocumentRules.MisnumberedDecisions(SourceTree.Below("docs/adr", ".md").Select(f => f.Parts[^1])));
+        Faults.None(DocumentRules.MisnumberedDecisions(SourceTree.Below("docs/internals/adr", ".md").Select(f => f.Parts[^1])));
 
     [Theory]
     [InlineData("[a](b.md)", true)]

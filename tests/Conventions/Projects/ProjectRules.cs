@@ -33,7 +33,7 @@ internal static partial class ProjectRules
     /// <summary>The only packages that these projects may reference.</summary>
     private static readonly Dictionary<string, string[]> Packages = new()
     {
-        ["Codec"] = ["Secp256k1.Net", "Snappier"],   // the curve, see docs/adr/0013-curves.md; the compressor
+        ["Codec"] = ["Secp256k1.Net", "Snappier"],   // the curve, see docs/internals/adr/0013-curves.md; the compressor
         ["Sync"] = [],
         ["Hosting"] = ["Microsoft.Extensions.Hosting", "Microsoft.Extensions.Hosting.Systemd"],   // no System.CommandLine
     };

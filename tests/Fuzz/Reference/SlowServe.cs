@@ -5,7 +5,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Fuzz.Reference;
 
 /// <summary>
-/// Reference model of a server's responses to one peer at one instant, per docs/protocols.md. Works block by block, with no
+/// Reference model of a server's responses to one peer at one instant, per docs/internals/protocols.md. Works by block, with no
 /// paging and a plain token count instead of buckets.
 /// </summary>
 /// <param name="blocks">The stored blocks.</param>

@@ -130,7 +130,7 @@ public sealed class ProfileMatrixTests
         Assert.Equal((null, true), (world.Heads.Finalized, world.Heads.IsAwaitingConfirmation));
     }
 
-    /// <summary>Returns the bound that docs/chains.md gives for the delay behind the source's finalized head.</summary>
+    /// <summary>Returns the bound that docs/reference/chains.md gives for the delay behind the source's finalized head.</summary>
     private static TimeSpan FinalityBound(ChainProfile profile, ProfileSource source, bool hasGossip)
     {
         bool isExecution = source is ProfileSource.Execution or ProfileSource.ExecutionWithL1;

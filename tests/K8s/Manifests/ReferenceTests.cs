@@ -81,7 +81,7 @@ public sealed partial class ReferenceTests
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         string page = File.ReadAllText(
             RepositoryRoot.Combine(
-                "docs", overlay.StartsWith("standalone", StringComparison.Ordinal) ? "standalone.md" : "cluster.md"));
+                "docs/reference", overlay.StartsWith("standalone", StringComparison.Ordinal) ? "standalone.md" : "cluster.md"));
         HashSet<string> there = [.. objects.Select(o => o.ToString())];
         HashSet<string> referred =
         [

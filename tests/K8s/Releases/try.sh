@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
-# Runs deploy/release.sh with stubs for dotnet and podman, and verifies its output with the commands in docs/installation.md.
+# Runs deploy/release.sh with stubs for dotnet and podman, and verifies its output with the commands in docs/reference/installation.md.
 #   try.sh WORK    WORK is an empty directory
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd) work=$1
-mkdir -p "$work/bin" "$work/source/docs"
-cp -r "$root/deploy" "$root/k8s" "$root"/{.gitignore,CHANGELOG.md,THIRD-PARTY-NOTICES.md} "$work/source"
-cp "$root"/docs/{installation.md,systemd.md,upgrading.md,opsync.schema.json} "$work/source/docs"
+mkdir -p "$work/bin" "$work/source"
+cp -r "$root/deploy" "$root/docs" "$root/k8s" "$root"/{.gitignore,CHANGELOG.md,THIRD-PARTY-NOTICES.md} "$work/source"
 cat >"$work/bin/dotnet" <<'END'
 #!/usr/bin/env bash
 case "$*" in
@@ -30,7 +29,7 @@ commit "Record the release"
 if PATH=$work/bin:$PATH deploy/release.sh 2>"$work/refusal"; then echo "Version 1.2.3 was released twice"; exit 1; fi
 grep 'Version 1.2.3 is already recorded' "$work/refusal"
 
-manual=$(sed -n '/^## Release files/,$p' docs/installation.md)
+manual=$(sed -n '/^## Release files/,$p' docs/reference/installation.md)
 cd artifacts/release
 grep '^| `' <<<"$manual" | cut -d '|' -f 2 | grep -o '`[^`]*`' | tr -d '`' |
   sed "s/VERSION/1.2.3/; s/PROCESSOR/$(uname -m)/" | sort >"$work/listed"
