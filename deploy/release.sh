@@ -25,7 +25,7 @@ dotnet pack -c Release src/Cli -o "$out"
 
 # Manifests, alerts and dashboards
 git archive --prefix="opsync-$version-manifests/" -o "$out/opsync-$version-manifests.tar.gz" HEAD \
-  k8s deploy/compose deploy/compose.yaml deploy/standalone deploy/monitoring
+  k8s deploy/compose deploy/compose.yaml deploy/standalone deploy/monitoring docs
 
 # The software bill of materials: each package with its version, license and hash, and the .NET runtime that the archives contain
 dotnet tool restore

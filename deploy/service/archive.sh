@@ -16,6 +16,7 @@ for system in $systems; do
   rm -rf "$made"
   dotnet publish -c Release src/Cli -r "$system" -o "$made"
   cp deploy/service/opsync.{service,json} docs/opsync.schema.json CHANGELOG.md THIRD-PARTY-NOTICES.md "$made"
+  cp -r docs "$made"   # all of it, because the runbooks link to the other pages
   { cat docs/reference/systemd.md; echo; cat docs/reference/upgrading.md; } >"$made/README.md"
   [ "$system" != "$own" ] || runs=$made/opsync
   for shell in bash zsh fish; do "${runs:?Also specify $own, which generates the completions}" completion $shell >"$made/completion.$shell"; done

@@ -3,7 +3,7 @@ namespace OpSync.Contracts.Monitoring;
 /// <summary>A kind of problem that OpSync reports as an incident. <see cref="Conditions"/> lists all of them.</summary>
 /// <param name="Code">The incident code. It never changes once released.</param>
 /// <param name="Severity">The severity, unless <see cref="CriticalWhen"/> applies. Notices are not sent to receivers.</param>
-/// <param name="Summary">One sentence for the troubleshooting page and the Prometheus alert.</param>
+/// <param name="Summary">One sentence for the runbook and the Prometheus alert.</param>
 /// <param name="Advice">What the operator can do. Also the incident's advice, unless the health rule has a specific one.</param>
 public sealed record Condition(string Code, Severity Severity, string Summary, string Advice)
 {

@@ -5,7 +5,7 @@ namespace OpSync.Contracts.Monitoring;
 #pragma warning disable CS1591 // Each entry documents itself.
 
 /// <summary>
-/// The list of all conditions. The incident tables in docs/reference and the Prometheus rules for incidents are
+/// The list of all conditions. The incident lists in docs/runbooks and the Prometheus rules for incidents are
 /// generated from it: <c>OPSYNC_WRITE_DOCS=1 dotnet test -c Release tests/Conventions --filter ConditionTests</c>.
 /// </summary>
 public static class Conditions

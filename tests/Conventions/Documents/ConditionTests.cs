@@ -7,27 +7,18 @@ using Xunit;
 
 namespace OpSync.Conventions.Documents;
 
-/// <summary>The troubleshooting page, the alert rules and the Grafana dashboard agree with <see cref="Conditions"/>.</summary>
+/// <summary>The runbooks, the alert rules and the Grafana dashboard agree with <see cref="Conditions"/>.</summary>
 public sealed partial class ConditionTests
 {
     private const string Rules = "deploy/monitoring/alerts.yaml";
 
+    private const string KubernetesRules = "deploy/monitoring/alerts-kubernetes.yaml";
+
+    private const string RunbookIndex = "docs/runbooks/README.md";
+
     private const string Labels = "job, namespace, code, severity, chain, node";
 
     private const string Prefix = "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}";
-
-    private const string OperatorHeader = """
-        # Generated from deploy/monitoring/alerts.yaml.
-        apiVersion: monitoring.coreos.com/v1
-        kind: PrometheusRule
-        metadata:
-          name: opsync
-          labels:
-            app.kubernetes.io/part-of: opsync
-        spec:
-          groups:
-
-        """;
 
     private static readonly string[] ReleasedAlerts =
     [
@@ -36,17 +27,36 @@ public sealed partial class ConditionTests
     ];
 
     [Fact]
-    public void Troubleshooting_page_lists_every_condition()
+    public void Every_condition_has_exactly_one_runbook() => Assert.All(Conditions.All, static c => RunbookOf(c.Code));
+
+    [Fact]
+    public void Runbooks_describe_their_conditions_and_have_the_four_sections() => Assert.All(Runbooks(), static path =>
     {
-        const string path = "docs/reference/troubleshooting.md";
-        ILookup<bool, Condition> isNotice = Conditions.All.OrderBy(static c => c.Code, StringComparer.Ordinal)
-            .ToLookup(static c => c.Severity == Severity.Notice);
-        Expect(path, Split(Read(path), "Conditions.cs. -->\n").Head
-            + "\n| Code | Severity | Alert | Meaning and action |\n|---|---|---|---|\n"
-            + string.Concat(isNotice[false].Select(RowOf))
-            + "\nNotices are only displayed:\n\n| Code | Meaning and action |\n|---|---|\n"
-            + string.Concat(isNotice[true].Select(static c => $"| `{c.Code}` | {TextOf(c)} |\n")));
-    }
+        Expect(path, IncidentItem().Replace(Read(path), static m => ItemOf(
+            Conditions.Find(m.Groups[1].Value) ?? throw new InvalidDataException($"Unknown incident code in '{m.Value}'."))));
+        Assert.Equal(
+            ["## Meaning", "## Impact", "## Diagnosis", "## Mitigation"],
+            Read(path).Split('\n').Where(static l => l.StartsWith("## ", StringComparison.Ordinal)));
+    });
+
+    [Fact]
+    public void Runbook_index_lists_every_runbook_with_its_codes() => Expect(
+        RunbookIndex, Split(Read(RunbookIndex), "ConditionTests. -->\n").Head + "\n" + string.Concat(
+            from path in Runbooks()
+            let title = Read(path).Split('\n')[0].TrimStart('#', ' ')
+            let codes = string.Join(", ", IncidentItem().Matches(Read(path)).Select(static m => $"`{m.Groups[1].Value}`"))
+            select $"- [{title}]({Path.GetFileName(path)}){(codes.Length > 0 ? ": " : "")}{codes}\n"));
+
+    [Theory]
+    [InlineData(Rules)]
+    [InlineData(KubernetesRules)]
+    public void Every_alert_links_to_a_runbook_that_names_it(string file) => Assert.All(
+        Read(file).Split("- alert: ").Skip(1), static rule =>
+        {
+            string runbook = Split(rule, "runbook_url: ").Tail.Split('\n')[0];
+            Assert.Contains(runbook, Runbooks());
+            Assert.Contains($"`{rule.Split('\n')[0]}`", Read(runbook), StringComparison.Ordinal);
+        });
 
     [Fact]
     public void Prometheus_and_its_operator_have_a_rule_for_every_warning_and_critical_condition()
@@ -54,9 +64,8 @@ public sealed partial class ConditionTests
         string rules = Split(Read(Rules), "opsync-incidents\n    rules:\n").Head
             + string.Concat(Conditions.All.Where(static c => c.Severity > Severity.Notice).Select(RuleOf));
         Expect(Rules, rules);
-        Expect(
-            "k8s/components/monitoring/alerts.yaml",
-            OperatorHeader + string.Concat(Split(rules, "groups:\n").Tail.TrimEnd().Split('\n').Select(static l => $"  {l}\n")));
+        ExpectOperatorCopy(Rules, "opsync");
+        ExpectOperatorCopy(KubernetesRules, "opsync-kubernetes");
         Assert.All(ReleasedAlerts, name => Assert.Contains($"- alert: OpSync{name}\n", rules, StringComparison.Ordinal));
     }
 
@@ -82,13 +91,37 @@ public sealed partial class ConditionTests
                 && m.Index < dashboard.IndexOf("\"Chains\"", StringComparison.Ordinal))));
     }
 
-    private static string RowOf(Condition c) =>
-        $"| `{c.Code}` | "
-        + $"{c.Severity.ToString().ToLowerInvariant()}{(c.CriticalWhen is { } when ? $"; critical when {when}" : "")}"
-        + $"{(c.NoticeWhen is { } minor ? $"; notice when {minor}" : "")} | "
-        + $"`{c.Alert}` | {TextOf(c)} |\n";
+    private static IEnumerable<string> Runbooks() =>
+        SourceTree.Below("docs/runbooks", ".md").Select(static f => f.Path).Where(static path => path != RunbookIndex);
 
-    private static string TextOf(Condition c) => AsMarkdown($"{c.Summary} {c.Advice}");
+    private static string RunbookOf(string code)
+    {
+        string[] paths = [.. Runbooks().Where(path => IncidentItem().Matches(Read(path)).Any(m => m.Groups[1].Value == code))];
+        Assert.True(
+            paths.Length == 1,
+            $"{code} is in {paths.Length} runbooks. Add the line \"- `{code}`\" under \"Meaning\" of one page in docs/runbooks, "
+                + "and run this test with OPSYNC_WRITE_DOCS=1.");
+        return paths[0];
+    }
+
+    private static string ItemOf(Condition c) =>
+        $"- `{c.Code}`{(c.Severity > Severity.Notice ? $", `{c.Alert}`" : "")} ({c.Severity.ToString().ToLowerInvariant()}"
+        + $"{(c.CriticalWhen is { } when ? $"; critical when {when}" : "")}"
+        + $"{(c.NoticeWhen is { } minor ? $"; notice when {minor}" : "")}): {AsMarkdown(c.Summary)}";
+
+    private static void ExpectOperatorCopy(string file, string name) => Expect(
+        $"k8s/components/monitoring/{Path.GetFileName(file)}", $"""
+        # Generated from {file}.
+        apiVersion: monitoring.coreos.com/v1
+        kind: PrometheusRule
+        metadata:
+          name: {name}
+          labels:
+            app.kubernetes.io/part-of: opsync
+        spec:
+          groups:
+
+        """ + string.Concat(Split(Read(file), "groups:\n").Tail.TrimEnd().Split('\n').Select(static l => $"  {l}\n")));
 
     /// <summary>The one-minute range keeps an alert firing for as long as OpSync delays the incident's resolution.</summary>
     /// <remarks>The label repeats that of the series, because promtool rejects rules with the same name and labels.</remarks>
@@ -99,6 +132,7 @@ public sealed partial class ConditionTests
                 annotations:
                   summary: "{{{Prefix}}}{{{AsYaml(c.Summary)}}}"
                   description: "{{{AsYaml(c.Advice)}}}"
+                  runbook_url: {{{RunbookOf(c.Code)}}}
 
         """;
 
@@ -123,6 +157,10 @@ public sealed partial class ConditionTests
             File.WriteAllText(RepositoryRoot.Combine(path), generated);
         Assert.True(Read(path) == generated, $"{path} is out of date. Run this test with OPSYNC_WRITE_DOCS=1.");
     }
+
+    /// <summary>Matches a runbook's list item for an incident code. Alert names begin with a capital letter.</summary>
+    [GeneratedRegex(@"^- `([a-z]\w+)`.*$", RegexOptions.Multiline)]
+    private static partial Regex IncidentItem();
 
     [GeneratedRegex(@"(?<!\w)'([^']+)'(?!\w)")]
     private static partial Regex Quoted();

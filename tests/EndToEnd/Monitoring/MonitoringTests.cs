@@ -79,6 +79,7 @@ public sealed partial class MonitoringTests : IDisposable
     [Theory]
     [InlineData("test rules", "tests/EndToEnd/Monitoring/alerts.yaml")]
     [InlineData("check rules --lint-fatal", "deploy/monitoring/alerts.yaml")]
+    [InlineData("check rules --lint-fatal", "deploy/monitoring/alerts-kubernetes.yaml")]
     public async Task Prometheus_alert_rules_pass_promtool(string command, string file)
     {
         Skip.UnlessTool("promtool");

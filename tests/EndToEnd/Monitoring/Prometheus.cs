@@ -66,7 +66,8 @@ internal sealed class Prometheus(Process process, HttpClient http) : IDisposable
         Assert.False(process.HasExited);
         try
         {
-            return (await AskAsync("up == 1")).Count > 0;
+            // OpSyncAbsent is pending until the rules are evaluated after the first scrape.
+            return (await AskAsync("up == 1 unless on () ALERTS{alertname='OpSyncAbsent'}")).Count > 0;
         }
         catch (HttpRequestException)
         {

@@ -1,10 +1,11 @@
 # Unit tests of the alert rules, for 'promtool test rules'.
-rule_files: [../../../deploy/monitoring/alerts.yaml]
+rule_files: [../../../deploy/monitoring/alerts.yaml, ../../../deploy/monitoring/alerts-kubernetes.yaml]
 evaluation_interval: 1m
 tests:
   - name: Nodes that are down alert as critical, once for two gateways, until the incident is resolved.
     interval: 1m
     input_series:
+      - { series: 'up{job="opsync"}', values: '1x60' }
       - { series: 'opsync_incidents{job="opsync", instance="a", code="nodeUnreachable", severity="critical", chain="op", node="n1"}', values: '1x9 stale' }
       - { series: 'opsync_incidents{job="opsync", instance="b", code="nodeUnreachable", severity="critical", chain="op", node="n1"}', values: '1x9 stale' }
       - { series: 'opsync_incidents{job="opsync", instance="a", code="nodeCatchingUp", severity="notice", chain="op", node="n2"}', values: '1x20' }
@@ -19,10 +20,12 @@ tests:
             exp_annotations:
               summary: "op: n1: A node is not responding."
               description: "Check that the node is running and that its URL is correct."
+              runbook_url: docs/runbooks/replica-down.md
 
   - name: Hardfork readiness escalates, and a failed reload alerts.
     interval: 1m
     input_series:
+      - { series: 'up{job="opsync"}', values: '1x60' }
       - { series: 'opsync_incidents{job="opsync", code="forkUnknown", severity="warning", chain="op"}', values: '1x9 stale' }
       - { series: 'opsync_incidents{job="opsync", code="forkUnknown", severity="critical", chain="op"}', values: '_x10 1x10' }
       - { series: 'opsync_incidents{job="opsync", code="configurationMistake", severity="warning"}', values: '1x9 stale' }
@@ -40,6 +43,7 @@ tests:
   - name: A missing health status alerts, unless another gateway has one.
     interval: 1m
     input_series:
+      - { series: 'up{job="opsync"}', values: '1x60' }
       - { series: 'opsync_gateway_uptime_seconds{job="opsync", instance="a"}', values: '60+60x20' }
       - { series: 'opsync_verdict{job="opsync", instance="b"}', values: '0x9 stale' }
     promql_expr_test:
@@ -61,6 +65,7 @@ tests:
             exp_annotations:
               summary: "Gateways are rejecting requests."
               description: "opsync_gateway_limit_refusals_total shows the limit. Raise it in http.limits, or run more gateways."
+              runbook_url: docs/runbooks/overloaded.md
 
   - name: The summary identifies a process by pod or, failing that, by address.
     interval: 1m
@@ -75,7 +80,46 @@ tests:
             exp_annotations:
               summary: "10.0.0.5:8645 cannot be scraped."
               description: "Check the process and its log. On Kubernetes, check the pod's events."
+              runbook_url: docs/runbooks/opsync-down.md
           - exp_labels: { severity: critical, job: opsync, instance: "10.0.0.6:8645", pod: opsync-silo-0 }
             exp_annotations:
               summary: "opsync-silo-0 cannot be scraped."
               description: "Check the process and its log. On Kubernetes, check the pod's events."
+              runbook_url: docs/runbooks/opsync-down.md
+
+  - name: An installation without any pod alerts, from 5 minutes after its last target is gone.
+    interval: 1m
+    input_series:
+      - { series: 'up{job="opsync", pod="opsync-0"}', values: '1x9 stale' }
+      - { series: 'up{job="op-reth"}', values: '1x30' }
+      - { series: 'kube_statefulset_status_replicas_ready{statefulset="opsync"}', values: '1x9 0x20' }
+      - { series: 'kube_statefulset_status_replicas_ready{statefulset="op-reth"}', values: '0x30' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 14m, exp_samples: [] }
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="OpSyncAbsent", severity="critical"}', value: 1 }
+          - { labels: '{alertname="OpSyncPodMissing", severity="critical"}', value: 1 }
+
+  - name: An installation that never had a pod alerts.
+    interval: 1m
+    input_series: []
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertname="OpSyncAbsent", alertstate="firing"})', eval_time: 6m, exp_samples: [{ labels: '{}', value: 1 }] }
+
+  - name: Unready pods of an instance and of a cluster alert, but not a finished migration.
+    interval: 1m
+    input_series:
+      - { series: 'kube_pod_status_ready{pod="opsync-0", condition="true"}', values: '0x10' }
+      - { series: 'kube_pod_status_ready{pod="opsync-1", condition="true"}', values: '1x10' }
+      - { series: 'kube_pod_status_ready{pod="opsync-silo-2", condition="true"}', values: '0x10' }
+      - { series: 'kube_pod_status_ready{pod="opsync-gateway-6d4b-x7k2p", condition="true"}', values: '0x10' }
+      - { series: 'kube_pod_status_ready{pod="opsync-migrate-x7k2p", condition="true"}', values: '0x10' }
+    promql_expr_test:
+      - expr: count by (pod) (ALERTS{alertname="OpSyncNotReady", alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{pod="opsync-0"}', value: 1 }
+          - { labels: '{pod="opsync-silo-2"}', value: 1 }
+          - { labels: '{pod="opsync-gateway-6d4b-x7k2p"}', value: 1 }

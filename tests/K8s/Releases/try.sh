@@ -34,6 +34,7 @@ cd artifacts/release
 grep '^| `' <<<"$manual" | cut -d '|' -f 2 | grep -o '`[^`]*`' | tr -d '`' |
   sed "s/VERSION/1.2.3/; s/PROCESSOR/$(uname -m)/" | sort >"$work/listed"
 find . -type f -printf '%f\n' | sort | diff "$work/listed" -
+for archive in *.tar.gz; do tar -tzf "$archive" | grep /docs/runbooks/opsync-down.md; done
 
 echo "release $(cat "$work/key.pub")" >allowed_signers
 sed -n '/^```sh/,/^```/{/^```/d;p}' <<<"$manual" >"$work/check"
