@@ -1,4 +1,7 @@
 using System.CommandLine;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
 using OpSync.Contracts.Monitoring;
 using OpSync.Hosting.Configuration;
 using OpSync.ProcessKit;
@@ -100,6 +103,17 @@ public sealed class UsageTests
         Opsync.Result result = await Opsync.RunAsync([.. command, "--gateway", $"http://127.0.0.1:{FreePort.Find()}"]);
 
         Assert.Contains("Cannot reach the gateway", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Token_new_with_json_prints_the_token_and_its_hash()
+    {
+        Opsync.Result result = await Opsync.RunAsync("token", "new", "--name", "metrics", "--scope", "read", "--json");
+
+        JsonNode json = JsonNode.Parse(result.ExpectExit(0).Output)!;
+        byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{json["token"]}"));
+        Assert.Equal($"sha256:{Convert.ToHexStringLower(hash)}", $"{json["hash"]}");
+        Assert.Equal(("metrics", "[\"read\"]"), ($"{json["name"]}", json["scopes"]!.ToJsonString()));
     }
 
     [Fact]

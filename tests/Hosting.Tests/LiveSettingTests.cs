@@ -32,11 +32,14 @@ public sealed class LiveSettingTests : IDisposable
                 { "network": "base-mainnet" } ],
               "nodes": [
                 { "chain": "10", "engine": "http://127.0.0.1:4" },
-                { "chain": "10", "opNode": "http://127.0.0.1:5", "eachAddress": true } ],
+                { "chain": "10", "opNode": "http://127.0.0.1:5", "eachAddress": true },
+                { "name": "pods", "chain": "10", "engine": "http://127.0.0.1:8", "eachAddress": true, "podNames": true,
+                  "canary": { "pods": [ "pods-0" ], "driver": "opsync" } } ],
               "alerts": { "webhook": "http://127.0.0.1:6" }, "pair": { "url": "http://127.0.0.1:7" },
               "http": { "tokens": [
                 { "name": "a", "hash": "{{new string('1', 64)}}", "scopes": [ "read" ] },
-                { "name": "b", "hashFile": "hash", "scopes": [ "read" ] } ] } }
+                { "name": "b", "hashFile": "hash", "scopes": [ "read" ] },
+                { "name": "c", "tokenFile": "hash", "scopes": [ "read" ] } ] } }
             """);
     }
 
@@ -57,7 +60,12 @@ public sealed class LiveSettingTests : IDisposable
             value = _temp["sample"];
         }
 
-        int entry = path is "nodes[].opNode" or "nodes[].podNames" or "http.tokens[].hashFile" ? 1 : 0;
+        int entry = path switch
+        {
+            "nodes[].opNode" or "nodes[].podNames" or "http.tokens[].hashFile" => 1,
+            "nodes[].canary.pods" or "nodes[].canary.driver" or "http.tokens[].tokenFile" => 2,
+            _ => 0,
+        };
         ServiceConfig running = Parse(static _ => { });
 
         ConfigDiff diff = ConfigDiff.Find(running, running, Parse(v => v.AddText(setting.At(entry).Path, value, "test")));
@@ -113,12 +121,13 @@ public sealed class LiveSettingTests : IDisposable
         "depth" or "endpointRate" or "keep" or "name" or "peerRate" or "receipts" or "serveRate" => "7000",
         "driver" => "observe",
         "finality" => "source",
-        "hash" or "hashFile" or "jwtSecret" or "token" => Hex,
+        "hash" or "hashFile" or "jwtSecret" or "token" or "tokenFile" => Hex,
         "head" => "safe",
         "headers" => $"{Url}\nX-Key: sample-header-value",
         "hosts" => "opsync.example",
         "onConflict" => "sources",
         "peers" => "/ip4/127.0.0.1/tcp/2/p2p/16Uiu2HAm3xM6gpiHUyUqkPydkuKFC1Bkae7LUqzHrEQEMC1Kc4z9",
+        "pods" => "pods-1",
         "prefer" => "p2p",
         "scopes" => "admin",
         "signer" => $"0x{Hex[..40]}",

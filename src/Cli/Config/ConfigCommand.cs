@@ -4,6 +4,7 @@ using OpSync.Cli.Output;
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
+using OpSync.Silo.Nodes;
 
 namespace OpSync.Cli.Config;
 
@@ -66,6 +67,14 @@ internal static class ConfigCommand
         return node.Driver == NodeSetup.Observe ? $"observed {kind}" : kind;
     }
 
+    /// <summary>Returns a group under a name pattern, followed by its canary pods.</summary>
+    private static IEnumerable<(string Name, NodeSetup Setup)> NodesOf(NodeGroup group)
+    {
+        yield return (group.Name + (group.HasPodNames ? "-N" : "-ADDRESS"), group.Setup);
+        if (group.Canary is not { } canary) yield break;
+        foreach (string pod in canary.Pods) yield return (pod, group.Setup.WithDriver(canary.Driver));
+    }
+
     /// <summary>Summarizes the resolved configuration, one line per component.</summary>
     private static IEnumerable<string> Describe(ServiceConfig serviceConfig)
     {
@@ -77,7 +86,7 @@ internal static class ConfigCommand
             foreach (Uri source in chain.Gateway.Sources.Select(static s => s.Url))
                 yield return $"  trusted source {Secret.Redact(Secrecy.Url, source.AbsoluteUri)}";
             foreach ((string name, NodeSetup node) in serviceConfig.Nodes.Select(static n => (n.Key, n.Value))
-                .Concat(serviceConfig.NodeGroups.Select(static g => (g.Name + (g.HasPodNames ? "-N" : "-ADDRESS"), g.Setup))))
+                .Concat(serviceConfig.NodeGroups.SelectMany(NodesOf)))
             {
                 if (node.ChainId != chain.Spec.ChainId) continue;
                 yield return $"  node '{name}': {DescribeKind(node)} at {Secret.Redact(Secrecy.Url, node.Url)}";

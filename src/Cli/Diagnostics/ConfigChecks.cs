@@ -50,7 +50,7 @@ internal sealed class ConfigChecks(
             try
             {
                 var found = await new NodeGroupResolver(group, DnsNodeDiscovery.ResolveAsync).ResolveAsync(cancellationToken);
-                checks.AddRange(found.Select(n => CheckNodeAsync(n.Key, group.SetupAt(n.Value), cancellationToken)));
+                checks.AddRange(found.Select(n => CheckNodeAsync(n.Key, group.SetupAt(n.Key, n.Value), cancellationToken)));
             }
             catch (Exception e) when (e is SocketException or ArgumentException)
             {

@@ -88,7 +88,7 @@ internal static class DoctorCommand
     private static bool MayDrive(ServiceConfig config, Uri url) =>
         config.Nodes.Values.FirstOrDefault(n => new Uri(n.Url) == url) is { } node
             ? !node.IsReadOnly
-            : config.NodeGroups.Any(g => !g.Setup.IsReadOnly && new Uri(g.Setup.Url).Port == url.Port);
+            : config.NodeGroups.Any(g => g.MayDrive && new Uri(g.Setup.Url).Port == url.Port);
 
     /// <summary>Checks everything that a configuration references.</summary>
     /// <param name="recheckDelay">Delay before a node with a stale head is probed again.</param>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using OpSync.Cli.Output;
 using OpSync.Gateway.Security;
 using OpSync.Hosting;
@@ -23,21 +24,36 @@ internal static class TokenCommand
         Option<string[]> scopes =
             new("--scope") { Description = "read, sync or admin; repeatable", DefaultValueFactory = _ => All };
         scopes.CompletionSources.Add(All);
+        Option<bool> json = new("--json") { Description = "Print one JSON object with name, token, hash and scopes" };
         Command create =
-            new("new", "Generate a token. It is printed once; the configuration stores only its hash.") { name, scopes };
+            new("new", "Generate a token. It is printed once; the configuration needs only its hash.") { name, scopes, json };
         create.SetAction(parsed =>
         {
             string[] given = [.. ValueParser.Items(parsed.GetValue(scopes)).Distinct()];
             if (given.Length == 0 || given.Except(All).Any())
                 throw new UsageException($"--scope '{string.Join(',', given)}' is invalid: expected read, sync or admin.");
             (string token, byte[] hash) = TokenRegistry.Create();
+            string hashText = $"sha256:{Convert.ToHexStringLower(hash)}";
+            if (parsed.GetValue(json))
+            {
+                JsonObject result = new()
+                {
+                    ["name"] = parsed.GetValue(name),
+                    ["token"] = token,
+                    ["hash"] = hashText,
+                    ["scopes"] = new JsonArray([.. given.Select(static s => JsonValue.Create(s))]),
+                };
+                Console.Out.WriteLine(result.ToJsonString());
+                return ExitCode.Done;
+            }
+
             string granted = string.Join(", ", given.Select(s => $"\"{s}\""));
             Console.Out.WriteLine(token);
             Terminal.WriteError(
                 "The token is on stdout and is not stored anywhere. Add this to http.tokens of the configuration:");
             Console.Error.WriteLine(
                 $"{{ \"name\": \"{JsonEncodedText.Encode(parsed.GetValue(name)!)}\", \"hash\": "
-                + $"\"sha256:{Convert.ToHexStringLower(hash)}\", \"scopes\": [{granted}] }}");
+                + $"\"{hashText}\", \"scopes\": [{granted}] }}");
             return ExitCode.Done;
         });
         return new Command("token", "Access tokens of the gateway.") { create };

@@ -6,11 +6,14 @@ using System.Text;
 namespace OpSync.Gateway.Security;
 
 /// <summary>The configured tokens, stored as hashes. A lookup takes the same time whether or not the token exists.</summary>
-/// <remarks>Tokens have 256 random bits and cannot be guessed, so an unsalted hash is sufficient.</remarks>
+/// <remarks>Generated tokens have 256 random bits and cannot be guessed, so an unsalted hash is sufficient.</remarks>
 internal sealed class TokenRegistry(IReadOnlyList<GatewayToken> tokens, JwtSecret? jwtSecret, TimeProvider time)
 {
     /// <summary>Maximum token length. Real tokens have about 50 characters, JWTs a few hundred.</summary>
     public const int TextMax = 1_024;
+
+    /// <summary>Minimum length of a token that another program generated: 95 bits in letters and digits.</summary>
+    public const int TextMin = 16;
 
     /// <summary>Prefix of tokens from <see cref="Create"/>, so that secret scanners can recognize them.</summary>
     public const string Prefix = "opsync_";
@@ -21,8 +24,14 @@ internal sealed class TokenRegistry(IReadOnlyList<GatewayToken> tokens, JwtSecre
     public static (string Token, byte[] Hash) Create()
     {
         string token = Prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(32));
-        return (token, SHA256.HashData(Encoding.UTF8.GetBytes(token)));
+        return (token, HashOf(token));
     }
+
+    public static byte[] HashOf(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
+
+    /// <summary>True if a token is long enough, and can be sent in an HTTP header.</summary>
+    public static bool IsWellFormed(string token) =>
+        token.Length is >= TextMin and <= TextMax && !token.AsSpan().ContainsAnyExceptInRange('!', '~');
 
     public GatewayToken? Find(string text)
     {

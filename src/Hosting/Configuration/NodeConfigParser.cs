@@ -75,9 +75,36 @@ internal sealed class NodeConfigParser(SettingValues values)
     private NodeGroup? ReadGroup(int index, string name, NodeSetup node)
     {
         bool hasPodNames = values.Get(Settings.NodePodNames[index]);
-        if (values.Get(Settings.NodeEachAddress[index])) return new NodeGroup(name, node) { HasPodNames = hasPodNames };
+        NodeGroup group = new(name, node) { HasPodNames = hasPodNames };
+        NodeCanary? canary = ReadCanary(index, group);
+        if (values.Get(Settings.NodeEachAddress[index])) return group with { Canary = canary };
         if (hasPodNames) values.AddError(Settings.NodePodNames[index], "Pod names require eachAddress.");
         return null;
+    }
+
+    private NodeCanary? ReadCanary(int index, NodeGroup group)
+    {
+        Setting<IReadOnlyList<string>> podsSetting = Settings.NodeCanaryPods[index];
+        Setting<string?> driverSetting = Settings.NodeCanaryDriver[index];
+        IReadOnlyList<string> pods = values.Get(podsSetting);
+        if (pods.Count == 0) return null;
+        if (!group.HasPodNames)
+        {
+            values.AddError(podsSetting, "A canary requires eachAddress and podNames.");
+            return null;
+        }
+
+        foreach (string pod in pods.Where(p => !group.IsPodName(p)))
+            values.AddError(podsSetting, $"'{pod}' is not a pod of '{group.Name}'. Expected a name such as {group.PodName(0)}.");
+        if (!values.Has(driverSetting))
+        {
+            values.AddError(driverSetting, "is required with canary.pods: observe, any, opsync or op-supernode.");
+            return null;
+        }
+
+        bool isEngine = group.Setup.Kind == NodeKind.Engine;
+        bool hasOnlyRpc = isEngine && !values.Has(Settings.NodeEngine[index]);
+        return new NodeCanary(pods, ReadDriver(driverSetting, index, isEngine, hasOnlyRpc));
     }
 
     private void Add(int index, NodeGroup group)
@@ -116,7 +143,7 @@ internal sealed class NodeConfigParser(SettingValues values)
         NodeSyncMode mode = values.Get(Settings.NodeSyncMode[index], static t =>
             SyncModeText.Find(t) ?? throw new UsageException($"'{t}' is not consensus-layer or execution-layer."));
         string? head = values.Get(Settings.NodeHead[index], t => ParseHead(t, isEngine));
-        string? driver = ReadDriver(index, isEngine, hasOnlyRpc);
+        string? driver = ReadDriver(Settings.NodeDriver[index], index, isEngine, hasOnlyRpc);
         JwtSecret? secret = ReadSecret(Settings.NodeJwtSecret[index], out string? missingSecret);
         if (chain is null || url is null) return null;
         return new NodeSetup
@@ -134,9 +161,9 @@ internal sealed class NodeConfigParser(SettingValues values)
         }.WithDriver(driver);
     }
 
-    private string? ReadDriver(int index, bool isEngine, bool hasOnlyRpc)
+    private string? ReadDriver(Setting<string?> setting, int index, bool isEngine, bool hasOnlyRpc)
     {
-        string? driver = values.Get(Settings.NodeDriver[index], t => ParseDriver(t, isEngine));
+        string? driver = values.Get(setting, t => ParseDriver(t, isEngine));
         if (NodeSetup.IsReadOnlyDriver(driver)) return driver;
         if (values.Get(Settings.Observe)) return NodeSetup.Observe;
         if (hasOnlyRpc)

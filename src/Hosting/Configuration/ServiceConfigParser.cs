@@ -46,7 +46,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         SiloSettings silo = Silo(chains, cluster) with
         {
             ObservedNodes = [.. nodes.Where(static n => n.Value.Driver == NodeSetup.Observe).Select(static n => n.Key)],
-            ObservedGroups = [.. nodeParser.Groups.Where(static g => g.Setup.Driver == NodeSetup.Observe)],
+            ObservedGroups = [.. nodeParser.Groups.Where(static g => g.HasObservedNodes)],
         };
         LogLevel level = values.Get(Settings.LogLevel, Level);
         string keyFile = KeyFile(dataDir, cluster);
@@ -470,6 +470,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     /// </summary>
     private byte[] TokenHash(int index)
     {
+        if (values.Get(Settings.TokenFile[index]) is { } tokenFile) return HashOfTokenFile(index, tokenFile);
         Setting<string?> setting = Settings.TokenHash[index];
         string? text = values.Get(setting);
         string? error = null;
@@ -484,6 +485,22 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         if (error is null && !Hex.TryDecodeExact(text?.Replace("sha256:", "", StringComparison.Ordinal), hash))
             values.AddError(setting, "must be the SHA-256 of the token, 64 hex digits: 'opsync token new' prints it.");
         return hash;
+    }
+
+    /// <summary>Hashes a plain token. An unusable file is only a warning, as for a hash file.</summary>
+    private byte[] HashOfTokenFile(int index, string file)
+    {
+        Setting<string?> setting = Settings.TokenFile[index];
+        if (values.Has(Settings.TokenHash[index]) || values.Has(Settings.TokenHashFile[index]))
+            values.AddError(setting, "cannot be combined with hash or hashFile. Remove one of them, from the file or variables.");
+        if (TextFile.TryReadTrimmed(file, out string? token, out string? error))
+        {
+            if (TokenRegistry.IsWellFormed(token)) return TokenRegistry.HashOf(token);
+            error = $"must contain {TokenRegistry.TextMin} to {TokenRegistry.TextMax} printable ASCII characters without spaces";
+        }
+
+        values.AddWarning(setting, $"{file} {error}, so this token is not accepted.");
+        return new byte[32];
     }
 
     private Uri? Url(Setting<string?> setting) => values.Get(setting, static t =>

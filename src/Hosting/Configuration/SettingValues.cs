@@ -7,6 +7,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Nodes;
 
 namespace OpSync.Hosting.Configuration;
 
@@ -183,10 +184,30 @@ internal sealed partial class SettingValues
             }
             else if (text.Length > 0 || SettingTable.Find(path)!.Kind == SettingKind.List)
             {
+                WarnOfHarmfulOverride(path, text.Trim(), name);
                 SetDerived(path, text, $"variable {name}");
             }
         }
     }
+
+    /// <summary>
+    /// Warns if a variable ends the file's observe mode, or replaces one of its tokens. Variables often come from a manifest that
+    /// the file's author has not read.
+    /// </summary>
+    private void WarnOfHarmfulOverride(string path, string text, string variable)
+    {
+        if (Given(path) is not [var previous] || previous.Equals(text, StringComparison.OrdinalIgnoreCase)) return;
+        Setting setting = SettingTable.Get(path);
+        string source = $"variable {variable}";
+        bool isObserving = IsDriver(setting) ? previous == NodeSetup.Observe : setting == Settings.Observe && previous == "true";
+        if (isObserving)
+            Warnings.Add(new ConfigProblem(path, source, "ends the file's observe mode. Remove the variable to keep it."));
+        if (setting == Settings.TokenName.Declaration)
+            Warnings.Add(new ConfigProblem(path, source, $"replaces the file's token '{previous}'. Use an unused index."));
+    }
+
+    private static bool IsDriver(Setting setting) =>
+        setting == Settings.NodeDriver.Declaration || setting == Settings.NodeCanaryDriver.Declaration;
 
     /// <summary>
     /// The link of the Service opsync-cluster-gateway has the same name as the variable of cluster.gatewayPort, so only its
@@ -357,10 +378,22 @@ internal sealed partial class SettingValues
                 foreach (JsonElement entry in element.EnumerateArray())
                     AddElement($"{path}[{index++}]", entry, source, directory);
                 break;
+            case JsonValueKind.Null when MayBeNull(path):
+                break;
             default:
                 AddLeaf(path, element, source, directory);
                 break;
         }
+    }
+
+    /// <summary>
+    /// Templates write null for a missing value, which counts as unset. It is an error where the default would hide the stored
+    /// data, open the gateway, or let OpSync write to a client.
+    /// </summary>
+    private static bool MayBeNull(string path)
+    {
+        if (SettingTable.Find(path) is not { } setting) return IsList(path) || IsSection(path);
+        return !IsDataDir(setting) && !IsDriver(setting) && setting != Settings.Observe && setting != Settings.HttpJwtSecret;
     }
 
     private void AddLeaf(string path, JsonElement element, string source, string directory)
@@ -484,8 +517,7 @@ internal sealed partial class SettingValues
         path = Secret.MaskKeys(path);
         string generic = Setting.Generic(path);
         if (IsList(path)) return new(path, source, "must be a list of objects, [ { ... } ].");
-        if (SettingTable.All.Any(s => s.Path.StartsWith(generic + ".", StringComparison.Ordinal)))
-            return new(path, source, "must be an object, { ... }.");
+        if (IsSection(path)) return new(path, source, "must be an object, { ... }.");
 
         // Suggestions are expensive, so skip them for errors that will not be shown. There can be 100,000 of those.
         string hint = Problems.Count < ReportedErrorsMax ? NameSuggester.Hint(generic, SettingTable.All.Select(s => s.Path)) : "";
@@ -501,6 +533,9 @@ internal sealed partial class SettingValues
     };
 
     private static bool IsList(string path) => Setting.Generic(path) + "[]." is var prefix
+        && SettingTable.All.Any(s => s.Path.StartsWith(prefix, StringComparison.Ordinal));
+
+    private static bool IsSection(string path) => Setting.Generic(path) + "." is var prefix
         && SettingTable.All.Any(s => s.Path.StartsWith(prefix, StringComparison.Ordinal));
 
     private static string DescribeKind(SettingKind kind) => kind switch

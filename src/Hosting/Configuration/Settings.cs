@@ -190,6 +190,12 @@ internal static class Settings
         DefaultText = "any",
         IsLive = true,
     };
+    public static readonly EntrySetting<IReadOnlyList<string>> NodeCanaryPods = List(
+        "nodes[].canary.pods", "With podNames: the pods that get canary.driver instead of driver, for example op-reth-0") with
+    { IsLive = true };
+    public static readonly EntrySetting<string?> NodeCanaryDriver = Text(
+        "nodes[].canary.driver", "Driver of the pods in canary.pods: observe, any, opsync or op-supernode") with
+    { IsLive = true };
     public static readonly EntrySetting<string> NodeSyncMode = Text(
         "nodes[].syncMode", "consensus-layer",
         "How a client that is far behind gets its blocks: consensus-layer (from OpSync) or execution-layer (from its own peers)")
@@ -309,6 +315,12 @@ internal static class Settings
     };
     public static readonly EntrySetting<string?> TokenHashFile = FilePath(
         "http.tokens[].hashFile", "File with that hash, for example from a mounted Secret") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.File,
+    };
+    public static readonly EntrySetting<string?> TokenFile = FilePath(
+        "http.tokens[].tokenFile", "File with the token itself, instead of a hash: at least 16 random characters") with
     {
         IsLive = true,
         Secrecy = Secrecy.File,

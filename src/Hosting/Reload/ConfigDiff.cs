@@ -100,8 +100,8 @@ internal sealed record ConfigDiff(
     private static bool ObservesOtherNodes(SiloSettings running, SiloSettings next) =>
         running.IsObserving != next.IsObserving
         || !running.ObservedNodes.SequenceEqual(next.ObservedNodes)
-        || !running.ObservedGroups.Select(static g => (g.Name, g.HasPodNames))
-            .SequenceEqual(next.ObservedGroups.Select(static g => (g.Name, g.HasPodNames)));
+        || !running.ObservedGroups.Select(static g => (g.Name, g.HasPodNames, g.Setup.Driver, g.Canary))
+            .SequenceEqual(next.ObservedGroups.Select(static g => (g.Name, g.HasPodNames, g.Setup.Driver, g.Canary)));
 
     /// <summary>
     /// Returns the fingerprints after the reload. Chains that the file cannot update keep theirs, so that edits made meanwhile

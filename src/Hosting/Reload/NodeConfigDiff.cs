@@ -45,9 +45,9 @@ internal sealed class NodeConfigDiff
         {
             NodeGroup? previous = FindRunningGroup(name);
             NodeGroup? current = Array.Find(Groups, g => g.Name == name);
-            bool hasSameNames = previous?.HasPodNames == current?.HasPodNames;
-            if (hasSameNames && AreEqual(previous?.Setup, current?.Setup)) continue;
-            bool isSecretOnly = hasSameNames && HasOtherSecret(previous?.Setup, current?.Setup);
+            bool hasSamePods = previous?.HasPodNames == current?.HasPodNames && previous?.Canary == current?.Canary;
+            if (hasSamePods && AreEqual(previous?.Setup, current?.Setup)) continue;
+            bool isSecretOnly = hasSamePods && HasOtherSecret(previous?.Setup, current?.Setup);
             yield return (name, new ConfigChange.Group(previous, current) { AppliesAfterClientRestart = isSecretOnly });
         }
     }

@@ -56,7 +56,7 @@ public static class SiloHosting
         current.Select(static s => s.NodeSources).AddTo(services);
         current.Select(static s => new ObserveOptions(s.IsObserving)
         {
-            IsObservedInFile = name => s.ObservedNodes.Contains(name) || s.ObservedGroups.Any(g => g.Has(name)),
+            IsObservedInFile = name => s.ObservedNodes.Contains(name) || s.ObservedGroups.Any(g => g.Observes(name)),
         }).AddTo(services);
         ReloadableOptions<ServeOptions> serve = current.Select(static s => s.Serve);
         ReloadableOptions<ServerHeaders> headers = current.Select(static s => s.Keys);

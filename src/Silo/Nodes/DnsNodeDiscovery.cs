@@ -85,7 +85,7 @@ internal sealed class DnsNodeDiscovery(
             _hasPlaceholder = hasNoNodes;
             foreach (string node in add)
             {
-                await SetUpAsync(node, group.SetupAt(resolved![node])).ConfigureAwait(false);
+                await SetUpAsync(node, group.SetupAt(node, resolved![node])).ConfigureAwait(false);
                 _membership.Done(node);
                 if (!nodes.Contains(node)) Log.NodeFound(log, node, group.Host);
             }
@@ -104,11 +104,13 @@ internal sealed class DnsNodeDiscovery(
         HashSet<string> nodes, Dictionary<string, IPAddress>? resolved)
     {
         HashSet<string> unreachable = [];
+        HashSet<string> displaced = [];
         foreach (string missed in nodes.Where(n => resolved?.ContainsKey(n) != true).ToArray())
         {
             NodeReport? report = await grains.GetNode(missed).GetReport().ConfigureAwait(false);
             if (report is { IsConfigured: false }) nodes.Remove(missed);
             if (report is null or { State: NodeState.Unreachable }) unreachable.Add(missed);
+            if (report is { IsConfigured: true } && HasResolvedAddress(report, resolved)) displaced.Add(missed);
         }
 
         (string[] add, string[] remove) =
@@ -120,8 +122,14 @@ internal sealed class DnsNodeDiscovery(
 
         // A client that now has a pod name must not also be driven under its address.
         IEnumerable<string> renamed = resolved.Values.Select(group.NameOf).Except(resolved.Keys).Intersect(nodes);
-        return ([.. add.Union(moved)], [.. remove.Union(renamed)]);
+        return ([.. add.Union(moved)], [.. remove.Union(renamed).Union(displaced)]);
     }
+
+    /// <summary>A deleted pod's address can pass to another pod, which must not get the deleted pod's driver.</summary>
+    private static bool HasResolvedAddress(NodeReport report, Dictionary<string, IPAddress>? resolved) =>
+        Uri.TryCreate(report.Address, UriKind.Absolute, out Uri? url)
+        && IPAddress.TryParse(url.Host, out IPAddress? address)
+        && resolved?.ContainsValue(address) == true;
 
     private async Task<bool> IsAddedByCommandAsync(string node) =>
         await grains.GetNode(node).GetOverrides().ConfigureAwait(false) is { Setup.IsConfigured: false };

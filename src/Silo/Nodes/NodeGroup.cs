@@ -15,6 +15,15 @@ public sealed record NodeGroup(string Name, NodeSetup Setup)
     /// <summary>True if the clients are the pods of a StatefulSet with the group's name, and are named after them.</summary>
     public bool HasPodNames { get; init; }
 
+    /// <summary>The pods that have their own driver, or null.</summary>
+    public NodeCanary? Canary { get; init; }
+
+    /// <summary>True if OpSync may write to at least one of the group's clients.</summary>
+    public bool MayDrive => !Setup.IsReadOnly || (Canary is { } canary && !NodeSetup.IsReadOnlyDriver(canary.Driver));
+
+    /// <summary>True if at least one of the group's clients is in observe mode.</summary>
+    public bool HasObservedNodes => Setup.Driver == NodeSetup.Observe || Canary?.Driver == NodeSetup.Observe;
+
     /// <summary>The name that is resolved.</summary>
     public string Host => new Uri(Setup.Url).IdnHost;
 
@@ -35,14 +44,27 @@ public sealed record NodeGroup(string Name, NodeSetup Setup)
     /// <summary>True for the group's nodes, and for its placeholder while it has none.</summary>
     public bool Has(string node) => node == Name || AddressOf(node) is not null || IsPodName(node);
 
-    /// <summary>Returns the settings of the node at an address.</summary>
-    public NodeSetup SetupAt(IPAddress address) => Setup with
+    /// <summary>True for a node of the group that is in observe mode.</summary>
+    public bool Observes(string node) => Has(node) && SetupOf(node).Driver == NodeSetup.Observe;
+
+    /// <summary>Returns the settings of a node at an address.</summary>
+    public NodeSetup SetupAt(string node, IPAddress address) => SetupOf(node) with
     {
         Url = PinnedUrl.Pin(new Uri(Setup.Url), address).AbsoluteUri,
         Rpc = Setup.Rpc is { } rpc ? PinnedUrl.Pin(new Uri(rpc), address).AbsoluteUri : null,
         HasStartupGrace = true,
     };
 
-    private bool IsPodName(string node) =>
+    /// <summary>True if the group has pod names, and this is one of them.</summary>
+    public bool IsPodName(string node) =>
         HasPodNames && uint.TryParse(node.AsSpan(node.LastIndexOf('-') + 1), out uint ordinal) && PodName(ordinal) == node;
+
+    private NodeSetup SetupOf(string node)
+    {
+        if (Canary is not { } canary) return Setup;
+
+        // A pod is named after its address until DNS has its name, so such a node may be a canary that must get no write.
+        bool mayBeReadOnlyCanary = NodeSetup.IsReadOnlyDriver(canary.Driver) && AddressOf(node) is not null;
+        return mayBeReadOnlyCanary || canary.Pods.Contains(node) ? Setup.WithDriver(canary.Driver) : Setup;
+    }
 }

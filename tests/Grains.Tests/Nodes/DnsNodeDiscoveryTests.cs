@@ -152,6 +152,41 @@ public sealed class DnsNodeDiscoveryTests
         Assert.Equal(["replicas-0", "replicas-2"], await world.Grains.GetNodeRegistry().List());
     }
 
+    [Fact]
+    public async Task Canary_keeps_its_driver_at_a_new_address_and_the_pod_that_gets_its_address_stays_observed()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions());
+        NodeGroup group = GroupAt(FreePort.Find(), "replicas.example");
+        group = group with
+        {
+            Setup = group.Setup.AsReadOnly(),
+            HasPodNames = true,
+            Canary = new NodeCanary(["replicas-0"], NodeSetup.SoleDriver),
+        };
+        await using Name name = new(group, world.Grains);
+
+        name.Pods["replicas-0.replicas.example"] = "127.0.0.1";
+        name.Pods["replicas-1.replicas.example"] = "127.0.0.2";
+        await name.ResolveToAsync(["127.0.0.1", "127.0.0.2"]);
+        Assert.Equal(["127.0.0.1 opsync", "127.0.0.2 observe"], await ListDriversAsync());
+
+        name.Pods.Clear();
+        name.Pods["replicas-1.replicas.example"] = "127.0.0.1";
+        await name.ResolveToAsync(["127.0.0.1"]);
+        Assert.Equal(["127.0.0.1 observe"], await ListDriversAsync());
+
+        name.Pods["replicas-0.replicas.example"] = "127.0.0.3";
+        await name.ResolveToAsync(["127.0.0.1", "127.0.0.3"]);
+        Assert.Equal(["127.0.0.1 observe", "127.0.0.3 opsync"], await ListDriversAsync());
+
+        async Task<string[]> ListDriversAsync()
+        {
+            string[] nodes = await world.Grains.GetNodeRegistry().List();
+            var stored = await Task.WhenAll(nodes.Select(n => world.Grains.GetNode(n).GetOverrides()));
+            return [.. stored.Select(static o => $"{new Uri(o!.Setup.Url).Host} {o.Setup.Driver}").Order(StringComparer.Ordinal)];
+        }
+    }
+
     [Theory]
     [InlineData("10.0.0.21", "replicas-10.0.0.21", "https://key@10.0.0.21:8551/path#name=replicas.example")]
     [InlineData("fd00::21", "replicas-fd00--21", "https://key@[fd00::21]:8551/path#name=replicas.example")]
@@ -166,7 +201,7 @@ public sealed class DnsNodeDiscoveryTests
         Assert.Equal(name, group.NameOf(IPAddress.Parse(address)));
         Assert.True(NodeGrainKey.IsValidName(name));
         Assert.Equal(IPAddress.Parse(address), group.AddressOf(name));
-        Assert.Equal(url, group.SetupAt(IPAddress.Parse(address)).Url);
+        Assert.Equal(url, group.SetupAt(name, IPAddress.Parse(address)).Url);
         Assert.All(["replicas-1", "replicas", "replicas-x", $"other-{address}"], n => Assert.Null(group.AddressOf(n)));
     }
 
