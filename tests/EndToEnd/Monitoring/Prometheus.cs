@@ -21,6 +21,7 @@ internal sealed class Prometheus(Process process, HttpClient http) : IDisposable
         select (
             (string)target["refId"]! == "A" ? $"{panel["title"]}" : $"{panel["title"]} {target["refId"]}",
             ((string)target["expr"]!).Replace("$__rate_interval", "10s", StringComparison.Ordinal)
+                .Replace("$namespace", ".*", StringComparison.Ordinal)
                 .Replace("$chain", ".+", StringComparison.Ordinal).Replace("$node", ".+", StringComparison.Ordinal));
 
     public static async Task<Prometheus> StartAsync(string directory, params string[] targets)
