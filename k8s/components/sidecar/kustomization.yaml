@@ -7,3 +7,8 @@ patches:
     target:
       kind: StatefulSet|Deployment
       labelSelector: app.kubernetes.io/name=op-reth,app.kubernetes.io/component=replica
+  # Kustomize ignores a patch that selects nothing, so each skipped workload gets an annotation with the reason.
+  - path: skipped.yaml
+    target: { kind: StatefulSet|Deployment, labelSelector: app.kubernetes.io/name!=op-reth }
+  - path: skipped.yaml
+    target: { kind: StatefulSet|Deployment, labelSelector: app.kubernetes.io/component!=replica }

@@ -3,4 +3,6 @@ kind: Namespace
 metadata:
   name: opsync
   labels:
-    pod-security.kubernetes.io/enforce: restricted
+    # Not "enforce": the namespace may have other pods, such as clients that run as root, which Kubernetes would then reject.
+    pod-security.kubernetes.io/warn: restricted
+    pod-security.kubernetes.io/audit: restricted

@@ -21,12 +21,12 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: OPSYNC_PAIR_URL, value: "http://$(POD_NAME)-pair:8645" }
             - { name: OPSYNC_PAIR_TOKEN, value: /etc/opsync-pair/token }
-            # Follows the two tokens in opsync.json. Raise the index if you add tokens there.
-            - { name: OPSYNC_HTTP_TOKENS_2_NAME, value: pair }
-            - { name: OPSYNC_HTTP_TOKENS_2_SCOPES, value: "read,admin" }
-            - { name: OPSYNC_HTTP_TOKENS_2_HASH_FILE, value: /etc/opsync-pair/hash }
+            # opsync.json can have at most 256 tokens, so this index replaces none of them.
+            - { name: OPSYNC_HTTP_TOKENS_256_NAME, value: pair }
+            - { name: OPSYNC_HTTP_TOKENS_256_SCOPES, value: "read,admin" }
+            - { name: OPSYNC_HTTP_TOKENS_256_TOKEN_FILE, value: /etc/opsync-pair/token }
             # The other instance also drives the replicas, so each instance must detect it and switch to standby.
-            - { name: OPSYNC_NODES_0_DRIVER, $patch: delete }
+            - { name: DEFAULT_DRIVER, value: any }
           volumeMounts:
             - { name: pair, mountPath: /etc/opsync-pair, readOnly: true }
       volumes:
@@ -36,4 +36,3 @@ spec:
             defaultMode: 0440
             items:
               - { key: token, path: token }
-              - { key: hash, path: hash }

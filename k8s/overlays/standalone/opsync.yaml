@@ -54,9 +54,8 @@ spec:
             # Files, because the environment of a running pod cannot change.
             - { name: OPSYNC_HTTP_TOKENS_0_HASH_FILE, value: /etc/opsync-tokens/operator-hash }
             - { name: OPSYNC_HTTP_TOKENS_1_HASH_FILE, value: /etc/opsync-tokens/metrics-hash }
-            # The replicas have no other driver. Remove this if they keep their op-nodes. It is not in opsync.json, because the
-            # HA overlay shares that file and must not set it.
-            - { name: OPSYNC_NODES_0_DRIVER, value: opsync }
+            # The driver that opsync.json refers to until you set one there. The HA overlay shares that file.
+            - { name: DEFAULT_DRIVER, value: opsync }
           ports:
             - { name: http, containerPort: 8645 }
             - { name: libp2p, containerPort: 9223 }

@@ -38,7 +38,7 @@ public sealed class StandaloneDeploymentTests
             "http://replicas:8545" => $"http://localhost:{rpc.Url.Port}",
             _ => $"{rpc.Url}",
         });
-        JsonNode config = JsonNode.Parse(local)!;
+        JsonNode config = JsonNode.Parse(local.Replace("${DEFAULT_DRIVER}", "opsync", StringComparison.Ordinal))!;
         JsonObject entry = config["chains"]![0]!.AsObject();
         entry.Remove("network");
         entry.Remove("l1");   // the sample chain has no SystemConfig contract to read the signer from

@@ -168,15 +168,25 @@ public sealed partial class ReferenceTests
 
     [Theory]
     [InlineData("standalone", "opsync")]
-    [InlineData("standalone-ha", null)]
-    public void Node_driver_is_opsync_in_the_standalone_overlay_and_unset_in_the_HA_overlay(string overlay, string? driver)
+    [InlineData("standalone-ha", "any")]
+    public void Overlay_supplies_a_default_driver_that_the_file_can_replace(string overlay, string driver)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         JsonNode config = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;
-        JsonObject? variable = Manifest.Items(objects.SelectMany(o => o.Containers).Single()["env"])
-            .SingleOrDefault(v => $"{v["name"]}" == "OPSYNC_NODES_0_DRIVER");
+        JsonObject[] variables = [.. Manifest.Items(objects.SelectMany(o => o.Containers).Single()["env"])];
 
-        Assert.Equal(driver, (variable?["value"] ?? config["nodes"]![0]!["driver"])?.ToString());
+        Assert.Equal("${DEFAULT_DRIVER}", $"{config["nodes"]![0]!["driver"]}");
+        Assert.Equal(driver, $"{variables.Single(v => $"{v["name"]}" == "DEFAULT_DRIVER")["value"]}");
+        Assert.DoesNotContain(variables, v => $"{v["name"]}".StartsWith("OPSYNC_NODES_", StringComparison.Ordinal));
+    }
+
+    /// <summary>With <c>namespace:</c>, Kustomize applies these labels to an existing namespace.</summary>
+    [Theory]
+    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
+    public void Namespace_rejects_no_pod_of_another_application(string overlay)
+    {
+        JsonNode labels = Overlay.Render(overlay).Single(o => o.Kind == "Namespace").Node["metadata"]!["labels"]!;
+        Assert.Null(labels["pod-security.kubernetes.io/enforce"]);
     }
 
     [Fact]

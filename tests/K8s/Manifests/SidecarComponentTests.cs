@@ -24,6 +24,18 @@ public sealed class SidecarComponentTests
             key => Assert.NotNull(objects.Single(o => o.Name == $"{key["name"]}").Node["data"]![$"{key["key"]}"]));
     }
 
+    [Fact]
+    public void Workload_without_both_labels_gets_an_annotation_that_names_them()
+    {
+        IReadOnlyList<Manifest> skipped = Overlay.Render("../../tests/K8s/Manifests/unlabeled");
+
+        Assert.Equal(2, skipped.Count);
+        Assert.All(skipped, static o => Assert.Contains("component=replica", NoteOf(o), StringComparison.Ordinal));
+        Assert.All(Overlay.Render(Overlay.Replicas), static o => Assert.Null(NoteOf(o)));
+
+        static string? NoteOf(Manifest o) => o.Node["metadata"]!["annotations"]?["opsync/sidecar"]?.ToString();
+    }
+
     /// <summary>op-reth's image has no curl.</summary>
     [Fact]
     public void Documented_probes_run_no_program_in_the_client_container()

@@ -28,11 +28,7 @@ public sealed partial class SettingsTests
 
         // Tokens must be mounted as files, because only files are updated in a running pod.
         Assert.DoesNotContain(Manifest.Within(container), n => n["secretKeyRef"]?["name"]?.ToString() == "opsync-tokens");
-        Dictionary<string, string> files = objects.Single(o => o.ToString() == workload).Volumes.SelectMany(v =>
-            from mount in Manifest.Items(container["volumeMounts"])
-            where mount["name"]!.ToString() == v["name"]!.ToString()
-            from item in Manifest.Items(v["secret"]?["items"])
-            select $"{mount["mountPath"]}/{item["path"]}").Index().ToDictionary(f => f.Item, f => $"{f.Index + 1:x64}");
+        Dictionary<string, string> files = SecretFiles(objects.Single(o => o.ToString() == workload), container);
 
         string output = await ConfigCheck.RunAsync(Arguments(container["args"]), Variables(container), settings, files);
 
@@ -51,6 +47,23 @@ public sealed partial class SettingsTests
             Assert.Contains("silo 'opsync-silo-0' at 10.1.2.3, ", output, StringComparison.Ordinal);
         if (workload == "StatefulSet opsync-silo")
             Assert.Contains("identity /etc/opsync-identity/opsync-silo-0.key", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Pair_overlay_keeps_observe_mode_and_a_third_token_of_the_file()
+    {
+        IReadOnlyList<Manifest> objects = Overlay.Render("standalone-ha");
+        JsonObject container = objects.SelectMany(o => o.Containers).Single();
+        JsonNode settings = JsonNode.Parse($"{objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]}")!;
+        settings["nodes"]![0]!["driver"] = "observe";
+        settings["http"]!["tokens"]!.AsArray().Add(new JsonObject { ["name"] = "third", ["hash"] = Hash, ["scopes"] = "read" });
+
+        string output = await ConfigCheck.RunAsync(
+            Arguments(container["args"]), Variables(container), settings.ToJsonString(),
+            SecretFiles(objects.Single(o => o.Pod is not null), container));
+
+        Assert.Contains("observed execution client", output, StringComparison.Ordinal);
+        Assert.Contains("4 tokens", output, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -86,6 +99,14 @@ public sealed partial class SettingsTests
         Assert.Equal(["OPSYNC_POSTGRES"], variables.Keys);
         Assert.Contains("has no host", error, StringComparison.Ordinal);
     }
+
+    /// <summary>Returns distinct contents for the files that a container gets from Secrets.</summary>
+    internal static Dictionary<string, string> SecretFiles(Manifest workload, JsonObject container) => (
+        from volume in workload.Volumes
+        from mount in Manifest.Items(container["volumeMounts"])
+        where mount["name"]!.ToString() == volume["name"]!.ToString()
+        from item in Manifest.Within(volume).SelectMany(source => Manifest.Items(source["secret"]?["items"]))
+        select $"{mount["mountPath"]}/{item["path"]}").Index().ToDictionary(f => f.Item, f => $"{f.Index + 1:x64}");
 
     private static string[] Arguments(JsonNode? args) => [.. args!.AsArray().Select(a => a!.ToString())];
 
