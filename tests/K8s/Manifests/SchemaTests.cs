@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using OpSync.K8s.Charts;
 using OpSync.TestKit;
 using Xunit;
 
@@ -12,6 +13,10 @@ public sealed class SchemaTests
     public async Task Rendered_objects_conform_to_the_schemas() =>
         Assert.Empty(await FaultsAsync(
             new[] { "dev", Overlay.Monitored, "standalone-ha", Overlay.Replicas }.SelectMany(Overlay.Render)));
+
+    [Fact]
+    public async Task Objects_of_the_chart_conform_to_the_schemas() =>
+        Assert.Empty(await FaultsAsync(Chart.Render("canary pair monitoring")));
 
     [Fact]
     public async Task Schema_violations_are_detected()

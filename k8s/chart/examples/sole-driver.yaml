@@ -1,0 +1,4 @@
+# The replicas need no op-node. They stall while OpSync is down, so add pair.yaml.
+fleet:
+  driver: opsync
+  jwt: { secretName: op-reth-jwt }

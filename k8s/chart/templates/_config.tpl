@@ -1,0 +1,68 @@
+{{/* The tokens in use, as a JSON object by name. */}}
+{{- define "opsync.tokens" -}}
+{{- $tokens := dict -}}
+{{- range $name, $token := .Values.tokens -}}
+  {{- if $token.secretName -}}
+    {{- $_ := set $tokens $name (merge (deepCopy $token) (dict "key" "token")) -}}
+  {{- end -}}
+{{- end -}}
+{{- with .Values.pair -}}
+  {{- if .enabled -}}
+    {{- $_ := set $tokens "pair" (dict "secretName" .secretName "key" .key "scopes" (list "read" "admin")) -}}
+  {{- end -}}
+{{- end -}}
+{{- toJson $tokens -}}
+{{- end -}}
+
+{{/* The fleet's entry in nodes, as JSON. Takes .Values.fleet. */}}
+{{- define "opsync.fleetNode" -}}
+{{- $node := deepCopy .settings -}}
+{{- $_ := set $node "name" (default "replicas" .statefulSet) -}}
+{{- $_ = set $node "rpc" (printf "http://%s:%d" .service (int .rpcPort)) -}}
+{{- $_ = set $node "eachAddress" true -}}
+{{- $_ = set $node "podNames" (ne .statefulSet "") -}}
+{{- $_ = set $node "driver" .driver -}}
+{{- if .jwt.secretName -}}
+  {{- $_ = set $node "engine" (printf "http://%s:%d" .service (int .enginePort)) -}}
+  {{- $_ = set $node "jwtSecret" "/etc/opsync-secrets/jwt.hex" -}}
+{{- end -}}
+{{- if .canary.pods -}}
+  {{- $_ = set $node "canary" .canary -}}
+{{- end -}}
+{{- toJson $node -}}
+{{- end -}}
+
+{{/* opsync.json: config, followed by the entries for the fleet, the tokens and the pair. */}}
+{{- define "opsync.config" -}}
+{{- $config := deepCopy .Values.config -}}
+{{- if .Values.fleet.service -}}
+  {{- $node := include "opsync.fleetNode" .Values.fleet | fromJson -}}
+  {{- $_ := set $config "nodes" (append (default list $config.nodes) $node) -}}
+{{- end -}}
+{{- range $name, $token := include "opsync.tokens" . | fromJson -}}
+  {{- $entry := dict "name" $name "tokenFile" (printf "/etc/opsync-secrets/%s.token" $name) "scopes" $token.scopes -}}
+  {{- $_ := set $config.http "tokens" (append (default list $config.http.tokens) $entry) -}}
+{{- end -}}
+{{- if .Values.pair.enabled -}}
+  {{- $_ := set $config "pair" (dict "url" "http://${POD_NAME}-pair:8645" "token" "/etc/opsync-secrets/pair.token") -}}
+{{- end -}}
+{{- toPrettyJson $config -}}
+{{- end -}}
+
+{{/*
+A checksum of the settings that need a restart. OpSync reloads all others, so changing them must not replace the pods, which would
+stall the replicas of a single instance.
+*/}}
+{{- define "opsync.restartChecksum" -}}
+{{- $config := include "opsync.config" . | fromJson -}}
+{{- $values := list (hasKey $config "pair") -}}
+{{- range $path := .Files.Get "files/restart-settings.txt" | trim | splitList "\n" -}}
+  {{- range $value := ternary $config.chains (list $config) (hasPrefix "chains[]." $path) -}}
+    {{- range $name := trimPrefix "chains[]." $path | splitList "." -}}
+      {{- $value = get (default dict $value) $name -}}
+    {{- end -}}
+    {{- $values = append $values $value -}}
+  {{- end -}}
+{{- end -}}
+{{- toJson $values | sha256sum -}}
+{{- end -}}

@@ -1,0 +1,12 @@
+{{- include "opsync.validate" . -}}
+# A fixed name lets running pods reload a changed configuration.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "opsync.metadata" (list . "-config" dict) | nindent 2 }}
+data:
+  opsync.json: |
+    {{- include "opsync.config" . | nindent 4 }}
+  {{- with .Values.configFiles }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}

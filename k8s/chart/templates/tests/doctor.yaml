@@ -1,0 +1,23 @@
+{{- $tokens := include "opsync.tokens" . | fromJson -}}
+{{- $token := default $tokens.operator $tokens.reader -}}
+# Fails if the Service or the token does not work, a source or replica is unreachable, or a warning is open.
+apiVersion: v1
+kind: Pod
+metadata:
+  {{- include "opsync.metadata" (list . "-test" (dict "app.kubernetes.io/component" "test")) | nindent 2 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-delete-policy: before-hook-creation
+spec:
+  {{- include "opsync.pod" . | nindent 2 }}
+  restartPolicy: Never
+  containers:
+    - name: doctor
+      args: [doctor, --gateway, "http://{{ include "opsync.fullname" . }}:8645"]
+      {{- include "opsync.container" . | nindent 6 }}
+      env:
+        - name: OPSYNC_TOKEN
+          valueFrom: { secretKeyRef: { name: {{ quote $token.secretName }}, key: {{ quote $token.key }} } }
+      resources:
+        requests: { cpu: 50m, memory: 100Mi }
+        limits: { memory: 192Mi }

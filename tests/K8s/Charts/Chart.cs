@@ -1,0 +1,47 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using OpSync.K8s.Manifests;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.K8s.Charts;
+
+/// <summary>The Helm chart, rendered as the release "opsync" in the namespace "rpc".</summary>
+internal static class Chart
+{
+    /// <summary>Each example, which is applied on top of <c>observe.yaml</c>.</summary>
+    public static TheoryData<string> Examples =>
+        [.. Directory.GetFiles(PathOf("examples"), "*.yaml").Select(static f => Path.GetFileNameWithoutExtension(f))];
+
+    public static string PathOf(params string[] parts) => RepositoryRoot.Combine(["k8s", "chart", .. parts]);
+
+    /// <summary>Returns the objects, including the test pod.</summary>
+    /// <param name="values">Names of examples, and assignments of the form <c>KEY=JSON</c>, separated by spaces.</param>
+    public static IReadOnlyList<Manifest> Render(string values)
+    {
+        (int exitCode, string output, string error) = Helm("template", values);
+        Assert.True(exitCode == 0, error);
+        return [.. Yaml.ReadAll(output, values).Select(static n => new Manifest(n.AsObject()))];
+    }
+
+    public static JsonNode ConfigOf(IReadOnlyList<Manifest> objects) =>
+        JsonNode.Parse($"{objects.Single(static o => o.Name == "opsync-config").Node["data"]!["opsync.json"]}")!;
+
+    /// <summary>Runs <c>helm template</c> or <c>helm lint</c>. Skips the calling test if Helm is missing.</summary>
+    public static (int ExitCode, string Output, string Error) Helm(string command, string values)
+    {
+        Skip.UnlessTool("helm");
+        string[] arguments =
+        [
+            command, command == "lint" ? "--strict" : "opsync", PathOf(), "--namespace=rpc", "--kube-version=1.34.0",
+            .. $"observe {values}".Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(static v =>
+                v.Contains('=', StringComparison.Ordinal) ? $"--set-json={v}" : $"--values={PathOf("examples", $"{v}.yaml")}"),
+        ];
+        using Process process = Process.Start(
+            new ProcessStartInfo("helm", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        Task<string> error = process.StandardError.ReadToEndAsync();
+        string output = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+        return (process.ExitCode, output, error.GetAwaiter().GetResult());
+    }
+}

@@ -1,0 +1,83 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using OpSync.K8s.Manifests;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.K8s.Charts;
+
+/// <summary>The chart's monitoring objects, which it builds from <c>deploy/monitoring</c>.</summary>
+public sealed class ChartMonitoringTests
+{
+    /// <summary>This release has no pod, while a release in another namespace has a target and an incident.</summary>
+    private const string RuleTest = """
+        rule_files: [rules.json]
+        tests:
+          - interval: 1m
+            input_series:
+              - { series: 'up{job="opsync", namespace="other"}', values: 0x20 }
+              - { series: 'opsync_gateway_uptime_seconds{job="opsync", namespace="other"}', values: 1x20 }
+              - { series: 'opsync_incidents{job="opsync", namespace="other", code="nodeUnreachable"}', values: 1x20 }
+              - { series: 'kube_pod_status_ready{namespace="other", pod="opsync-0", condition="true"}', values: 0x20 }
+              - { series: 'kube_statefulset_status_replicas_ready{namespace="rpc", statefulset="opsync"}', values: 0x20 }
+            promql_expr_test:
+              - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+                eval_time: 15m
+                exp_samples:
+                  - { labels: '{alertname="OpSyncAbsent", namespace="rpc"}', value: 1 }
+                  - { labels: '{alertname="OpSyncPodMissing", namespace="rpc"}', value: 1 }
+        """;
+
+    [Fact]
+    public void Every_shipped_alert_is_rendered_with_the_runbook_under_the_base_URL()
+    {
+        const string baseUrl = "https://git.example/opsync/blob/main/";
+
+        Assert.Equal(
+            RulesOf(Overlay.Render(Overlay.Monitored)).Select(static r => Describe(r, baseUrl)).Order(StringComparer.Ordinal),
+            RulesOf(Chart.Render("monitoring")).Select(static r => Describe(r, "")).Order(StringComparer.Ordinal));
+
+        static string Describe(JsonObject rule, string prefix) =>
+            $"{rule["alert"]} {prefix}{rule["annotations"]!["runbook_url"]}";
+    }
+
+    [Fact]
+    public async Task Rules_report_the_missing_pod_of_their_release_and_ignore_other_releases()
+    {
+        Skip.UnlessTool("promtool");
+        using TempDirectory temp = new();
+        JsonNode spec = Chart.Render("monitoring").Single(static o => o.Kind == "PrometheusRule").Node["spec"]!;
+        await File.WriteAllTextAsync(temp["rules.json"], spec.ToJsonString());
+        await File.WriteAllTextAsync(temp["test.yaml"], RuleTest);
+
+        using Process promtool = Process.Start(
+            new ProcessStartInfo("promtool", ["test", "rules", temp["test.yaml"]]) { RedirectStandardError = true })!;
+        string error = await promtool.StandardError.ReadToEndAsync();
+        await promtool.WaitForExitAsync();
+
+        Assert.True(promtool.ExitCode == 0, error);
+    }
+
+    [Fact]
+    public void Monitor_scrapes_each_instance_once_with_the_read_token()
+    {
+        IReadOnlyList<Manifest> objects = Chart.Render("pair monitoring");
+        JsonNode spec = objects.Single(static o => o.Kind == "ServiceMonitor").Node["spec"]!;
+
+        Manifest service = Assert.Single(
+            objects, o => o.Kind == "Service" && Selectors.Matches(spec["selector"], o.Node["metadata"]!["labels"]!.AsObject()));
+        Assert.Equal("opsync", service.Name);
+        Assert.Equal($"{service.Node["spec"]!["ports"]![0]!["name"]}", $"{spec["endpoints"]![0]!["port"]}");
+        Assert.Equal("opsync-reader", $"{spec["endpoints"]![0]!["authorization"]!["credentials"]!["name"]}");
+    }
+
+    [Fact]
+    public void Dashboard_is_the_shipped_one() => Assert.Equal(
+        File.ReadAllText(RepositoryRoot.Combine("deploy", "monitoring", "grafana.json")).Trim(),
+        $"{Chart.Render("monitoring").Single(static o => o.Name == "opsync-dashboard").Node["data"]!["opsync-dashboard.json"]}"
+            .Trim());
+
+    private static IEnumerable<JsonObject> RulesOf(IReadOnlyList<Manifest> objects) =>
+        objects.Where(static o => o.Kind == "PrometheusRule").SelectMany(static o => Manifest.Within(o.Node))
+            .Where(static n => n.ContainsKey("alert"));
+}

@@ -1,0 +1,103 @@
+using System.Text.Json.Nodes;
+using OpSync.K8s.Manifests;
+using OpSync.K8s.Settings;
+using Xunit;
+
+namespace OpSync.K8s.Charts;
+
+/// <summary>Which values the chart accepts, and which configuration they produce.</summary>
+public sealed class ChartValuesTests
+{
+    [Theory]
+    [MemberData(nameof(Chart.Examples), MemberType = typeof(Chart))]
+    public void Example_passes_lint_and_renders_deterministically_without_a_Secret(string example)
+    {
+        (int exitCode, string output, _) = Chart.Helm("lint", example);
+
+        Assert.True(exitCode == 0, output);
+        Assert.Equal(Chart.Helm("template", example).Output, Chart.Helm("template", example).Output);
+        Assert.DoesNotContain(Chart.Render(example), static o => o.Kind is "Secret" or "Namespace");
+    }
+
+    [Theory]
+    [InlineData("observe", "'op-reth-N': observed execution client at http://op-reth-headless:8545")]
+    [InlineData("fallback", "'op-reth-N': execution client at http://op-reth-headless:8551")]
+    [InlineData("canary", "'op-reth-0': execution client at http://op-reth-headless:8551")]
+    [InlineData("sole-driver pair monitoring", "3 tokens")]
+    public async Task Examples_pass_the_config_check_without_a_warning(string examples, string expected)
+    {
+        IReadOnlyList<Manifest> objects = Chart.Render(examples);
+        Manifest workload = objects.Single(static o => o.Kind == "StatefulSet");
+        JsonObject container = workload.Containers.Last();
+
+        string output = await ConfigCheck.RunAsync(
+            [.. container["args"]!.AsArray().Select(static a => $"{a}")], new() { ["POD_NAME"] = "opsync-0" },
+            Chart.ConfigOf(objects).ToJsonString(), SettingsTests.SecretFiles(workload, container));
+
+        Assert.Contains(expected, output, StringComparison.Ordinal);
+        HashSet<long> ports = [.. Manifest.Items(container["ports"]).Select(static p => (long)p["containerPort"]!)];
+        Assert.Equal(ports, ConfigCheck.Ports(output));
+    }
+
+    [Theory]
+    [InlineData("fleet.driver=\"sole\"", "driver")]
+    [InlineData("fleet.drivr=\"any\"", "drivr")]
+    [InlineData("fleet.driver=\"any\"", "Set fleet.jwt.secretName")]
+    [InlineData("fleet.service=\"\"", "without fleet.service")]
+    [InlineData("canary fleet.statefulSet=\"\"", "Set fleet.statefulSet")]
+    [InlineData("canary fleet.canary.pods=[\"reth-0\"]", "'reth-0' is not a pod")]
+    [InlineData("image.repository=\"\"", "repository")]
+    [InlineData("tokens.operator.secretName=\"\"", "secretName")]
+    [InlineData("tokens.reader.secretName=\"opsync-operator\"", "Give each its own token")]
+    [InlineData("config.http.tokens=[{\"name\":\"operator\"}]", "Rename one")]
+    [InlineData("config.chains=[]", "chains")]
+    [InlineData("config.chains=[{\"network\":\"op-mainnet\",\"sorce\":\"http://a\"}]", "sorce")]
+    [InlineData("config.chains=[{\"network\":\"op-mainnet\"},{\"network\":\"base-mainnet\"}]", "Set fleet.settings.chain")]
+    [InlineData("config.memoryBudgetMib=1", "memoryBudgetMib")]
+    [InlineData("config.dataDir=\"/tmp\"", "dataDir")]
+    [InlineData("config.http.listen=[\"127.0.0.1:8645\"]", "listen")]
+    [InlineData("extraEnv=[{\"name\":\"OPSYNC_NODES_0_DRIVER\",\"value\":\"opsync\"}]", "extraEnv")]
+    [InlineData("pair.enabled=true", "Set pair.secretName")]
+    [InlineData("pair config.pair.url=\"http://a\"", "Remove config.pair")]
+    [InlineData("monitoring.serviceMonitor.enabled=true", "Set tokens.reader.secretName")]
+    [InlineData("monitoring.rules.enabled=true", "Set monitoring.serviceMonitor.enabled")]
+    public void Invalid_value_is_rejected_before_anything_is_installed(string values, string expected)
+    {
+        (int exitCode, _, string error) = Chart.Helm("template", values);
+
+        Assert.NotEqual(0, exitCode);
+        Assert.Contains(expected, error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Config_passes_through_unchanged_and_before_the_entries_of_the_chart()
+    {
+        const string node = """{"driver":"observe","name":"archive","rpc":"http://archive:8545"}""";
+        const string token = """{"hashFile":"ci.hash","name":"ci","scopes":["read"]}""";
+
+        JsonNode config = Chart.ConfigOf(Chart.Render(
+            $"sole-driver pair config.nodes=[{node}] config.http.tokens=[{token}] config.log.json=false config.observe=true"));
+
+        Assert.Equal(node, config["nodes"]![0]!.ToJsonString());
+        Assert.Equal(token, config["http"]!["tokens"]![0]!.ToJsonString());
+        Assert.Equal(["ci", "operator", "pair"], Manifest.Items(config["http"]!["tokens"]).Select(static t => $"{t["name"]}"));
+        Assert.False((bool)config["log"]!["json"]!);
+        Assert.True((bool)config["observe"]!);
+    }
+
+    [Theory]
+    [InlineData("sole-driver", false)]
+    [InlineData("canary", false)]
+    [InlineData("config.alerts.webhook=\"http://a\"", false)]
+    [InlineData("config.chains=[{\"network\":\"op-mainnet\",\"source\":\"http://a\"}]", false)]
+    [InlineData("config.chains=[{\"network\":\"base-mainnet\"}]", true)]
+    [InlineData("config.memoryBudgetMib=256", true)]
+    [InlineData("config.log.level=\"debug\"", true)]
+    public void Pods_are_replaced_only_for_a_setting_that_needs_a_restart(string change, bool isReplaced)
+    {
+        Assert.Equal(isReplaced, TemplateOf("fallback") != TemplateOf($"fallback {change}"));
+
+        static string TemplateOf(string values) =>
+            Chart.Render(values).Single(static o => o.Kind == "StatefulSet").Node["spec"]!["template"]!.ToJsonString();
+    }
+}
