@@ -55,7 +55,7 @@ public sealed class StatusTests
         Assert.True(text.IndexOf("engine-1", StringComparison.Ordinal) < text.IndexOf("samples", StringComparison.Ordinal));
         Assert.Contains(
             "Unhealthy: 1 problem. node-2: It does not answer: connection refused. Start it, or correct its address. "
-            + "(for 4 min 0 s) "
+            + "(nodeUnreachable, for 4 min 0 s) "
             + "Notice: engine-1: It catches up: about 12 min left.", text, StringComparison.Ordinal);
     }
 

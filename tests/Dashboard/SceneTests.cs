@@ -21,6 +21,7 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
     [InlineData("cut", "Unhealthy: 1 problem.", "#troubles", "and 37 others")]
     [InlineData("down", "Unhealthy: 2 problems.", "#troubles [data-code=nodeStopped] button:visible", "Resume")]
     [InlineData("silent", "Unhealthy: 1 problem.", ".chain .chip", "stalled")]
+    [InlineData("down", "Unhealthy: 2 problems.", "#troubles [data-code=nodeStopped] code", "nodeStopped")]
     [InlineData("full", "Unhealthy: 2 problems.", "#troubles [data-code=storeFull] button:visible", "Delete old blocks")]
     [InlineData("first", "Catching up: 19,402 blocks, about 8 minutes.", ".chain .whole", "blocks are missing, being fetched.")]
     [InlineData("alone", "Unhealthy: 1 problem.", ".range:nth-child(2) .why", "Stalled for the same reason.")]

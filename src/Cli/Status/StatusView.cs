@@ -184,7 +184,8 @@ internal sealed class StatusView(int? width, bool isColored, bool isCompact = fa
             string label = !health.Ok && problem.Level == Severity.Notice ? "Notice: " : "";   // the heading does not count it
             string text = label + NameOf(group, status) + problem.Text;
             string advised = $"{text} {problem.Advice}".TrimEnd();
-            Add(isCompact ? ToOneLine(text) : $"{advised} (for {since})", AnsiColors.ToneOf(problem.Level), indent: 2);
+            string full = $"{advised} ({problem.Code}, for {since})";
+            Add(isCompact ? ToOneLine(text) : full, AnsiColors.ToneOf(problem.Level), indent: 2);
         }
 
         if (isCompact) Add("Run 'opsync status' for details and advice.", Tone.Quiet, indent: 2);

@@ -32,8 +32,8 @@ internal sealed partial record IncidentPayload(
         string outcome = removed is null ? "resolved" : "closed";
         string result = removed is null ? health.DisplayText : $"Removed, not repaired: {removed}.";
         string text = first.Ended is { } ended
-            ? $"{settings.Service}, {outcome} after {TextOf(ended - first.Began)}: {about} {result}"
-            : $"{settings.Service}, {EnumText<Severity>.Of(first.Level)}: {about} {first.Advice}".TrimEnd();
+            ? $"{settings.Service}, {outcome} after {TextOf(ended - first.Began)} ({first.Code}): {about} {result}"
+            : $"{settings.Service}, {EnumText<Severity>.Of(first.Level)} ({first.Code}): {about} {first.Advice}".TrimEnd();
         if (settings.Page is { } page) text += $" {page}";
         return new IncidentPayload(Escape(text), settings.Service, first, incidents, EnumText<HealthState>.Of(health.State));
     }

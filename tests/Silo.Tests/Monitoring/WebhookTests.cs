@@ -59,9 +59,12 @@ public sealed class WebhookTests
         JsonNode[] notes = receivers.Taken("bad.example");
         Assert.Equal(
             [
-                "fleet-1, critical: node-1: Reports &lt;!channel&gt; &amp; fails. Start it. https://page.example/",
-                "fleet-1, warning: op-mainnet: Reports &lt;!channel&gt; &amp; fails. Start it. https://page.example/",
-                "fleet-1, resolved after 5 min: node-1: Reports &lt;!channel&gt; &amp; fails. Healthy. https://page.example/",
+                "fleet-1, critical (nodeUnreachable): node-1: Reports &lt;!channel&gt; &amp; fails. "
+                    + "Start it. https://page.example/",
+                "fleet-1, warning (nodeUnreachable): op-mainnet: Reports &lt;!channel&gt; &amp; fails. "
+                    + "Start it. https://page.example/",
+                "fleet-1, resolved after 5 min (nodeUnreachable): node-1: Reports &lt;!channel&gt; &amp; fails. "
+                    + "Healthy. https://page.example/",
             ],
             notes.Select(static n => (string?)n["text"]));
         JsonNode incident = notes[0]["incident"]!;
@@ -234,15 +237,16 @@ public sealed class WebhookTests
         await TestTime.UntilAsync(() => Task.FromResult(receivers.Ids("a.example")), static ids => ids.Length == 1);
         JsonNode note = Assert.Single(receivers.Taken("a.example"));
         Assert.StartsWith(
-            "opsync, critical: node-1, node-2, node-3 and 38 others: Reports", (string?)note["text"], StringComparison.Ordinal);
+            "opsync, critical (nodeUnreachable): node-1, node-2, node-3 and 38 others: Reports",
+            (string?)note["text"], StringComparison.Ordinal);
         Assert.Equal((41, "notWell"), (note["incidents"]!.AsArray().Count, (string?)note["state"]));
         await webhooks.StopAsync(Token);
     }
 
     /// <summary>Google Chat rejects messages with unknown fields, and Discord uses a different name for the text field.</summary>
     [Theory]
-    [InlineData("text", "opsync, critical: node-1: Reports &lt;!channel&gt; &amp; fails. Start it.")]
-    [InlineData("content", "opsync, critical: node-1: Reports <!channel> & fails. Start it.")]
+    [InlineData("text", "opsync, critical (nodeUnreachable): node-1: Reports &lt;!channel&gt; &amp; fails. Start it.")]
+    [InlineData("content", "opsync, critical (nodeUnreachable): node-1: Reports <!channel> & fails. Start it.")]
     public async Task Chat_service_that_rejects_extra_fields_receives_only_the_text(string field, string expected)
     {
         using Receivers receivers = new(static (_, _) => 200) { Fields = [field, "allowed_mentions"] };

@@ -42,10 +42,11 @@ function problemView(remedy) {
   let named = '';
   const who = make('span.who');
   const what = make('span');
+  const code = make('code.quiet');
   const advice = make('p.quiet');
   const age = make('span.age');
   const button = make('button.small', { type: 'button' });
-  const said = make('p', {}, who, what);
+  const said = make('p', {}, who, what, ' ', code);
   button.addEventListener('click', () => remedy(remedyOf(incident), incident));
 
   function showNames(group, chains) {
@@ -67,6 +68,7 @@ function problemView(remedy) {
       showNames(group, model.chains);
       text(what, abbreviateIds(incident.text));
       attribute(what, 'title', incident.text);
+      text(code, incident.code);
       text(advice, incident.advice ?? '');
       advice.hidden = !incident.advice;
       text(age, `for ${about((model.now() - Date.parse(incident.began)) / 1000)}`);

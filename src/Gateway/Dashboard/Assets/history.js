@@ -25,12 +25,13 @@ export function historyView() {
     for (const one of all) {
       const when = new Date(one.when);
       if (day(when) !== date) items.push(make('li.date', {}, date = day(when)));
+      const code = one.code ? [' ', make('code.quiet', {}, one.code)] : [];
       const item = make(
         'li',
         {},
         make('time', { dateTime: when.toISOString(), title: moment(when) }, hour(when)),
         make('span.mark', { 'aria-hidden': 'true' }),
-        make('span.text', {}, one.who ? make('b', {}, `${one.who} `) : '', abbreviateIds(one.text)),
+        make('span.text', {}, one.who ? make('b', {}, `${one.who} `) : '', abbreviateIds(one.text), ...code),
         make('span.quiet', {}, one.length),
       );
       attribute(item, 'data-tone', one.tone);

@@ -94,12 +94,12 @@ export const namesOf = (group, chains) => {
 export const isCatchingUp = ({ code }) => /CatchingUp$/.test(code);
 const isActiveCatchUp = incident => incident.status === 'open' && isCatchingUp(incident);
 
-/** Returns the timeline, newest first: { when, tone, who, text, length }. */
+/** Returns the timeline, newest first: { when, tone, who, text, length, code }. */
 export function buildTimeline({ incidents, details, ranges, peers }) {
   const all = [];
   const chains = details.map(d => d.chain);
-  const add = (when, tone, who, text, length = '') => {
-    if (when) all.push({ when: Date.parse(when), tone, who, text, length });
+  const add = (when, tone, who, text, length = '', code = null) => {
+    if (when) all.push({ when: Date.parse(when), tone, who, text, length, code });
   };
   for (const group of groupByCause(incidents.filter(i => !isActiveCatchUp(i)))) {
     const one = mergeGroup(group);
@@ -107,7 +107,7 @@ export function buildTimeline({ incidents, details, ranges, peers }) {
     const length = { open: 'ongoing', over: 'just resolved', ended: `for ${lengthOf(one)}` }[one.status];
     const who = listed(others > 0 ? [...names, `${count(others)} others`] : names) || null;
     const tone = one.status === 'open' ? levelTone[one.level] ?? 'warn' : 'plain';
-    add(one.began, tone, who, describeIncident(one), length);
+    add(one.began, tone, who, describeIncident(one), length, one.code);
   }
 
   for (const fork of details.flatMap(d => d.reorganisations)) {
