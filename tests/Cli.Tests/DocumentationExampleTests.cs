@@ -141,6 +141,8 @@ public sealed partial class DocumentationExampleTests
         using TempDirectory temp = new();
         using Certificates certificates = new(temp["certs"]);
         File.WriteAllText(temp["jwt.hex"], new string('a', 64));
+        File.WriteAllText(temp["admin.hex"], new string('b', 64));
+        File.WriteAllText(temp["read.token"], "token-of-a-read-only-caller");
         File.WriteAllText(temp["pair.token"], "token-of-the-other-instance");
         File.WriteAllText(temp["opsync.json"], config.ToJsonString());
 

@@ -36,7 +36,8 @@ public sealed partial class BalancerTests : IDisposable
             InDirectory("service"), ["--set", "chains[0].follow.depth=all", .. nodes]);
         using HttpListener first = Serve("node-1", out string firstAt), second = Serve("node-2", out string secondAt);
         int port = FreePort.Find();
-        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "reference", "load-balancing.md"), Token);
+        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "guide", "load-balancer.md"), Token)
+            + await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "reference", "load-balancing.md"), Token);
         GroupCollection sections = Configuration().Match(page).Groups;
         (string, string)[] places =
         [

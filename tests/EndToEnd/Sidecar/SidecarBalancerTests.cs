@@ -125,9 +125,10 @@ public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
 
     private async Task<Process> StartProxyAsync()
     {
-        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "reference", "load-balancing.md"));
+        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "guide", "load-balancer.md"));
         string config = page.Split("```haproxy\n")[1].Split("```")[0].Replace(
-            "bind :8080", $"bind {_users.BaseAddress!.Authority}\n{Diagnostics}", StringComparison.Ordinal);
+            "bind :8080", $"bind {_users.BaseAddress!.Authority}\n{Diagnostics}", StringComparison.Ordinal)
+            .Replace("replica-", "node-", StringComparison.Ordinal);
         foreach ((int i, SidecarReplica replica) in _replicas.Index())
         {
             string server = $"{replica.Rpc.Url.Authority} port {new Uri(replica.Sidecar.Address).Port}";
