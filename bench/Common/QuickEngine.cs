@@ -7,6 +7,7 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Bench;
 
 /// <summary>A low-overhead Engine API stub that returns VALID for every request as soon as its last byte arrives.</summary>
+/// <remarks>It only measures OpSync, and models no real client.</remarks>
 internal sealed class QuickEngine : IDisposable
 {
     private static readonly byte[] LengthName = "Content-Length: "u8.ToArray();

@@ -15,6 +15,9 @@ namespace OpSync.TestKit;
 /// Serves a <see cref="ClientModel"/> over the Engine API. Validates JWTs, method versions and each payload's hash.
 /// Like a real Engine port, it also serves the blocks and receipts that the client has.
 /// </summary>
+/// <remarks>
+/// The responses to queries follow tests/Vectors/devnet. Those of Nethermind and of <c>eth_syncing</c> are unverified.
+/// </remarks>
 public sealed class ScriptedEngine : IAsyncDisposable
 {
     private readonly ChainSpec _chain;
@@ -258,7 +261,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
         if (number is { } height)
         {
             if (isFull) BlockReads[height] = BlockReads.GetValueOrDefault(height) + 1;
-            if (!isTag && !Model.Tells(height)) return Error(4444, "pruned history unavailable");
+            if (!Model.Tells(height)) return Error(4444, "pruned history unavailable");
         }
 
         if (block is { } found) return Result(_blocks.WriteBlock(found, Model.Find(found.Hash)?.Parent ?? default, isFull));
@@ -298,7 +301,8 @@ public sealed class ScriptedEngine : IAsyncDisposable
         }
 
         _blocks.Add(read.BlockHash, read.ToSsz(version), version);
-        return Result(Status(Model.NewPayload(new BlockId(read.BlockNumber, read.BlockHash), read.ParentHash)));
+        NodeRpcResponse response = Model.NewPayload(new BlockId(read.BlockNumber, read.BlockHash), read.ParentHash);
+        return response.Status == NodeStatusCode.Failed ? ServerError(response.Text) : Result(Status(response));
     }
 
     private string Choose(JsonElement heads)
@@ -320,6 +324,10 @@ public sealed class ScriptedEngine : IAsyncDisposable
         + $"\"validationError\":{(answer.Text.Length == 0 ? "null" : JsonSerializer.Serialize(answer.Text))}}}";
 
     private static string Result(string json) => $"\"result\":{json}";
+
+    /// <summary>reth's <c>EngineApiError</c> has the cause of an internal error only in its data.</summary>
+    private static string ServerError(string cause) =>
+        "\"error\":" + JsonSerializer.Serialize(new { code = -32603, message = "Server error", data = new { err = cause } });
 
     private static string Error(int code, string message) =>
         $"\"error\":{{\"code\":{code},\"message\":{JsonSerializer.Serialize(message)}}}";

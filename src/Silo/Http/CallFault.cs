@@ -104,12 +104,22 @@ internal static class CallFaults
         _ => Mentions(errorText, CallFault.TooMany) ? CallFault.TooMany : CallFault.Failed,
     };
 
-    /// <summary>Returns the message of an error object, for logging.</summary>
-    public static string MessageOf(JsonElement error)
+    /// <summary>Returns the message of an error object.</summary>
+    private static string MessageOf(JsonElement error)
     {
         JsonElement message = error.Member("message");
         string errorText = (message.ValueKind == JsonValueKind.Undefined ? error : message).ToString();
         return errorText.Length > MessageLengthMax ? errorText[..MessageLengthMax] : errorText;
+    }
+
+    /// <summary>Returns the message of an error object and its cause, which the Engine API puts in the data.</summary>
+    public static string DescriptionOf(JsonElement error)
+    {
+        JsonElement data = error.Member("data");
+        string? cause = data.Member("err").Text() ?? data.Text();
+        if (string.IsNullOrEmpty(cause) || cause.StartsWith("0x", StringComparison.Ordinal)) return MessageOf(error);
+        string description = $"{MessageOf(error)}: {cause}";
+        return description.Length > MessageLengthMax ? description[..MessageLengthMax] : description;
     }
 
     private static bool Mentions(string errorText, CallFault fault) =>

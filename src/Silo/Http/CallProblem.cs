@@ -24,7 +24,7 @@ internal sealed record CallProblem(
         JsonElement error = response.Member("error");
         return error.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined ? null : new CallProblem(
             "the endpoint returned an error; see the OpSync log for its message",
-            CallFaults.MessageOf(error), CallFaults.Classify(error),
+            CallFaults.DescriptionOf(error), CallFaults.Classify(error),
             Code: CallFaults.CodeOf(error));
     }
 

@@ -15,6 +15,13 @@ internal sealed class CanonicalReader
     private readonly CoalescedReads<BlockRange, IReadOnlyList<BlockLink>> _links = new(
         static (store, range) => store.ReadLinksAsync(range, TrustRank.Signed, CancellationToken.None));
 
+    private readonly CoalescedReads<ulong, IReadOnlyList<BlockRun>> _runs = new(
+        static (store, first) => store.GetIslandsAsync(new BlockRange(first, long.MaxValue), TrustRank.Signed, default));
+
+    public ValueTask<IReadOnlyList<BlockRun>> ReadRunsAsync(
+        IBlockStore store, ulong first, CancellationToken cancellationToken) =>
+        _runs.ReadAsync(store, first, cancellationToken);
+
     public ValueTask<CanonicalEntry?> FindAsync(IBlockStore store, ulong number, CancellationToken cancellationToken) =>
         _entries.ReadAsync(store, number, cancellationToken);
 

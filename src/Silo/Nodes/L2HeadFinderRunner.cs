@@ -25,6 +25,7 @@ internal sealed class L2HeadFinderRunner : IReadBudget
     private readonly ServedChain _chain;
     private readonly TimeProvider _time;
     private readonly Dictionary<ulong, L1BlockRef> _l1Blocks = [];
+    private NodeRpcResponse? _clientFailure;   // of a block query that a retry may answer
 
     private L2HeadFinderRunner(RpcSyncClient l1, NodeRpc rpc, ServedChain chain, TimeProvider time)
     {
@@ -51,6 +52,8 @@ internal sealed class L2HeadFinderRunner : IReadBudget
             ? await runner.FindL2Async(reportedSafe).ConfigureAwait(false)
             : finalized;
 
+        if (runner._clientFailure is { } failure) return new NodeStepResult.Failed(failure);
+
         // Blocks of a chain without deposits have no L1 origin.
         if (latest is not { L1Origin: not null } top || safe is not { } low || finalized is not { } final)
             return new NodeStepResult.Found(heads);
@@ -69,6 +72,7 @@ internal sealed class L2HeadFinderRunner : IReadBudget
         if (id == _chain.Spec.Genesis) return new L2BlockRef(id, default, _chain.Spec.GenesisTime, _chain.Spec.L1Genesis, 0);
         (JsonElement block, NodeRpcResponse? failure) = await _rpc.CallAsync(
             "eth_getBlockByHash", $"[\"{id.Hash}\",true]").ConfigureAwait(false);
+        if (failure is { IsTransient: true }) _clientFailure = failure;
         if (failure is not null || PayloadJson.ReadUnchecked(block, _chain.Spec, out byte[]? wire) is not null) return null;
         return HexJson.TryReadBlock(block, out L1BlockRef facts) ? Read(wire!, facts.Timestamp) : null;
     }

@@ -23,6 +23,9 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
     /// <summary>Number of consecutive failed probes after which the node is considered unavailable.</summary>
     private const int MissedProbesMax = 2;
 
+    /// <summary>The JSON-RPC error code for a block that the node has pruned (EIP-4444).</summary>
+    private const long PrunedHistory = 4444;
+
     /// <summary>Clock of the calls.</summary>
     public TimeProvider Time => time;
 
@@ -109,6 +112,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
                 (-32601, _) or (404, _) or (405, _) => NodeStatusCode.NoMethod,
                 (401, _) or (403, _) => NodeStatusCode.Forbidden,
                 (413, _) => NodeStatusCode.TooLarge,
+                (PrunedHistory, _) => NodeStatusCode.Pruned,
                 (0, CallFault.NotFound) => NodeStatusCode.Lacking,
                 (_, CallFault.Unreachable) => NodeStatusCode.Unreachable,
                 (_, CallFault.Timeout) => NodeStatusCode.Timeout,
@@ -117,6 +121,8 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
             IsSafeToShow(problem) ? problem.ShortRemoteMessage : problem.Text)
         {
             IsConnectionRefused = problem is { Fault: CallFault.Unreachable, Text: ConnectionErrorMessages.Refused },
+            IsTransient = problem is { Fault: CallFault.Limited or CallFault.Unreachable or CallFault.Timeout }
+                or { Code: 408 or (>= 500 and < 600) },
         };
     }
 

@@ -83,8 +83,8 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     /// <summary>Finds the highest block that op-node's execution client has, up to the reported head.</summary>
     private async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> CheckAsync(NodeHeads heads)
     {
-        // Search down from the reported head in steps of 1, 2, 4 and so on, then bisect. A height that returns an error may be
-        // pruned, so the search continues above it.
+        // Search down from the reported head in steps of 1, 2, 4 and so on, then bisect. The search continues above a height
+        // that the node cannot report.
         NodeHeads unverified = heads with { ReportsExecuted = false };
         ulong genesis = Chain.Genesis.Number;
         ulong reported = heads.Unsafe.Number;
@@ -97,7 +97,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
                 ? low + ((lowestMissing - low) / 2)
                 : lowestMissing - Math.Min(step, lowestMissing - genesis);
             (BlockId? block, NodeRpcResponse? failure) = await BlockAsync(at).ConfigureAwait(false);
-            if (failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable && at < reported) return (null, failure);
+            if (failure is { IsTransient: true } && at < reported) return (null, failure);
             if (failure?.Status != NodeStatusCode.Lacking)
             {
                 below = at;
@@ -125,9 +125,14 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     {
         (JsonElement output, NodeRpcResponse? failure) = await Rpc.CallAsync(
             "optimism_outputAtBlock", $"[\"{which}\"]").ConfigureAwait(false);
-        bool isMissing = failure is { Status: NodeStatusCode.Failed, Text: var text }
+        bool isMissing = failure is { Status: NodeStatusCode.Failed, IsTransient: false, Text: var text }
             && text.Contains("not found", StringComparison.OrdinalIgnoreCase);
         if (isMissing) return (null, failure! with { Status = NodeStatusCode.Lacking });
+
+        // The output root needs the block's state, and each client and proxy has its own error for lacking that or the method.
+        bool isPermanent = failure is { IsTransient: false, Status: not (NodeStatusCode.NoMethod or NodeStatusCode.Lacking) }
+            && which != "latest";
+        if (isPermanent) return (null, failure! with { Status = NodeStatusCode.Pruned });
         if (failure is not null) return (null, failure);
         JsonElement block = output.Member("blockRef");
         return block.Member("number").Number() is { } number && Hash32.TryParse(block.Member("hash").Text(), out Hash32 hash)

@@ -20,9 +20,8 @@ internal sealed class StoredView(
 
     public async ValueTask<ulong> FindRunEndAsync(ulong number)
     {
-        BlockRange above = new(number, long.MaxValue);
         IReadOnlyList<BlockRun> runs = await GuardAsync(
-            token => chain.Store.GetIslandsAsync(above, TrustRank.Signed, token)).ConfigureAwait(false);
+            token => canonical.ReadRunsAsync(chain.Store, number, token)).ConfigureAwait(false);
         return runs is [var run, ..] && run.Range.First == number ? run.Range.Last : number;
     }
 

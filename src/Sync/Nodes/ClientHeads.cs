@@ -26,14 +26,26 @@ internal enum HeadsComparison
 /// <summary>Tracks an execution client's heads and builds its next forkchoice update.</summary>
 internal sealed class ClientHeads
 {
+    /// <summary>
+    /// After a takeover, the client keeps a higher safe head for this long. The previous driver has its own view of the trusted
+    /// source, which may be a few polls ahead, and proxyd bans a backend whose safe head falls.
+    /// </summary>
+    private static readonly TimeSpan TakeoverHold = TimeSpan.FromMinutes(1);
+
+    /// <summary>Time for which new blocks take priority over an update of the safe and finalized heads.</summary>
+    private static readonly TimeSpan TagDelayMax = TimeSpan.FromSeconds(10);
+
     private readonly SafeFinalizedTracker _safeFinalized = new();
     private NodeStep.UpdateForkchoice? _pending;
     private BlockId? _seen;
     private BlockId? _acceptedHead;
-    private (BlockId Head, TrustRank Rank, ulong? RunEnd)? _ranked;   // the head at the last poll, if it was canonical
     private (BlockId? Safe, BlockId? Finalized) _tags;
     private (BlockId? Safe, BlockId? Finalized) _rejectedTags;
     private BlockId? _deadFinalized;   // a finalized block of the client that is not canonical
+    private BlockId? _deadSafe;
+    private BlockId? _acceptedSafe;    // the last safe block that this driver has set
+    private Instant? _takenOverAt;     // since when this driver has a safe head for the client
+    private Instant? _tagsCheckedAt;
     private bool _wereTagsKnown;
     private int _unmoved;
 
@@ -46,9 +58,6 @@ internal sealed class ClientHeads
     /// <summary>True if the last poll found the client on a branch that was reorged out.</summary>
     public bool IsReorgedOut => Relation is HeadRelation.Left or HeadRelation.Replaced;
 
-    /// <summary>The client's finalized block if the last poll found it canonical; otherwise null.</summary>
-    public BlockId? CanonicalFinalized { get; private set; }
-
     /// <summary>True if the client stores zero hashes and may have a tag that no poll has returned yet.</summary>
     public bool MayLoseTags =>
         Known?.Client == ClientName.Nethermind && !_wereTagsKnown && (_tags.Safe is null || _tags.Finalized is null);
@@ -58,48 +67,67 @@ internal sealed class ClientHeads
 
     /// <summary>Returns a forkchoice update or the query that must precede it; null if the client is up to date.</summary>
     /// <param name="blocks">The blocks delivered so far.</param>
-    /// <param name="tip">The sync target.</param>
-    public NodeStep? Next(PayloadDeliveryCursor blocks, NodeSyncTarget tip, Instant now)
+    public NodeStep? Next(PayloadDeliveryCursor blocks, NodeSyncTarget target, Instant now)
     {
-        BlockId taken = blocks.Delivered!.Value;
+        BlockId head = blocks.Delivered!.Value;
         NodeHeads heads = Known!;
+        bool isBatch = blocks.SinceForkchoice > 0;
+        bool isCurrent = !isBatch && heads.Unsafe == head;
+        if (target.Safe is not null) _takenOverAt ??= now;
 
-        tip = ApplyFinalizedFloor(LowerToHead(tip, taken));
-        bool isHead = blocks.SinceForkchoice == 0 && !blocks.NeedsForkchoice && heads.Unsafe == taken;
-        if (isHead && !blocks.IsReorging && _safeFinalized.HeightToConfirm(taken, tip, now) is { } height)
-            return new NodeStep.Confirm(taken, height);
-        NodeStep.UpdateForkchoice desired = _safeFinalized.BuildForkchoice(taken, tip);
+        // op-reth ignores the tags of an update to an ancestor of its head.
+        bool mayCarryTags = isBatch || (isCurrent && !blocks.IsReorging);
+        HeadTags tags = Limit(_safeFinalized.TakeConfirmed(target), blocks, target, now);
+        if (!mayCarryTags || !tags.Changes(heads)) tags = default;
+        if (mayCarryTags && tags == default)
+        {
+            HeadTags wanted = Limit(HeadTags.UpTo(head, target), blocks, target, now);
+            if (wanted.Changes(heads) && _safeFinalized.TryBeginConfirmation(head, wanted, isBatch, now))
+            {
+                return new NodeStep.Confirm(head, target) { ClientHead = blocks.IsReorging ? null : heads.Unsafe };
+            }
+        }
 
-        // The finalized block substitutes for a safe head that is out of reach, but must not lower the client's own.
-        if (desired.Safe != tip.Safe && desired.Safe?.Number < heads.Safe?.Number) desired = desired with { Safe = null };
-        bool isKnown = (desired.Safe ?? heads.Safe, desired.Finalized ?? heads.Finalized) == (heads.Safe, heads.Finalized);
-        return isHead && isKnown ? null : SetPending(desired);
+        _tagsCheckedAt = now;
+        bool isUpToDate = isCurrent && !blocks.NeedsForkchoice && tags == default;
+        return isUpToDate ? null : SetPending(new NodeStep.UpdateForkchoice(head, tags.Safe, tags.Finalized));
     }
 
-    /// <summary>A client that stays below the safe or finalized head gets its own head in their place.</summary>
-    private NodeSyncTarget LowerToHead(NodeSyncTarget tip, BlockId delivered)
+    /// <summary>True if new blocks have kept the client so busy that <see cref="Next"/> must run between two of them.</summary>
+    public bool AreTagsOverdue(Instant now)
     {
-        if (_ranked is not var (head, rank, runEnd) || head != delivered) return tip;
-        NodeSyncTarget own = tip.At(head, rank);
-
-        // A safe head above a gap may be on another branch than the blocks that were marked safe before it.
-        bool isLinked = rank == TrustRank.Finalized || tip.Safe?.Number <= runEnd;
-        BlockId? safe = isLinked && tip.Safe?.Number <= tip.Top.Number ? own.Safe : null;
-        return tip with { Safe = safe ?? tip.Safe, Finalized = own.Finalized ?? tip.Finalized };
+        _tagsCheckedAt ??= now;
+        return now - _tagsCheckedAt >= TagDelayMax;
     }
 
-    /// <summary>
-    /// Drops heads below the client's finalized block, which a more recent driver may have set. Only a non-canonical finalized
-    /// block is lowered, and not in Nethermind, which would reject the whole update.
-    /// </summary>
-    private NodeSyncTarget ApplyFinalizedFloor(NodeSyncTarget tip)
+    /// <summary>Records that another driver may have the client, so driving it again is a takeover.</summary>
+    public void OnStandby()
     {
-        if (Known!.Finalized is not { } floor) return tip;
-        bool isOffChain = floor == _deadFinalized || floor.Number > Known.Unsafe.Number;
-        if (isOffChain && Known.Client != ClientName.Nethermind) return tip;
-        if (tip.Safe?.Number < floor.Number) tip = tip with { Safe = null };
-        if (tip.Finalized?.Number < floor.Number) tip = tip with { Finalized = null };
-        return tip;
+        _takenOverAt = null;
+        _acceptedSafe = null;
+        _tagsCheckedAt = null;
+    }
+
+    /// <summary>Drops the tags that would lower one that the client must keep.</summary>
+    private HeadTags Limit(HeadTags tags, PayloadDeliveryCursor blocks, NodeSyncTarget target, Instant now)
+    {
+        bool isTakingOver = now - _takenOverAt < TakeoverHold;
+        if (isTakingOver && !_wereTagsKnown && Known!.Client != ClientName.Nethermind) return default;
+
+        // A more recent driver may have set the client's finalized block.
+        if (Known!.Finalized is { } floor && floor != _deadFinalized && floor.Number <= Known.Unsafe.Number)
+        {
+            if (tags.Safe?.Number < floor.Number) tags = tags with { Safe = null };
+            if (tags.Finalized?.Number < floor.Number) tags = tags with { Finalized = null };
+        }
+
+        if (Known.Safe is not { } own || tags.Safe is not { } safe || safe.Number >= own.Number) return tags;
+        bool isReplaced = blocks.IsReorging && own.Number > blocks.CommonAncestor?.Number;
+        if (isReplaced || own == _deadSafe || own.Number > Known.Unsafe.Number) return tags;
+
+        // Only the chain's safe head can lower a canonical one. A substitute for it, such as the finalized block, cannot.
+        bool isHeld = isTakingOver && own != _acceptedSafe;
+        return safe == target.Safe && !isHeld ? tags : tags with { Safe = null };
     }
 
     /// <summary>
@@ -117,16 +145,15 @@ internal sealed class ClientHeads
         BlockId? Keep(BlockId? tag) => tag?.Number <= heads.Head.Number && tag != _deadFinalized ? tag : null;
     }
 
-    /// <summary>Records the client's block at the height to confirm.</summary>
-    public void OnConfirmation(BlockId? theirs, Instant now) => _safeFinalized.OnConfirmation(theirs, now);
+    /// <inheritdoc cref="SafeFinalizedTracker.OnConfirmed"/>
+    public void OnConfirmed(HeadTags tags) => _safeFinalized.OnConfirmed(tags);
 
     /// <summary>Records the result of a poll.</summary>
     /// <param name="blocks">The blocks delivered so far.</param>
     public HeadsComparison OnHeads(NodeStepResult.HeadsReported polled, PayloadDeliveryCursor blocks)
     {
         (NodeHeads heads, HeadRelation relation) = polled;
-        _ranked = polled.Rank is { } rank ? (heads.Unsafe, rank, polled.RunEnd) : null;
-        CanonicalFinalized = polled.IsFinalizedCanonical ? heads.Finalized : null;
+        _deadSafe = polled.IsSafeReorgedOut ? heads.Safe : null;
         if (polled.IsFinalizedReorgedOut) _deadFinalized = heads.Finalized;
         heads = RecordTags(heads);
         BlockId? expected = blocks.Delivered is null ? null : Known?.Unsafe;
@@ -176,19 +203,18 @@ internal sealed class ClientHeads
         NodeHeads heads = Known!;
         NodeStep.UpdateForkchoice sent = _pending!;
         _acceptedHead = sent.Head;
+        _acceptedSafe = sent.Safe ?? _acceptedSafe;
+        if ((sent.Safe ?? sent.Finalized) is not null) _safeFinalized.OnAccepted();
         _tags = (sent.Safe ?? heads.Safe, sent.Finalized ?? heads.Finalized);
         Known = heads with { Unsafe = sent.Head, Safe = _tags.Safe, Finalized = _tags.Finalized };
         return isFirst;
     }
 
-    /// <summary>Records that the client cannot report its block at the height to confirm.</summary>
-    public void Assume() => _safeFinalized.Assume();
-
     /// <summary>Records that the client rejected the safe and finalized blocks.</summary>
     public void Refuse(Instant now)
     {
-        _safeFinalized.Refuse(now);
-        if (_pending!.Own != default) _rejectedTags = _tags;
+        if ((_pending!.Safe ?? _pending.Finalized) is not null) _safeFinalized.OnRejected(now);
+        if (_pending.Own != default) _rejectedTags = _tags;
     }
 
     /// <summary>Marks the client's heads as unknown.</summary>

@@ -3,11 +3,9 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Sync.Nodes;
 
 /// <summary>Finds the stored block from which delivery to an execution client starts, or the reason that there is none.</summary>
-internal sealed class ClientLocator(
-    EngineDriverOptions options, ClientHeads heads, PayloadDeliveryCursor blocks, StuckClientRecovery recovery)
+internal sealed class ClientLocator(EngineDriverOptions options, ClientHeads heads, PayloadDeliveryCursor blocks)
 {
     private CommonAncestorSearch? _search;
-    private ulong? _unstored;   // the last search needs this block
     private bool _isCheckedAgainstL1;
     private bool _hasTrustedHeads;   // a trusted source supplies the safe or finalized head
     private bool _isAheadSuspected;   // the client is ahead, or its blocks were just reorged out
@@ -15,48 +13,34 @@ internal sealed class ClientLocator(
     /// <summary>True while a search for the common ancestor is running.</summary>
     public bool IsSearching => _search is not null;
 
-    /// <summary>The height at which the query for the client's block failed, or null.</summary>
+    /// <summary>The highest block that the last search needed and that the client has pruned, or null.</summary>
     public ulong? UnavailableHeight { get; private set; }
 
     /// <summary>True if delivery can start at a head that the tip path accepts, without any query.</summary>
-    public bool CanSkip(NodeSyncTarget target)
-    {
-        // Blocks are resent from the store. A client above its top would wait for as long as the store accepts no writes.
-        bool mustResend = recovery.IsResending && heads.Known!.Unsafe.Number <= target.Top.Number;
-        return !IsSearching && !NeedsL1Check(target) && !mustResend;
-    }
+    public bool CanSkip(NodeSyncTarget target) => !IsSearching && !NeedsL1Check(target);
 
-    /// <summary>Returns the next step: the check against L1 if it is needed, then comparisons, or the backfill for one.</summary>
+    /// <summary>Returns the next step: the check against L1 if it is needed, then comparisons.</summary>
     public NodeStep Next(NodeSyncTarget target)
     {
         _hasTrustedHeads = target.Safe is not null || target.Finalized is not null;
         if (NeedsL1Check(target)) return new NodeStep.FindHeads(heads.Known!);
-        if (_unstored <= target.Top.Number) return new NodeStep.Fetch(_unstored.Value, target.Top.Number);
-        _search ??= SearchFrom(recovery.ResumeHeight(heads.Known!.Unsafe.Number));
-        return new NodeStep.Compare(_search.Next(target.Top.Number));
+        _search ??= new CommonAncestorSearch(heads.Known!.Unsafe, options.Genesis);
+        return _search.Next(target.Top.Number);
     }
 
     /// <summary>Records the highest block of the client that L1 supports.</summary>
     public void OnCheckedAgainstL1(BlockId supported)
     {
         _isCheckedAgainstL1 = true;
-        if (supported != heads.Known!.Unsafe) _search = SearchFrom(supported.Number);
+        if (supported != heads.Known!.Unsafe) _search = new CommonAncestorSearch(supported, options.Genesis);
     }
 
     /// <summary>Skips the check against L1, because the client has synced to a canonical block.</summary>
     public void SkipL1Check() => _isCheckedAgainstL1 = true;
 
-    public void OnCompared(NodeStepResult.Compared compared)
-    {
-        _search!.OnCompared(compared.Theirs, compared.Ours);
-        if (compared.Number <= UnavailableHeight) UnavailableHeight = null;
-    }
+    public void OnCompared(NodeStepResult.Compared compared) => _search!.OnCompared(compared.Theirs, compared.Ours);
 
-    public void OnUnavailable(NodeStepResult.BlockUnavailable unavailable)
-    {
-        _search!.OnUnavailable(unavailable.Ours);
-        UnavailableHeight = unavailable.Number;
-    }
+    public void OnUnavailable(NodeStepResult.BlockUnavailable unavailable) => _search!.OnUnavailable(unavailable.Number);
 
     /// <summary>If the search is over, starts delivery at the common ancestor.</summary>
     /// <returns>The reason that delivery cannot start; null if it has started or the search is unfinished.</returns>
@@ -64,27 +48,21 @@ internal sealed class ClientLocator(
     {
         if (_search is not { IsOver: true } search) return null;
         _search = null;
-        if (search.IsUnavailable) recovery.CancelResend();
-        _unstored = search.Unstored;
-        if (_unstored is not null) return null;
+        UnavailableHeight = search.UnavailableHeight;
+        if (UnavailableHeight is { } pruned) return DescribePruned(search, pruned, status);
         if (search.Found is not { } ancestor) return DescribeFailure(search);
-        if (search.IsAhead && heads.Relation != HeadRelation.Left) return DescribeAhead(ancestor, status);
+        if (search.IsAhead && heads.Relation != HeadRelation.Left) return DescribeAhead(ancestor.Number, status);
         _isAheadSuspected = false;
         blocks.Begin(search, heads.Known!.Unsafe.Number);
         return blocks.IsFork && !_hasTrustedHeads ? ProtectFinalized(ancestor) : null;
     }
 
     /// <summary>Abandons the search.</summary>
-    public void Reset()
-    {
-        _search = null;
-        _unstored = null;
-    }
+    public void Reset() => _search = null;
 
     private static RetryStatus DescribeFailure(CommonAncestorSearch search)
     {
         if (search.HasLost) return new RetryStatus(NodeState.Starting, "The client has just lost blocks.");
-        if (search.IsUnavailable) return new RetryStatus(NodeState.Waiting, "Block queries to the client fail.");
         const string Text = "The client shares no block with this chain. Check whether it has another genesis.";
         return new RetryStatus(NodeState.Stopped, Text, NodeDriver.BackoffMax);
     }
@@ -92,12 +70,20 @@ internal sealed class ClientLocator(
     private bool NeedsL1Check(NodeSyncTarget target) =>
         options.ChecksHeads && !_isCheckedAgainstL1 && target is { Safe: null, Finalized: null };
 
-    private RetryStatus DescribeAhead(BlockId top, NodeStatus status)
+    private RetryStatus DescribePruned(CommonAncestorSearch search, ulong height, NodeStatus status)
+    {
+        if (!search.IsFork && heads.Relation != HeadRelation.Left) return DescribeAhead(height, status);
+        string text = $"The client is on another branch, which begins in the blocks that it has pruned (up to {height}). "
+            + "Restore it from a snapshot.";
+        return new RetryStatus(NodeState.Stopped, text, RetryStatus.RepairDelay);
+    }
+
+    private RetryStatus DescribeAhead(ulong top, NodeStatus status)
     {
         // The chain reached the client's head a moment ago. If it has reorged since, the next poll shows that.
         _isAheadSuspected = heads.Relation != HeadRelation.Unknown && !_isAheadSuspected;
         if (_isAheadSuspected) return RetryStatus.ForChain(status.State, status.Text, RetryStatus.ShortDelay);
-        string text = $"The client is at block {heads.Known!.Unsafe.Number}, ahead of OpSync at {top.Number}.";
+        string text = $"The client is at block {heads.Known!.Unsafe.Number}, ahead of OpSync at {top}.";
         return RetryStatus.ForChain(NodeState.Ahead, text, RetryStatus.UsualDelay);
     }
 
@@ -115,7 +101,4 @@ internal sealed class ClientLocator(
             + "Configure a trusted source (chains[].source) to decide which branch is canonical.";
         return new RetryStatus(NodeState.Stopped, text, RetryStatus.UsualDelay);
     }
-
-    private CommonAncestorSearch SearchFrom(ulong height) =>
-        new(height, options.Genesis, recovery.ExtraRewindDepth, floor: heads.CanonicalFinalized?.Number ?? 0);
 }

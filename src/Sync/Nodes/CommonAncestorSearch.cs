@@ -8,23 +8,18 @@ namespace OpSync.Sync.Nodes;
 /// node    ......=====|-----x    x: its newest block; from there down in steps of 1, 2, 4 ... to one that both have,
 /// stored  ===========|------    |: and between the last two by halving the distance
 /// </code>
-/// A block counts as shared if it is not stored here or the node cannot report it: many clients prune old blocks. The next
-/// payload shows whether that assumption was right.
+/// A block counts as shared if it is not stored here. The parent hash of the next stored block shows whether that was right.
+/// A height at which the node's block is unavailable only limits the search from below.
 /// </remarks>
-/// <param name="newest">Height of the node's newest block.</param>
+/// <param name="newest">The node's newest block.</param>
 /// <param name="genesis">Height of the first block of the chain.</param>
-/// <param name="deeper">
-/// If the node cannot report the common ancestor, the search ends this many blocks below the highest candidate.
-/// </param>
-/// <param name="floor">The lowest height that such a guess may have.</param>
-internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong deeper = 0, ulong floor = 0)
+internal sealed class CommonAncestorSearch(BlockId newest, ulong genesis)
 {
-    private BlockId? _low;
+    private ulong? _low;          // the common ancestor is searched from this height up
+    private BlockId? _shared;     // the block at that height; null if it was unavailable
+    private BlockId? _diverged;   // the node's lowest block that is known to differ
     private ulong? _nextHeight;
-    private ulong? _high;
     private ulong _step = 1;
-    private bool _isLowering;   // the highest candidate is known, and the search continues for a lower guess
-
 
     /// <summary>True once the search has finished.</summary>
     public bool IsOver { get; private set; }
@@ -37,27 +32,25 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     /// <summary>True if the node no longer has a block at a height that it had before, which means it was rewound.</summary>
     public bool HasLost { get; private set; }
 
-    /// <summary>True if the node cannot report its blocks.</summary>
-    public bool IsUnavailable { get; private set; }
-
-    /// <summary>The height at which the search ended because neither side has the block; null if it did not.</summary>
-    public ulong? Unstored { get; private set; }
+    /// <summary>The height at which the search ended because the node's block is unavailable; null if it did not.</summary>
+    public ulong? UnavailableHeight { get; private set; }
 
     /// <summary>True if the node is ahead of the stored chain on the same branch.</summary>
-    public bool IsAhead => Found is { } found && _high is null && found.Number < newest;
+    public bool IsAhead => Found is { } found && !IsFork && found.Number < newest.Number;
 
     /// <summary>True if the node diverges from the stored chain above the common ancestor.</summary>
-    public bool IsFork => _high is not null;
+    public bool IsFork => _diverged is not null;
 
-    /// <summary>True if the result was not verified on both sides.</summary>
+    /// <summary>True if the result is not stored here, and therefore unverified.</summary>
     public bool IsAssumed { get; private set; }
 
-    /// <summary>True if the result is a guess, because the node cannot report the blocks where the branches diverge.</summary>
-    public bool IsBlind { get; private set; }
-
-    /// <summary>Height to compare next.</summary>
+    /// <summary>Returns the next comparison.</summary>
     /// <param name="top">Height of the highest stored block.</param>
-    public ulong Next(ulong top) => _nextHeight ??= Math.Min(newest, top);
+    public NodeStep.Compare Next(ulong top)
+    {
+        _nextHeight ??= Math.Min(newest.Number, top);
+        return new NodeStep.Compare(_nextHeight.Value) { Descendant = _diverged ?? newest };
+    }
 
     /// <summary>Records the node's block and the stored block at that height.</summary>
     public void OnCompared(BlockId? theirs, BlockId? ours)
@@ -66,71 +59,57 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
         {
             HasLost = true;
             IsOver = true;
-            return;
         }
-
-        if (ours is null || ours == block) OnMatch(block, isAssumed: ours is null, isBlind: false);
-        else OnMismatch(block.Number);
-    }
-
-    /// <summary>Records that the node cannot report its block at that height.</summary>
-    public void OnUnavailable(BlockId? ours)
-    {
-        if (ours is { } block && block.Number < newest)
+        else if (ours is null || ours == block)
         {
-            OnMatch(block, isAssumed: true, isBlind: true);
+            IsAssumed = ours is null;
+            _shared = block;
+            Bisect(block.Number);
         }
         else
         {
-            if (_nextHeight < newest) Unstored = _nextHeight;
-            IsUnavailable = true;
-            IsOver = true;
+            OnMismatch(block);
         }
     }
 
-    private void OnMatch(BlockId block, bool isAssumed, bool isBlind)
+    /// <summary>Records that the node's block at that height is unavailable.</summary>
+    public void OnUnavailable(ulong height)
     {
-        _low = block;
-        IsAssumed = isAssumed;
-        IsBlind = isBlind || _isLowering;
-        if (_isLowering) End(block);
-        else if (_high is { } high) Bisect(block, high);
-        else OnHighestCandidate(block);
-    }
-
-    private void OnMismatch(ulong at)
-    {
-        _high = at;
-        _isLowering = false;
-        if (_low is { } low && low.Number < at)
+        _shared = null;
+        if (_diverged?.Number > height + 1)
         {
-            Bisect(low, at);
+            Bisect(height);
             return;
         }
 
+        UnavailableHeight = height;
+        IsOver = true;
+    }
+
+    private void OnMismatch(BlockId block)
+    {
+        _diverged = block;
+        ulong at = block.Number;
+        if (_low is { } low && low < at)
+        {
+            Bisect(low);
+            return;
+        }
+
+        _low = null;
         IsOver = at <= genesis;
         _nextHeight = at - Math.Min(_step, at - Math.Min(at, genesis));
         _step *= 2;
     }
 
-    private void Bisect(BlockId low, ulong high)
+    private void Bisect(ulong low)
     {
-        if (high - low.Number == 1) OnHighestCandidate(low);
-        else _nextHeight = low.Number + ((high - low.Number) / 2);
-    }
+        _low = low;
+        ulong distance = _diverged?.Number - low ?? 1;
 
-    private void OnHighestCandidate(BlockId candidate)
-    {
-        ulong reachable = candidate.Number - Math.Min(deeper, candidate.Number);
-        ulong guess = Math.Max(reachable, Math.Max(genesis, floor));
-        _isLowering = IsBlind && guess < candidate.Number;
-        if (_isLowering) _nextHeight = guess;
-        else End(candidate);
-    }
-
-    private void End(BlockId found)
-    {
-        Found = found;
-        IsOver = true;
+        // At a distance of 1, an unavailable height is compared again: its child may be stored, and then names it as its parent.
+        _nextHeight = low + (distance / 2);
+        Found = distance == 1 ? _shared : null;
+        IsOver = Found is not null;
     }
 }

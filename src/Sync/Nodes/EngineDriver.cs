@@ -18,12 +18,13 @@ namespace OpSync.Sync.Nodes;
 /// EL sync     the client uses its own peers   the tip: Push, UpdateForkchoice          ElSyncTracker
 /// Extending   a signed child is in memory     Push of 1, UpdateForkchoice; no store    TipFollower
 /// Locating    its position is unknown         FindHeads, Compare                       ClientLocator
-/// Delivering  it lacks stored blocks          Push of up to 32, UpdateForkchoice       PayloadDeliveryCursor
-///             it lacks safe or finalized      Confirm, UpdateForkchoice                ClientHeads
+/// Delivering  it lacks stored blocks          Push of up to 32, then as below          PayloadDeliveryCursor
+///             it lacks a head or a tag        Confirm for new tags, UpdateForkchoice   ClientHeads
 /// Idle        nothing can be sent             GetHeads, about every 10 s               HeadPollSchedule
 /// </code>
 /// The state is not stored: <see cref="SelectStep"/> uses the first row that applies. An INVALID response is handled by <see
-/// cref="RejectedBlockRetry"/>, and an unexpected SYNCING by <see cref="StuckClientRecovery"/>.
+/// cref="RejectedBlockRetry"/> or <see cref="DatabaseFaultDetector"/>, and an unexpected SYNCING by <see
+/// cref="StuckClientRecovery"/>.
 /// </remarks>
 public sealed class EngineDriver : NodeDriver
 {
@@ -32,6 +33,7 @@ public sealed class EngineDriver : NodeDriver
 
     private readonly ClientHeads _heads = new();
     private readonly RejectedBlockRetry _rejection = new();
+    private readonly DatabaseFaultDetector _databaseFaults = new();
     private readonly PayloadDeliveryCursor _blocks;
     private readonly DriverFailover _failover;
     private readonly HeadPollSchedule _polls;
@@ -49,7 +51,7 @@ public sealed class EngineDriver : NodeDriver
         _polls = new HeadPollSchedule(options, _failover, _blocks);
         _elSync = new ElSyncTracker(options);
         _recovery = new StuckClientRecovery(_blocks, options.Genesis);
-        _locator = new ClientLocator(options, _heads, _blocks, _recovery);
+        _locator = new ClientLocator(options, _heads, _blocks);
         _tip = new TipFollower(options.Tip, _heads, _blocks);
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
@@ -150,7 +152,8 @@ public sealed class EngineDriver : NodeDriver
 
         _isFarBehind = _tip.Newest(target.Top).Number >= delivered.Number + EngineDriverOptions.ForkchoiceInterval;
         _isAboveStore = isOnTipPath && delivered.Number >= target.Top.Number;
-        if (isOnTipPath && _tip.Next(WithheldSiblings(now)) is { } extension) return extension;
+        NodeStep? fromMemory = isOnTipPath ? _tip.NextOverdueTagUpdate(target, now) ?? _tip.Next(WithheldSiblings(now)) : null;
+        if (fromMemory is not null) return fromMemory;
         if (_blocks.Next(target.Top, Withheld(now)?.Number) is { } storedBlocks) return storedBlocks;
         NodeStep? update = isOnTipPath ? _tip.NextTagUpdate(target, now) : _heads.Next(_blocks, target, now);
         return update ?? Idle(delivered, target.Top, now);
@@ -177,6 +180,7 @@ public sealed class EngineDriver : NodeDriver
             false => "The client's own op-node drives it. OpSync takes over if its head stalls.",
             null => "Another driver, usually its op-node, advances this client. OpSync takes over if its head stalls.",
         };
+        if (!_failover.IsActive) _heads.OnStandby();
         if (_failover.IsStandby) SetStatus(NodeState.Standby, standbyText, now);
         else if (heads.Progress is not null) SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
         else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
@@ -234,15 +238,13 @@ public sealed class EngineDriver : NodeDriver
                 break;
             case NodeStepResult.Compared compared: OnRejectionRechecked(compared.Ours); break;
             case NodeStepResult.BlockUnavailable unavailable: OnRejectionRechecked(unavailable.Ours); break;
-            case NodeStepResult.Confirmed confirmed: _heads.OnConfirmation(confirmed.Theirs, now); break;
-            case NodeStepResult.Unconfirmed: _heads.Assume(); break;
+            case NodeStepResult.Confirmed confirmed: _heads.OnConfirmed(confirmed.Tags); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
             case NodeStepResult.Resent resent: OnResent(resent.Response, now); break;
             case NodeStepResult.ForkchoiceUpdated updated: OnForkchoiceUpdated(updated.Response, now); break;
             case NodeStepResult.Outdated: OnOutdated(now); break;
             case NodeStepResult.BackfillRequested backfill:
                 if (Refused is null) _elSync.OnBackfillNeeded();
-                _recovery.RestartGuesses();
                 Restart(RetryStatus.ForChain(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
                 break;
             case NodeStepResult.Failed { IsStoreFault: true } failed: OnStoreFault(failed.Response.Text, now); break;
@@ -328,7 +330,6 @@ public sealed class EngineDriver : NodeDriver
     private void OnStoreFault(string text, Instant now)
     {
         _failover.OnStepAbandoned();
-        _recovery.CancelResend();
         if (Refused is not null && Withheld(now) is null) _rejection.Postpone(now);
         if (_tip.IsFollowing && !_isFarBehind)
         {
@@ -343,6 +344,7 @@ public sealed class EngineDriver : NodeDriver
     private void OnPushed(NodeStepResult.Pushed pushed, Instant now)
     {
         if (pushed.Last?.Number >= Refused?.Number) Refused = null;
+        if (pushed.Last is { } accepted) _databaseFaults.OnAccepted(accepted);
         if (_elSync.IsOn)
         {
             OnPushedInElSync(pushed, now);
@@ -393,7 +395,7 @@ public sealed class EngineDriver : NodeDriver
         {
             Fail(response, at, now);
         }
-        else if (TryDeferToElSync(now) || _recovery.TryDeeper())
+        else if (TryDeferToElSync(now))
         {
             Reset();
         }
@@ -426,7 +428,7 @@ public sealed class EngineDriver : NodeDriver
         {
             _elSync.OnForkchoiceUpdated();
         }
-        else if (TryDeferToElSync(now) || _recovery.TryDeeper())
+        else if (TryDeferToElSync(now))
         {
             Reset();
         }
@@ -458,14 +460,19 @@ public sealed class EngineDriver : NodeDriver
     {
         if (!_isAboveStore && _elSync.TryBegin(now)) return true;
         if (_heads.Known?.Progress is null) return false;
-        _recovery.TryDeeper();
         BackOff(NodeState.Syncing, _elSync.Describe(now), now, ElSyncTracker.ResendInterval);
         return true;
     }
 
     private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
     {
-        if (response.Status == NodeStatusCode.Invalid && at is { } rejected)
+        if (ExplainDatabaseFault(response, at) is { } cause)
+        {
+            if (at == Refused) Refused = null;
+            _elSync.OnRejected(now + RetryStatus.RepairDelay);
+            Restart(new RetryStatus(NodeState.Stopped, cause, RetryStatus.RepairDelay), now);
+        }
+        else if (response.Status == NodeStatusCode.Invalid && at is { } rejected)
         {
             OnInvalid(rejected, response.Text, now);
         }
@@ -480,6 +487,14 @@ public sealed class EngineDriver : NodeDriver
             (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.Engine, response, at);
             Restart(new RetryStatus(state, text, response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null), now);
         }
+    }
+
+    private string? ExplainDatabaseFault(NodeRpcResponse response, BlockId? at)
+    {
+        // A known rejection holds finality, so only its actual cause can clear it.
+        if (at == Refused && DatabaseFaultDetector.IsCachedRejection(response)) return null;
+        ulong? depth = _blocks.IsReorging ? Head?.Number - _blocks.CommonAncestor?.Number : null;
+        return _databaseFaults.Explain(response, at, Client == ClientName.Reth && depth >= DatabaseFaultDetector.StatesMin);
     }
 
     private void OnInvalid(BlockId rejected, string reason, Instant now)

@@ -51,6 +51,9 @@ public enum NodeStatusCode
     /// <summary>The node does not have the block. An error or a pruned height does not imply this.</summary>
     Lacking,
 
+    /// <summary>The node cannot report the block, because it has pruned it or its state.</summary>
+    Pruned,
+
     /// <summary>The call failed for another reason.</summary>
     Failed,
 }

@@ -24,10 +24,19 @@ public abstract record NodeStep
     public sealed record GetLatest : NodeStep;
 
     /// <summary>Compare the node's block at a height with the stored block.</summary>
-    public sealed record Compare(ulong Number) : NodeStep;
+    public sealed record Compare(ulong Number) : NodeStep
+    {
+        /// <summary>A block of the node at or above that height. Its stored ancestors stand in for pruned blocks.</summary>
+        public BlockId? Descendant { get; init; }
+    }
 
-    /// <summary>Query the node's block at a height below its head. The result is valid only if the head is unchanged.</summary>
-    public sealed record Confirm(BlockId Head, ulong Number) : NodeStep;
+    /// <summary>Find the highest safe and finalized blocks of the target that parent hashes link to a head.</summary>
+    /// <param name="Head">The head of the next forkchoice update.</param>
+    public sealed record Confirm(BlockId Head, NodeSyncTarget Target) : NodeStep
+    {
+        /// <summary>The client's current head, if it is <see cref="Head"/> or one of its ancestors.</summary>
+        public BlockId? ClientHead { get; init; }
+    }
 
     /// <summary>Send stored blocks in ascending order until one is not accepted.</summary>
     /// <param name="Parent">The block to which the first one must attach; null if the node need not have its parent.</param>

@@ -6,6 +6,9 @@ namespace OpSync.Sync.Nodes;
 /// <summary>Executes a step for a node, and checks what is sent and received against the stored chain.</summary>
 public sealed class NodeStepExecutor(INodeStore store)
 {
+    /// <summary>Maximum number of non-canonical blocks that one comparison reads from the store.</summary>
+    private const int BranchReadsMax = 2_048;
+
     /// <summary>Returns the sync target, with the safe and finalized heads only if the store confirms their rank.</summary>
     public async Task<NodeSyncTarget> FindTipAsync(BlockId top, BlockId? safe, BlockId? finalized) => new(
         top, await ConfirmRankAsync(safe, TrustRank.Safe), await ConfirmRankAsync(finalized, TrustRank.Finalized));
@@ -17,8 +20,8 @@ public sealed class NodeStepExecutor(INodeStore store)
         NodeSyncTarget target = tip.At(new BlockId(height, entry.Hash), entry.Rank);
 
         // A safe head above a gap may be on another branch than the blocks that were marked safe before it.
-        return entry.Rank == TrustRank.Safe && tip.Safe is { } safe && safe.Number > height
-            && await store.FindRunEndAsync(height) < safe.Number ? target with { Safe = null } : target;
+        bool needsLink = target.Safe == target.Top && target.Finalized != target.Top && tip.Safe?.Number > height;
+        return needsLink && await store.FindRunEndAsync(height) < tip.Safe?.Number ? target with { Safe = null } : target;
     }
 
     /// <param name="step">A step that needs only the node and the store.</param>
@@ -45,7 +48,7 @@ public sealed class NodeStepExecutor(INodeStore store)
     {
         NodeStep.GetHeads => GetHeadsAsync(step.Store, node),
         NodeStep.GetLatest => GetLatestAsync(node),
-        NodeStep.Compare compare => CompareAsync(compare.Number, node),
+        NodeStep.Compare compare => CompareAsync(compare, node),
         NodeStep.Confirm confirm => ConfirmAsync(confirm, node),
         NodeStep.Push push => PushAsync(push, node),
         NodeStep.Resend resend => ResendAsync(resend, node),
@@ -78,16 +81,14 @@ public sealed class NodeStepExecutor(INodeStore store)
 
     private async Task<NodeStepResult> RelateAsync(NodeHeads heads)
     {
-        (HeadRelation relation, TrustRank? rank) = await GetRelationAsync(heads.Unsafe);
-        ulong? runEnd = rank == TrustRank.Safe ? await store.FindRunEndAsync(heads.Unsafe.Number) : null;
-        HeadRelation? ofFinalized = heads.Finalized is { } finalized ? (await GetRelationAsync(finalized)).Relation : null;
-        return new NodeStepResult.HeadsReported(heads, relation)
+        return new NodeStepResult.HeadsReported(heads, await GetRelationAsync(heads.Unsafe))
         {
-            Rank = rank,
-            RunEnd = runEnd,
-            IsFinalizedCanonical = ofFinalized == HeadRelation.Canonical,
-            IsFinalizedReorgedOut = ofFinalized is HeadRelation.Replaced or HeadRelation.Left,
+            IsSafeReorgedOut = await IsReorgedOutAsync(heads.Safe),
+            IsFinalizedReorgedOut = await IsReorgedOutAsync(heads.Finalized),
         };
+
+        async ValueTask<bool> IsReorgedOutAsync(BlockId? tag) =>
+            tag is { } block && await GetRelationAsync(block) is HeadRelation.Replaced or HeadRelation.Left;
     }
 
     private async Task<NodeStepResult> ResendAsync(NodeStep.Resend resend, INodeCalls node)
@@ -96,23 +97,88 @@ public sealed class NodeStepExecutor(INodeStore store)
         return new NodeStepResult.Resent(resend.Block, block is null ? null : await node.PushAsync(block.Value, null));
     }
 
-    private async Task<NodeStepResult> CompareAsync(ulong number, INodeCalls node)
+    private async Task<NodeStepResult> CompareAsync(NodeStep.Compare compare, INodeCalls node)
     {
+        ulong number = compare.Number;
         BlockId? ours = await FindAsync(number) is { } entry ? new BlockId(number, entry.Hash) : null;
         (BlockId? theirs, NodeRpcResponse? error) = await node.BlockAsync(number);
-        if (error is { Status: NodeStatusCode.Unreachable or NodeStatusCode.Timeout }) return new NodeStepResult.Failed(error);
-        bool isReported = error is null or { Status: NodeStatusCode.Lacking };
-        return isReported ? new NodeStepResult.Compared(number, theirs, ours) : new NodeStepResult.BlockUnavailable(number, ours);
+        if (error is null or { Status: NodeStatusCode.Lacking }) return new NodeStepResult.Compared(number, theirs, ours);
+        if (error.Status is not (NodeStatusCode.Pruned or NodeStatusCode.NoMethod)) return new NodeStepResult.Failed(error);
+
+        theirs = compare.Descendant is { } descendant ? await FindAncestorAsync(descendant, number, ours) : null;
+        if (theirs is null) return new NodeStepResult.BlockUnavailable(number, ours);
+        return new NodeStepResult.Compared(number, theirs, ours);
     }
 
-    private static async Task<NodeStepResult> ConfirmAsync(NodeStep.Confirm confirm, INodeCalls node)
+    /// <summary>Follows stored parent hashes from a block down to a height. Returns null if a link is missing.</summary>
+    /// <param name="canonical">The canonical block of that height, or null.</param>
+    private async Task<BlockId?> FindAncestorAsync(BlockId block, ulong number, BlockId? canonical)
     {
-        (BlockId? theirs, NodeRpcResponse? fault) = await node.BlockAsync(confirm.Number);
-        (BlockId? head, NodeRpcResponse? error) = await node.BlockAsync(null);
-        if (error is not null) return new NodeStepResult.Failed(error);
-        if (head != confirm.Head) return new NodeStepResult.Outdated();
-        return fault is null or { Status: NodeStatusCode.Lacking }
-            ? new NodeStepResult.Confirmed(theirs) : new NodeStepResult.Unconfirmed();
+        for (int reads = 0; block.Number > number; reads++)
+        {
+            if (await ConfirmRankAsync(block, TrustRank.Signed) is not null)
+            {
+                return canonical is not null && await AreLinkedAsync(number, block.Number) ? canonical : null;
+            }
+
+            if (reads == BranchReadsMax || await store.GetAsync(block) is not { } stored) return null;
+            block = new BlockId(block.Number - 1, stored.ParentHash);
+        }
+
+        return block;
+    }
+
+    /// <summary>A fault of the store leaves the tags unconfirmed, so that it does not delay the client's head.</summary>
+    private async Task<NodeStepResult> ConfirmAsync(NodeStep.Confirm confirm, INodeCalls node)
+    {
+        try
+        {
+            return await LinkTagsAsync(confirm, await LowerTagsAsync(confirm.Target, confirm.Head), node);
+        }
+        catch (IOException)
+        {
+            return new NodeStepResult.Confirmed(default);
+        }
+    }
+
+    /// <summary>Replaces each tag above a head with that head, if the store has the head with the tag's rank.</summary>
+    private async Task<HeadTags> LowerTagsAsync(NodeSyncTarget target, BlockId head)
+    {
+        bool isAboveTags = !(target.Safe?.Number >= head.Number || target.Finalized?.Number >= head.Number);
+        NodeSyncTarget? ranked = isAboveTags ? null : await FindTipAsync(target, head.Number);
+        NodeSyncTarget lowered = ranked?.Top == head ? ranked.Value : target.At(head, TrustRank.None);
+
+        // If the safe head is out of reach, the finalized block is the highest one that is known to be safe.
+        return new HeadTags(target.Safe is null ? null : lowered.Safe ?? lowered.Finalized, lowered.Finalized);
+    }
+
+    /// <summary>Checks that the head descends from the higher tag. Fork choice has linked the two tags to each other.</summary>
+    private async Task<NodeStepResult> LinkTagsAsync(NodeStep.Confirm confirm, HeadTags tags, INodeCalls node)
+    {
+        if ((tags.Safe ?? tags.Finalized) is not { } tag) return new NodeStepResult.Confirmed(default);
+        if (tag.Number <= confirm.ClientHead?.Number)
+        {
+            // The client also knows the links across a gap in the store. Its response counts only if its head is unchanged.
+            (BlockId? theirs, NodeRpcResponse? fault) = await node.BlockAsync(tag.Number);
+            (BlockId? latest, NodeRpcResponse? error) = await node.BlockAsync(null);
+            if (error is not null) return new NodeStepResult.Failed(error);
+            if (latest != confirm.ClientHead) return new NodeStepResult.Outdated();
+            bool isReported = fault is null or { Status: NodeStatusCode.Lacking };
+            if (isReported) return new NodeStepResult.Confirmed(theirs == tag ? tags : default);
+        }
+
+        // The tip path has linked a head above the store to the top of the store.
+        ulong storedHead = Math.Min(confirm.Head.Number, confirm.Target.Top.Number);
+        bool isLinked = tag == confirm.Head || (tag.Number <= storedHead && await AreLinkedAsync(tag.Number, storedHead));
+        return new NodeStepResult.Confirmed(isLinked ? tags : default);
+    }
+
+    /// <summary>True if the canonical chain has no gap between two heights, of which the lower one is canonical.</summary>
+    private async ValueTask<bool> AreLinkedAsync(ulong lower, ulong upper)
+    {
+        // Genesis is not stored, so no run contains it.
+        ulong first = Math.Max(lower, store.Genesis.Number + 1);
+        return upper <= first || await store.FindRunEndAsync(first) >= upper;
     }
 
     /// <summary>Sends blocks one at a time, each after the previous one was accepted.</summary>
@@ -168,16 +234,16 @@ public sealed class NodeStepExecutor(INodeStore store)
 
         // A client's own tag is never sent back once it is above the new head or known to be on another branch.
         async ValueTask<BlockId?> KeepAsync(BlockId? own) => own is { } block && block.Number <= forkchoice.Head.Number
-            && (await GetRelationAsync(block)).Relation is HeadRelation.Canonical or HeadRelation.Unknown ? own : null;
+            && await GetRelationAsync(block) is HeadRelation.Canonical or HeadRelation.Unknown ? own : null;
     }
 
-    /// <summary>Returns the relation of a node's block to the stored chain, and its rank if it is canonical.</summary>
-    private async ValueTask<(HeadRelation Relation, TrustRank? Rank)> GetRelationAsync(BlockId block)
+    /// <summary>Returns the relation of a node's block to the stored chain.</summary>
+    private async ValueTask<HeadRelation> GetRelationAsync(BlockId block)
     {
-        if (block == store.Genesis) return (HeadRelation.Canonical, null);
+        if (block == store.Genesis) return HeadRelation.Canonical;
         if (await store.FindAsync(block.Number) is { Rank: >= TrustRank.Signed } existing)
-            return existing.Hash == block.Hash ? (HeadRelation.Canonical, existing.Rank) : (HeadRelation.Replaced, null);
-        return (await store.GetAsync(block) is null ? HeadRelation.Unknown : HeadRelation.Left, null);
+            return existing.Hash == block.Hash ? HeadRelation.Canonical : HeadRelation.Replaced;
+        return await store.GetAsync(block) is null ? HeadRelation.Unknown : HeadRelation.Left;
     }
 
     /// <summary>Returns the block if it is canonical with at least the given rank; otherwise null.</summary>

@@ -19,14 +19,8 @@ public abstract record NodeStepResult
     /// <param name="Relation">Relation of its head to the stored chain.</param>
     public sealed record HeadsReported(NodeHeads Heads, HeadRelation Relation) : NodeStepResult
     {
-        /// <summary>Trust rank of the node's head in the store; null if the head is not canonical.</summary>
-        public TrustRank? Rank { get; init; }
-
-        /// <summary>Last height of the contiguous run that contains the node's head; null unless its rank is safe.</summary>
-        public ulong? RunEnd { get; init; }
-
-        /// <summary>True if the node's finalized block is known to be canonical.</summary>
-        public bool IsFinalizedCanonical { get; init; }
+        /// <summary>True if the node's safe block is known to be non-canonical.</summary>
+        public bool IsSafeReorgedOut { get; init; }
 
         /// <summary>True if the node's finalized block is known to be non-canonical.</summary>
         public bool IsFinalizedReorgedOut { get; init; }
@@ -48,16 +42,11 @@ public abstract record NodeStepResult
     /// <summary>The node's block and the stored block at a height; each is null if absent.</summary>
     public sealed record Compared(ulong Number, BlockId? Theirs, BlockId? Ours) : NodeStepResult;
 
-    /// <summary>
-    /// The node cannot report its block at a height, because it is pruned or the call failed. That does not mean it has none.
-    /// </summary>
+    /// <summary>The node cannot report its block at a height, and a retry would not help. It may still have one.</summary>
     public sealed record BlockUnavailable(ulong Number, BlockId? Ours) : NodeStepResult;
 
-    /// <summary>The node's block at a height below its head; null if absent.</summary>
-    public sealed record Confirmed(BlockId? Theirs) : NodeStepResult;
-
-    /// <summary>The node cannot report its block at the height to confirm.</summary>
-    public sealed record Unconfirmed : NodeStepResult;
+    /// <summary>The tags that are linked to the head; each is null if there is none, or if the link is unknown.</summary>
+    public sealed record Confirmed(HeadTags Tags) : NodeStepResult;
 
     /// <summary>Payloads were sent.</summary>
     /// <param name="Last">The highest accepted block; null if there is none.</param>

@@ -19,7 +19,7 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
     private static readonly TimeSpan ResetDelay = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    private CommonAncestorSearch _common = new(orphaned.Number, genesis);
+    private CommonAncestorSearch _common = new(orphaned, genesis);
     private Instant? _sentAt;
 
     /// <summary>The head that was reorged out.</summary>
@@ -45,13 +45,13 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
             }
 
             // The chain may have reorged again.
-            _common = new CommonAncestorSearch(orphaned.Number, genesis);
+            _common = new CommonAncestorSearch(orphaned, genesis);
             _sentAt = null;
         }
 
         // The common ancestor was reorged out too.
-        if (_common.Found?.Number > top.Number) _common = new CommonAncestorSearch(orphaned.Number, genesis);
-        if (!_common.IsOver) return new NodeStep.Compare(_common.Next(top.Number));
+        if (_common.Found?.Number > top.Number) _common = new CommonAncestorSearch(orphaned, genesis);
+        if (!_common.IsOver) return _common.Next(top.Number);
 
         // If the node cannot report its blocks, assume that its safe block is shared.
         BlockId? shared = _common.IsAssumed ? Safe ?? _common.Found : _common.Found ?? Safe;
@@ -66,7 +66,7 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
     public void OnReply(NodeStepResult.Compared both) => _common.OnCompared(both.Theirs, both.Ours);
 
     /// <summary>Records that the node cannot report its block at a height.</summary>
-    public void OnReply(NodeStepResult.BlockUnavailable unavailable) => _common.OnUnavailable(unavailable.Ours);
+    public void OnReply(NodeStepResult.BlockUnavailable unavailable) => _common.OnUnavailable(unavailable.Number);
 
     private NodeStep? Wait(Instant now)
     {

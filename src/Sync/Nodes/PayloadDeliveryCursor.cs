@@ -7,28 +7,13 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
 {
     private ulong _known;        // the client already had the blocks up to this height
     private bool _isAssumed;     // the common ancestor is unverified
-    private bool _isBlind;       // the client cannot report the blocks where the branches diverge
-    private bool _isConfirmed;   // the client has accepted a child of the common ancestor
-    private int _first;          // blocks of a new branch to send before the first forkchoice update
-    private bool _isOnStoredBranch;        // the client's head is on the stored branch
+    private bool _isOnStoredBranch;   // the client's head is on the stored branch
     private BlockId? _brokenAt;  // the last block that was not the parent of the next stored one
     private ulong? _missing;     // the lowest block that the client needs and that is not stored
     private TimeSpan _executionTime;   // of the blocks since the last forkchoice update
 
     /// <summary>The highest stored block that the client has; null if unknown.</summary>
     public BlockId? Delivered { get; private set; }
-
-    /// <summary>True if the client has diverged at a height that it cannot report, so the common ancestor is a guess.</summary>
-    public bool IsAncestorGuessed => _isBlind && IsFork;
-
-    /// <summary>True if the common ancestor is a guess, and the client has not yet accepted a block on top of it.</summary>
-    public bool IsAncestorUnproven => MayBeResending && !_isConfirmed;
-
-    /// <summary>
-    /// True if the delivered blocks may be the client's own, because the common ancestor is a guess. A forkchoice update to one
-    /// of them would rewind op-geth.
-    /// </summary>
-    public bool MayBeResending => IsAncestorGuessed && IsReorging;
 
     /// <summary>The common ancestor of the client's chain and the stored chain at the last comparison.</summary>
     public BlockId? CommonAncestor { get; private set; }
@@ -58,7 +43,8 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     public bool IsForkchoiceDue => NeedsForkchoice || SinceForkchoice >= BatchMax
         || (!IsReorging && _executionTime >= EngineDriverOptions.ForkchoiceDelayMax);
 
-    private int BatchMax => IsReorging ? _first : EngineDriverOptions.ForkchoiceInterval;
+    /// <summary>A client executes side-branch blocks many times slower, so it switches after the first one.</summary>
+    private int BatchMax => IsReorging ? 1 : EngineDriverOptions.ForkchoiceInterval;
 
     /// <summary>Starts delivery at the common ancestor.</summary>
     /// <param name="common">The search that found it.</param>
@@ -70,14 +56,8 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         CommonAncestor = found;
         IsFork = common.IsFork || common.IsAhead;
         _isAssumed = common.IsAssumed;
-        _isBlind = common.IsBlind;
-        _isConfirmed = false;
         _known = IsFork ? found.Number : newest;
         _isOnStoredBranch = false;
-
-        // A client executes side-branch blocks many times slower, so it switches after the first one. If the common ancestor is
-        // unverified, the first blocks may be its own, so send up to one block above its head.
-        _first = _isBlind && newest > found.Number ? (int)Math.Min(newest - found.Number + 1, int.MaxValue) : 1;
     }
 
     /// <summary>Starts delivery at the client's head, after execution-layer sync or on the tip path.</summary>
@@ -95,12 +75,11 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <param name="refused">Height of a block that the client rejected, or null.</param>
     public NodeStep? Next(BlockId top, ulong? refused)
     {
-        bool canBackfill = SinceForkchoice == 0 || MayBeResending;
-        if (_missing is { } missing) return canBackfill ? new NodeStep.Fetch(missing, top.Number) : null;
+        if (_missing is { } missing) return SinceForkchoice == 0 ? new NodeStep.Fetch(missing, top.Number) : null;
 
         if (IsForkchoiceDue) return null;
         BlockId delivered = Delivered!.Value;
-        int count = Math.Min(BatchMax - SinceForkchoice, EngineDriverOptions.ForkchoiceInterval);
+        int count = BatchMax - SinceForkchoice;
         ulong last = Math.Min(top.Number, delivered.Number + (ulong)count);
         if (refused > delivered.Number) last = Math.Min(last, refused.Value - 1);
         return last > delivered.Number ? new NodeStep.Push(delivered.Number + 1, last, delivered.Hash) : null;
@@ -111,12 +90,8 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     public bool OnPushed(NodeStepResult.Pushed pushed)
     {
         if (pushed.End == PushStopReason.Missing) _missing = (pushed.Last ?? Delivered)!.Value.Number + 1;
-
-        // The client accepts its own blocks, so a guessed common ancestor moves up to the parent of one that it refuses.
-        if (pushed.End == PushStopReason.Refused && MayBeResending) CommonAncestor = pushed.Last ?? Delivered;
         if (pushed.Last is not { } last) return false;
         Delivered = last;
-        _isConfirmed = true;
         if (_missing <= last.Number) _missing = null;   // the tip path has supplied it
         KeepsOldBranch = false;
         Detached = 0;

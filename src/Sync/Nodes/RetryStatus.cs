@@ -10,6 +10,9 @@ internal sealed record RetryStatus(NodeState State, string Text, TimeSpan? Delay
     /// <summary>Retry delay for a condition that usually ends without an operator.</summary>
     public static readonly TimeSpan UsualDelay = TimeSpan.FromSeconds(2);
 
+    /// <summary>Retry delay for a client that an operator must repair.</summary>
+    public static readonly TimeSpan RepairDelay = TimeSpan.FromSeconds(10);
+
     /// <summary>True if the obstacle is in the stored chain, not in the node, so the tip path need not wait.</summary>
     public bool YieldsToTip { get; init; }
 

@@ -3,10 +3,6 @@ namespace OpSync.Sync.Nodes;
 /// <summary>The least destructive manual rewind for each client, for when OpSync cannot reorg it.</summary>
 internal static class RewindAdvice
 {
-    /// <summary>The advice if the common ancestor is a guess, because a rewind to it could discard valid blocks.</summary>
-    public const string UnknownHeight = "It cannot report the blocks where its branch diverges, probably because it has "
-        + "pruned them. If this persists after you restart it, restore it from a snapshot.";
-
     /// <summary>Returns rewind instructions.</summary>
     /// <param name="client">The client implementation, if known.</param>
     /// <param name="to">The height to rewind to.</param>

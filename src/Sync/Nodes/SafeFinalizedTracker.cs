@@ -2,88 +2,65 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>
-/// Selects the safe and finalized blocks of a forkchoice update. A block is sent only once the client is known to have it.
-/// </summary>
-/// <remarks>
-/// A client moves its head before it validates the other two hashes, so its block at that height is queried first. The
-/// confirmation holds until the client switches branches.
-/// </remarks>
+/// <summary>The safe and finalized blocks of a client or of a forkchoice update.</summary>
+/// <param name="Safe">Null if there is none, or if it stays as it is.</param>
+/// <param name="Finalized">Likewise.</param>
+public readonly record struct HeadTags(BlockId? Safe, BlockId? Finalized)
+{
+    /// <summary>Returns the tags that a client with this head should have, if its head is on the target's chain.</summary>
+    public static HeadTags UpTo(BlockId head, in NodeSyncTarget target) => new(
+        target.Safe?.Number > head.Number ? head : target.Safe, target.Finalized?.Number > head.Number ? head : target.Finalized);
+
+    /// <summary>True if sending these tags would change those of a client.</summary>
+    public bool Changes(NodeHeads heads) => (Safe ?? heads.Safe, Finalized ?? heads.Finalized) != (heads.Safe, heads.Finalized);
+}
+
+/// <summary>Schedules the <see cref="NodeStep.Confirm"/> steps of a client, and keeps each result for one update.</summary>
+/// <remarks>A client moves its head before it validates the other two hashes, so only confirmed tags are sent.</remarks>
 internal sealed class SafeFinalizedTracker
 {
-    /// <summary>Retry delay for a block that the client does not have.</summary>
+    /// <summary>Retry delay for tags that were not confirmed.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>Retry delay for a block that the client rejected as safe or finalized.</summary>
+    /// <summary>After the client has rejected tags, it gets none for this long, so that its head still advances.</summary>
     private static readonly TimeSpan RejectedRetryDelay = TimeSpan.FromMinutes(1);
 
-    private BlockId? _requested;
-    private BlockId? _confirmed;
-    private BlockId? _lacked;
-    private BlockId? _refused;
-    private Instant _lackedAt;
-    private Instant _refusedAt;
+    private (BlockId Head, HeadTags Tags) _requested;
+    private HeadTags _confirmed;
+    private Instant _retryAt;
+    private Instant _rejectedUntil;
 
-    /// <summary>Returns the height at which the client's block must be confirmed next, or null.</summary>
-    /// <param name="tip">The sync target.</param>
-    public ulong? HeightToConfirm(BlockId head, in NodeSyncTarget tip, Instant now)
+    /// <summary>Returns true if the tags may be confirmed now.</summary>
+    /// <param name="isBatch">
+    /// True if the head still waits for its forkchoice update. It waits for one confirmation, even if the target moves meanwhile.
+    /// </param>
+    public bool TryBeginConfirmation(BlockId head, HeadTags wanted, bool isBatch, Instant now)
     {
-        if (Highest(head, tip) is not { } block || block == _confirmed) return null;
-        if ((block == _lacked && now - _lackedAt < RetryDelay) || (block == _refused && now - _refusedAt < RejectedRetryDelay))
-            return null;
-        _requested = block;
-        return block.Number;
+        bool isRepeated = (wanted == _requested.Tags && now < _retryAt) || (isBatch && head == _requested.Head);
+        if (isRepeated || now < _rejectedUntil) return false;
+        _requested = (head, wanted);
+        _retryAt = now + RetryDelay;
+        return true;
     }
 
-    /// <summary>Records the client's block at that height.</summary>
-    public void OnConfirmation(BlockId? theirs, Instant now)
+    /// <summary>Records the tags that are linked to the delivered head.</summary>
+    public void OnConfirmed(HeadTags tags) => _confirmed = tags;
+
+    /// <summary>Removes the confirmed tags, and returns those that the target has not withdrawn since.</summary>
+    public HeadTags TakeConfirmed(in NodeSyncTarget target)
     {
-        if (theirs == _requested)
-        {
-            _confirmed = _requested;
-        }
-        else
-        {
-            _lacked = _requested;
-            _lackedAt = now;
-        }
+        (BlockId? safe, BlockId? finalized) = _confirmed;
+        _confirmed = default;
+        return new HeadTags(
+            safe?.Number <= target.Safe?.Number ? safe : null, finalized?.Number <= target.Finalized?.Number ? finalized : null);
     }
 
-    /// <summary>
-    /// Treats a pruned height as confirmed. The client's blocks are on the stored chain, and a forkchoice update for its current
-    /// head cannot move it.
-    /// </summary>
-    public void Assume() => _confirmed = _requested;
-
-    /// <summary>Builds the forkchoice update for a head that the client has.</summary>
-    public NodeStep.UpdateForkchoice BuildForkchoice(BlockId head, in NodeSyncTarget tip)
-    {
-        if (Highest(head, tip) is not { } highest || highest != _confirmed)
-            return new NodeStep.UpdateForkchoice(head, null, null);
-        BlockId? finalized = tip.Finalized?.Number <= highest.Number ? tip.Finalized : null;
-
-        // For a client below the safe head, the finalized block is the highest block that it has and that is known to be safe.
-        return new NodeStep.UpdateForkchoice(head, tip.Safe is null ? null : highest, finalized);
-    }
+    /// <summary>Records that the client accepted tags. If it loses them in a restart, they are sent again immediately.</summary>
+    public void OnAccepted() => _retryAt = default;
 
     /// <summary>Records that the client rejected the safe and finalized blocks.</summary>
-    public void Refuse(Instant now)
-    {
-        _refused = _confirmed;
-        _refusedAt = now;
-        _confirmed = null;
-    }
+    public void OnRejected(Instant now) => _rejectedUntil = now + RejectedRetryDelay;
 
     /// <summary>Clears the confirmation, because the client's branch is unknown.</summary>
-    public void Reset()
-    {
-        _confirmed = null;
-        _lacked = null;
-    }
-
-    private static BlockId? Highest(BlockId head, in NodeSyncTarget tip)
-    {
-        if (tip.Safe?.Number <= head.Number) return tip.Safe;
-        return tip.Finalized?.Number <= head.Number ? tip.Finalized : null;
-    }
+    public void Reset() => _confirmed = default;
 }

@@ -38,6 +38,14 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, PayloadD
         return heads.SetPending(new NodeStep.UpdateForkchoice(delivered, null, null) { Store = StoreAccess.None });
     }
 
+    /// <summary>Returns the next step toward the safe and finalized heads if new blocks have delayed it too long.</summary>
+    /// <remarks>A client that stays a few blocks behind always has a next block, so it is never idle.</remarks>
+    public NodeStep? NextOverdueTagUpdate(NodeSyncTarget target, Instant now)
+    {
+        bool isBetweenBlocks = blocks.Delivered == heads.Known!.Unsafe && !blocks.NeedsForkchoice;
+        return heads.AreTagsOverdue(now) && isBetweenBlocks ? NextTagUpdate(target, now) : null;
+    }
+
     /// <summary>Returns the next step toward the safe and finalized heads, for a head that may not be stored yet.</summary>
     public NodeStep? NextTagUpdate(NodeSyncTarget target, Instant now)
     {

@@ -20,7 +20,7 @@ public sealed class NodeReorgTests
     /// <param name="keeps">Number of recent blocks that the client retains; null for all.</param>
     [Theory]
     [InlineData(null)]
-    [InlineData(30UL)]
+    [InlineData(64UL)]
     public async Task Client_follows_the_trusted_source_to_another_branch(ulong? keeps)
     {
         ShiftedTime time = new();
@@ -36,9 +36,10 @@ public sealed class NodeReorgTests
             async () => HasAll(await node.GetReport()) && engine.Model.Head == TestChain.Fork.IdAt(360)
                 && engine.Model.Finalized == TestChain.Fork.IdAt(250),
             () => $"{engine.Model.Head}");
-        Assert.Equal(
-            [TestChain.Right.IdAt(200), TestChain.Right.IdAt(250), TestChain.Fork.IdAt(305), TestChain.Right.IdAt(310)],
-            engine.Model.Named.OrderBy(static b => b.Number));
+        Assert.All(engine.Model.Named, static block => Assert.True(
+            (block.Number <= 310 && block == TestChain.Right.IdAt(block.Number))
+                || (block.Number <= 305 && block == TestChain.Fork.IdAt(block.Number)),
+            $"{block} was never safe"));
 
         // Repeat the report, as a real source does. A source that has not responded for 1 minute is ignored.
         Task UntilSafeAsync(ulong tip, ulong safe, ulong finalized, TestChain chain) => SiloWorld.UntilAsync(

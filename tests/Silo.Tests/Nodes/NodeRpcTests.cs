@@ -149,10 +149,11 @@ public sealed class NodeRpcTests
     /// </summary>
     [Theory]
     [InlineData(NodeKind.Engine, null, "", NodeStatusCode.Lacking)]
-    [InlineData(NodeKind.Engine, 4444, "pruned history unavailable", NodeStatusCode.Failed)]
+    [InlineData(NodeKind.Engine, 4444, "pruned history unavailable", NodeStatusCode.Pruned)]
     [InlineData(NodeKind.Engine, -32000, "header not found", NodeStatusCode.Failed)]
     [InlineData(NodeKind.OpNode, -32000, "could not get payload: not found", NodeStatusCode.Lacking)]
-    [InlineData(NodeKind.OpNode, -32000, "historical state is not available", NodeStatusCode.Failed)]
+    [InlineData(NodeKind.OpNode, -32000, "historical state is not available", NodeStatusCode.Pruned)]
+    [InlineData(NodeKind.OpNode, -32005, "rate limit exceeded", NodeStatusCode.Failed)]
     [InlineData(NodeKind.OpNode, -32601, "Method not found", NodeStatusCode.NoMethod)]
     public async Task Block_lookup_is_Lacking_only_for_a_null_result_or_op_nodes_not_found_error(
         NodeKind kind, int? code, string words, NodeStatusCode expected)
@@ -163,6 +164,35 @@ public sealed class NodeRpcTests
         NodeCalls calls = kind == NodeKind.Engine
             ? new EngineCalls(rpc, TestChain.Right.Spec) : new OpNodeCalls(rpc, TestChain.Right.Spec, Node.Url, new());
         Assert.Equal((null, expected), await calls.BlockAsync(5) is var (block, failure) ? (block, failure?.Status) : default);
+    }
+
+    [Theory]
+    [InlineData(NodeKind.Engine, HttpStatusCode.TooManyRequests)]
+    [InlineData(NodeKind.Engine, HttpStatusCode.InternalServerError)]
+    [InlineData(NodeKind.Engine, HttpStatusCode.ServiceUnavailable)]
+    [InlineData(NodeKind.OpNode, HttpStatusCode.TooManyRequests)]
+    [InlineData(NodeKind.OpNode, HttpStatusCode.ServiceUnavailable)]
+    public async Task Block_lookup_that_a_proxy_fails_is_transient(NodeKind kind, HttpStatusCode status)
+    {
+        using JsonRpcClient client = new(TimeProvider.System, handler: new FailingProxy(status));
+        NodeRpc rpc = new(client, Node, TimeProvider.System, Token);
+        NodeCalls calls = kind == NodeKind.Engine
+            ? new EngineCalls(rpc, TestChain.Right.Spec) : new OpNodeCalls(rpc, TestChain.Right.Spec, Node.Url, new());
+        (_, NodeRpcResponse? failure) = await calls.BlockAsync(5);
+        Assert.Equal((NodeStatusCode.Failed, true), (failure?.Status, failure?.IsTransient));
+    }
+
+    [Theory]
+    [InlineData("{\"err\":\"state at block #100 is pruned\"}", "Server error: state at block #100 is pruned")]
+    [InlineData("\"state at block #100 is pruned\"", "Server error: state at block #100 is pruned")]
+    [InlineData("\"0x08c379a0\"", "Server error")]
+    [InlineData("null", "Server error")]
+    public async Task Error_text_includes_the_cause_from_its_data(string data, string expected)
+    {
+        string answer = $"\"error\":{{\"code\":-32603,\"message\":\"Server error\",\"data\":{data}}}";
+        using JsonRpcClient client = new(TimeProvider.System, handler: new Answers(_ => Task.FromResult(answer)));
+        NodeRpc rpc = new(client, Node, TimeProvider.System, Token);
+        Assert.Equal(expected, (await rpc.WorkAsync("engine_newPayloadV4", "[]", JsonValueKind.Object)).Error?.Text);
     }
 
     [Theory]
@@ -300,5 +330,11 @@ public sealed class NodeRpcTests
             string text = body ?? $"{{\"jsonrpc\":\"2.0\",\"id\":1,{await answer(method).WaitAsync(cancellationToken)}}}";
             return new HttpResponseMessage(status) { Content = new ByteArrayContent(Encoding.UTF8.GetBytes(text)) };
         }
+    }
+
+    private sealed class FailingProxy(HttpStatusCode status) : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            Task.FromResult(new HttpResponseMessage(status) { Content = new StringContent("upstream not found") });
     }
 }

@@ -24,7 +24,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
         bool hasDeepReorgs = world.Plan.HasGhosts || (ulong)world.Plan.ReorganisedMax > ClientModel.StatesMax / 2;
         ClientKind[] kinds = hasDeepReorgs ? [ClientKind.Reth, ClientKind.Nethermind] : Enum.GetValues<ClientKind>();
         ClientKind kind = kinds[world.Random.Next(kinds.Length)];
-        Model = new ClientModel(Genesis, kind) { Clock = () => Scheduler.Wall };
+        Model = new ClientModel(Genesis, kind, world.Random) { Clock = () => Scheduler.Wall };
         ulong has = world.Tip.Id.Number - (ulong)world.Random.Next((int)Math.Min(50, world.Tip.Id.Number));
         foreach (L2BlockRef block in Down(world.Tree.Ancestor(world.Tip, has), 1).Reverse())
             Model.NewPayload(block.Id, block.ParentHash);

@@ -43,7 +43,7 @@ public sealed class DriverWorld
         _random = new Random(seed);
         _blockTime = TimeSpan.FromMilliseconds(_random.Next(3) switch { 0 => 200, 1 => 1_000, _ => 2_000 });
         _chain = new DerivedChain(_random, 100, 20);
-        Client = new ClientModel(_chain.Genesis, ClientKind.Reth);
+        Client = new ClientModel(_chain.Genesis, ClientKind.Reth, _random);
         _isOpNodeUp = _hasOpNode = _random.Next(2) == 0;
         _isOpNodeConfigured = seed % 2 == 0;
         if (_hasOpNode) DriveByOpNode();   // the client gets its initial blocks from the op-node

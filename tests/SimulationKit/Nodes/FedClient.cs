@@ -16,7 +16,7 @@ public sealed partial class FedClient
     public FedClient(NodeWorld world, ClientPlan plan, string name)
     {
         (_world, _plan, _name) = (world, plan, name);
-        Model = new ClientModel(world.Chain.Genesis, plan.Kind) { Clock = () => world.Scheduler.Wall };
+        Model = new ClientModel(world.Chain.Genesis, plan.Kind, world.Random) { Clock = () => world.Scheduler.Wall };
         Feed = new ClientFeed(world.Chain, Model, plan, world, name)
         {
             Stepped = Check,
@@ -25,6 +25,8 @@ public sealed partial class FedClient
         int has = (int)(world.Chain.Tip.Number * plan.Has);
         if (has > 0) Fill([.. world.Chain.Truth(1).Take(has)]);
         if (plan.IsDeadFinal && Model.Head.Number > 1) Die();
+        if (plan.Kind == ClientKind.Reth && world.Random.Next(3) == 0) Model.KeepsStates = 64;
+        Model.ReportsDatabaseErrors = world.Random.Next(2) == 0;
         if (plan.HasPeers) Model.Peers = world.Chain.Find;
         Feed.Start();
     }
@@ -46,7 +48,7 @@ public sealed partial class FedClient
     /// <summary>Simulates another driver that advances the client on the true chain and sets its heads.</summary>
     public void Drive()
     {
-        if (!Feed.Calls.IsUp || Model.Progress is not null) return;
+        if (!Feed.Calls.IsUp || Model.IsStaged) return;
         _hasStrangeBlocks = true;
         DerivedChain chain = _world.Chain;
         ulong from = Math.Min(Model.Head.Number, chain.Tip.Number);
@@ -67,6 +69,7 @@ public sealed partial class FedClient
             Model.SetHead(ulong.Parse(hex.Groups[1].ValueSpan, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
         else if (UnwindTo().Match(text) is { Success: true } unwind)
             Model.SetHead(ulong.Parse(unwind.Groups[1].ValueSpan, CultureInfo.InvariantCulture));
+        else if (text.Contains("from a snapshot", StringComparison.Ordinal)) RestoreSnapshot();
         else if (text.Contains("restart it", StringComparison.Ordinal)) Model.Restart(0);
         else return;
         _world.Trace.Add(_world.Scheduler.Now, $"{this} is repaired: {text}");
@@ -83,17 +86,27 @@ public sealed partial class FedClient
     }
 
     /// <summary>
-    /// Checks that a client that got all its blocks from this service is never reported as ahead or externally driven, and that a
-    /// client in consensus-layer mode never starts a staged sync, which can take hours.
+    /// Checks that only a wrong block leads to a vote, that a client that got all its blocks from this service is never reported
+    /// as ahead or externally driven, and that a client in consensus-layer mode never starts a staged sync, which can take hours.
     /// </summary>
     private void Check()
     {
+        if (Model.Bad.Count == 0 && Feed.Queue.Report.Refused is { } vote)
+            throw new SimulationException($"{this} votes against the valid block {vote}: {Feed.Queue.Status}");
         if (_hasStrangeBlocks) return;
         NodeStatus status = Feed.Queue.Status;
         if (status.State is NodeState.Ahead or NodeState.Standby)
             throw new SimulationException($"{this} got all of its blocks from here, but: {status}");
-        if (Model.Progress is not null && _plan.Mode == NodeSyncMode.ConsensusLayer)
+        if (Model.IsStaged && _plan.Mode == NodeSyncMode.ConsensusLayer)
             throw new SimulationException($"{this} was sent to its peers");
+    }
+
+    private void RestoreSnapshot()
+    {
+        DerivedChain chain = _world.Chain;
+        ulong shared = Math.Min(Model.Head.Number, chain.Tip.Number);
+        while (!chain.IsBelow(Model.At(shared)!.Value, chain.Tip)) shared--;
+        Model.Restart(lost: (int)(Model.Head.Number - shared));
     }
 
     private void Fill(BlockId[] blocks)

@@ -53,6 +53,9 @@ internal abstract class FleetMember(FleetWorld world, string name)
 /// <summary>An execution client.</summary>
 internal sealed class FleetClient : FleetMember
 {
+    /// <summary>The retention of the pruned op-reth in the recordings.</summary>
+    private const ulong RetainedMin = 64;
+
     private readonly ClientModel _model;
     private readonly ClientFeed _feed;
     private readonly bool _isReth;
@@ -62,11 +65,11 @@ internal sealed class FleetClient : FleetMember
     {
         ClientPlan plan = ClientPlan.Next(world.Random);
         _isReth = plan.Kind == ClientKind.Reth;
-        _model = new ClientModel(world.Chain.Genesis, plan.Kind)
+        _model = new ClientModel(world.Chain.Genesis, plan.Kind, world.Random)
         {
             Clock = () => world.Scheduler.Wall,
             OutdatedFrom = world.Random.Next(3) == 0 ? upgradeAt : null,
-            Keeps = world.Random.Next(2) == 0 ? (ulong)world.Random.Next(5, 200) : null,
+            KeepsStates = world.Random.Next(2) == 0 ? RetainedMin : null,
         };
         _feed = new ClientFeed(world.Chain, _model, plan with { Delay = plan.Delay / 4 }, world, name)
         {
@@ -87,16 +90,16 @@ internal sealed class FleetClient : FleetMember
         switch (World.Random.Next(5))
         {
             case 0 when _isReth:
-                Leave(() => _model.Restart(lost, isWaking: true));
+                Leave(() => _model.Restart(lost));
                 _model.IsAtWork = true;
                 World.Act(TimeSpan.FromSeconds(World.Random.Next(30)), () => _model.IsAtWork = false);
                 return "restarts, and rebuilds its indices";
             case 1:
-                Leave(() => _model.Restart(lost, isWaking: _isReth && World.Random.Next(2) == 0));
+                Leave(() => _model.Restart(lost));
                 _model.OutdatedFrom = null;
                 return "is upgraded";
-            case 2:
-                _model.Keeps = (ulong)World.Random.Next(5, 100);
+            case 2 when _isReth:
+                _model.Keeps = (ulong)World.Random.Next((int)RetainedMin, 200);
                 return "prunes";
             default:
                 Leave(() => _model.Restart(lost));

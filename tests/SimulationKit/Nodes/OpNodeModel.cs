@@ -19,6 +19,18 @@ public enum OpNodeKind
 }
 
 /// <summary>Models an op-node and its execution client as seen by a driver that submits payloads.</summary>
+/// <remarks>
+/// <code>
+/// Behavior                                               Evidence
+/// op-node queues payloads, and executes only children    op-node: PayloadsQueue, CLSync
+/// op-node in EL sync reports a block that it lacks       op-node: EngineController.InsertUnsafePayload
+/// A reset returns to the blocks that L1 supports         op-node: FindL2Heads
+/// A light node below its source ignores payloads         Seen with op-node v1.19; no recording
+/// base-consensus has no heads, then reports any block    Seen with base-consensus of March 2026; no recording
+/// It accepts a lower block of another branch             The same
+/// <see cref="OpNodeKind.NewBase"/>, and kona-node        Unverified
+/// </code>
+/// </remarks>
 public sealed class OpNodeModel
 {
     private readonly OpNodeKind _kind;

@@ -17,16 +17,17 @@ public abstract class SimCalls : INodeCalls
     /// <summary>Waits for the call latency plus the given processing time.</summary>
     public Func<TimeSpan, Task> Pass { get; set; } = static _ => Task.CompletedTask;
 
+    /// <summary>Returns the failure of a block query, as from a proxy, or null. The latest block has no height.</summary>
+    public Func<ulong?, NodeRpcResponse?> LookupFault { get; set; } = static _ => null;
+
     /// <summary>Kills the node. In-flight calls get no response, even if the node is back by then.</summary>
     public void Die() => (IsUp, _deaths) = (false, _deaths + 1);
 
     public Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync() =>
         CallAsync<(NodeHeads?, NodeRpcResponse?)>(() => ((Look(), null), default), (null, Unreachable));
 
-    public Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(ulong? number) => CallAsync<(BlockId?, NodeRpcResponse?)>(
-        () => (!Tells(number) ? (null, new NodeRpcResponse(NodeStatusCode.Failed))
-            : At(number) is { } block ? (block, null) : (null, new NodeRpcResponse(NodeStatusCode.Lacking)), default),
-        (null, Unreachable));
+    public Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(ulong? number) =>
+        CallAsync<(BlockId?, NodeRpcResponse?)>(() => (LookUp(number), default), (null, Unreachable));
 
     public Task<NodeRpcResponse> PushAsync(BlockLink block, BlockId? following) =>
         CallAsync(() => Take(block), Unreachable);
@@ -36,7 +37,7 @@ public abstract class SimCalls : INodeCalls
     /// <summary>Returns the node's heads, or null if it has none.</summary>
     protected abstract NodeHeads? Look();
 
-    /// <summary>Returns false if a request for this block fails.</summary>
+    /// <summary>Returns false if the node cannot report this block.</summary>
     protected abstract bool Tells(ulong? number);
 
     /// <param name="number">Null for the latest block.</param>
@@ -45,6 +46,13 @@ public abstract class SimCalls : INodeCalls
     protected abstract (NodeRpcResponse Answer, TimeSpan Work) Take(BlockLink block);
 
     protected abstract (NodeStepResult Reply, TimeSpan Work) Do(NodeStep step);
+
+    private (BlockId? Block, NodeRpcResponse? Error) LookUp(ulong? number)
+    {
+        if (LookupFault(number) is { } fault) return (null, fault);
+        if (!Tells(number)) return (null, new NodeRpcResponse(NodeStatusCode.Pruned));
+        return At(number) is { } block ? (block, null) : (null, new NodeRpcResponse(NodeStatusCode.Lacking));
+    }
 
     private async Task<T> CallAsync<T>(Func<(T Answer, TimeSpan Work)> call, T lost)
     {
@@ -58,10 +66,10 @@ public abstract class SimCalls : INodeCalls
 /// <summary>The Engine API of a <see cref="ClientModel"/>.</summary>
 public sealed class SimEngineCalls(ClientModel model) : SimCalls
 {
-    /// <summary>Extra execution time for a side-chain block.</summary>
+    /// <summary>Extra execution time for a side-chain block. Unverified.</summary>
     private static readonly TimeSpan SideBlock = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Time that a client needs per reorged block.</summary>
+    /// <summary>Time that a client needs per reorged block. Unverified.</summary>
     private static readonly TimeSpan Replacing = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The reported client version; null if there is none.</summary>
@@ -81,8 +89,11 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     protected override NodeHeads Look()
     {
         model.Work();
-        return new NodeHeads(model.Head, model.Safe, model.Finalized, model.Progress, model.Name, Server, Program) is var heads
-            && FailsTagQueries ? heads with { Safe = null, Finalized = null, AreTagsKnown = false } : heads;
+        NodeHeads heads = new(model.Head, Read(model.Safe), Read(model.Finalized), model.Progress, model.Name, Server, Program);
+        bool isPruned = (heads.Safe, heads.Finalized) != (model.Safe, model.Finalized);
+        return heads with { AreTagsKnown = !FailsTagQueries && !isPruned };
+
+        BlockId? Read(BlockId? tag) => !FailsTagQueries && tag is { } block && model.Tells(block.Number) ? tag : null;
     }
 
     protected override bool Tells(ulong? number) => model.Tells(number ?? model.Head.Number);

@@ -4,6 +4,7 @@ using OpSync.Sync.Nodes;
 namespace OpSync.SimulationKit.Nodes;
 
 /// <summary>A black-box model of a fleet client: whether it is running, and how far behind it is.</summary>
+/// <remarks>Its speeds and failure rates are unverified assumptions.</remarks>
 internal sealed class SimClient
 {
     private const double BlocksPerSecond = 0.5;

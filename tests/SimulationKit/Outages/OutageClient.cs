@@ -12,7 +12,8 @@ internal sealed class OutageClient(OutageWorld world, ClientKind kind) : IFeedWo
     private bool _hadLateCall;
     private TimeSpan _advancedAt = OutageWorld.WarmUp;
 
-    public ClientModel Model { get; } = new(world.Tree.Chain.Genesis, kind) { Clock = () => world.Scheduler.Wall };
+    public ClientModel Model { get; } =
+        new(world.Tree.Chain.Genesis, kind, world.Random) { Clock = () => world.Scheduler.Wall };
 
     public bool IsPaused { get; set; }
 

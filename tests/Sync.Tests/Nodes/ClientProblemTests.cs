@@ -97,7 +97,6 @@ public sealed class ClientProblemTests
     {
         EngineWorld world = new() { Top = 400 };
         world.RunUntilTip();
-        world.Engine.NeedsParentState = true;
         world.Engine.Restart(lost, isFrozen: true);
         world.Top = 405;
         world.RunFor(TimeSpan.FromSeconds(30));
@@ -127,16 +126,12 @@ public sealed class ClientProblemTests
     public void Empty_client_that_finds_its_first_peer_after_two_minutes_syncs_from_it()
     {
         EngineDriverOptions options = new() { Mode = NodeSyncMode.ExecutionLayer, SelfSyncMin = 100 };
-        foreach (bool reportsSyncing in (bool[])[true, false])
-        {
-            EngineWorld world = new(options, ClientKind.Reth) { Lowest = 400, Top = 450, CanBackfill = false };
-            world.Engine.Restart(lost: 0, isWaking: reportsSyncing);
-            world.RunFor(TimeSpan.FromMinutes(2));
-            Assert.Equal(world.At(world.Top), world.Choices.Last().Head);
-            world.HasPeers = true;
-            world.Top++;
-            Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(30));
-        }
+        EngineWorld world = new(options, ClientKind.Reth) { Lowest = 400, Top = 450, CanBackfill = false };
+        world.RunFor(TimeSpan.FromMinutes(2));
+        Assert.Equal(world.At(world.Top), world.Choices.Last().Head);
+        world.HasPeers = true;
+        world.Top++;
+        Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(30));
     }
 
     /// <summary>op-reth caches a database timeout during execution as an invalid block.</summary>

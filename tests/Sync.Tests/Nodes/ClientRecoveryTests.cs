@@ -20,7 +20,7 @@ public sealed class ClientRecoveryTests
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = mode }, ClientKind.Reth) { Top = 300 };
         world.RunUntilTip();
-        world.Engine.Restart(lost: 20, isWaking: true);
+        world.Engine.Restart(lost: 20);
         world.Engine.IsAtWork = true;
         world.Top = 400;
         world.RunFor(TimeSpan.FromMinutes(5));
@@ -33,7 +33,7 @@ public sealed class ClientRecoveryTests
     public void New_client_in_execution_layer_mode_without_peers_is_sent_the_payloads()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth);
-        world.Engine.Restart(lost: 0, isWaking: true);
+        world.Engine.Restart(lost: 0);
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(30));
     }
 
@@ -44,7 +44,7 @@ public sealed class ClientRecoveryTests
     public void Missing_blocks_are_backfilled_for_a_client_that_only_reports_syncing()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth) { Lowest = 200 };
-        world.Engine.Restart(lost: 0, isWaking: true);
+        world.Engine.Restart(lost: 0);
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(45));
     }
 
@@ -55,7 +55,7 @@ public sealed class ClientRecoveryTests
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth) { Top = 100 };
         world.RunUntilTip();
         (world.Top, world.Lowest) = (400, 200);
-        world.Engine.Restart(lost: 0, isWaking: true);
+        world.Engine.Restart(lost: 0);
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromMinutes(2));
     }
 
@@ -104,7 +104,7 @@ public sealed class ClientRecoveryTests
     public void Client_in_consensus_layer_mode_is_never_sent_a_distant_head()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 300 };
-        world.Engine.Restart(lost: 0, isWaking: true);
+        world.Engine.Restart(lost: 0);
         world.Engine.IsAtWork = true;
         world.RunFor(TimeSpan.FromMinutes(2));
         Assert.Empty(world.Choices);
@@ -116,14 +116,14 @@ public sealed class ClientRecoveryTests
     /// <param name="safeLag">Distance from its head to the safe block; null without a trusted source.</param>
     [Theory]
     [InlineData(100, null)]
-    [InlineData(10, null)]
-    [InlineData(10, 20)]
+    [InlineData(64, null)]
+    [InlineData(64, 70)]
     public void Pruning_client_follows_a_reorg(int keeps, int? safeLag)
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, SafeLag = (ulong?)safeLag };
         world.Engine.Keeps = (ulong)keeps;
         world.RunUntilTip();
-        Assert.Equal(safeLag is null ? null : world.At(380), world.Engine.Safe);
+        Assert.Equal(safeLag is null ? null : world.At(330), world.Engine.Safe);
         world.Reorganise(398);
         world.Top = 402;
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(12));

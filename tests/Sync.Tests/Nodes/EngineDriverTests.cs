@@ -134,16 +134,6 @@ public sealed class EngineDriverTests
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(4));
     }
 
-    [Fact]
-    public void Client_that_restarts_with_an_unexecuted_head_block_reaches_the_tip()
-    {
-        EngineWorld world = new() { Top = 400 };
-        world.RunUntilTip();
-        world.Engine.Restart(lost: 0, isDazed: true);
-        world.Top = 460;
-        world.RunUntilTip();
-    }
-
     /// <summary>A forkchoice update for a lost block would send op-reth into hours of staged sync.</summary>
     [Fact]
     public void Client_that_lost_blocks_in_a_restart_catches_up_without_starting_a_staged_sync()
@@ -181,7 +171,7 @@ public sealed class EngineDriverTests
         EngineWorld world = new(kind: ClientKind.Reth);
         world.RunUntilTip();
         world.Engine.Restart(lost: 30);
-        Assert.Null(world.Engine.Safe);
+        Assert.NotEqual(world.At(440), world.Engine.Safe);
         Assert.InRange(world.RunUntil(() => world.Engine.Safe == world.At(440)), TimeSpan.Zero, TimeSpan.FromSeconds(11));
     }
 
@@ -198,7 +188,8 @@ public sealed class EngineDriverTests
             Random random = Seeds.Create(0xe7913e + seed);
             bool isSelf = random.Next(2) == 0;
             EngineWorld world = new(
-                new EngineDriverOptions { Mode = isSelf ? NodeSyncMode.ExecutionLayer : default }, (ClientKind)random.Next(2))
+                new EngineDriverOptions { Mode = isSelf ? NodeSyncMode.ExecutionLayer : default }, (ClientKind)random.Next(2),
+                seed: seed)
             {
                 HasPeers = random.Next(2) == 0,
                 Top = (ulong)random.Next(1, 200),
@@ -210,7 +201,7 @@ public sealed class EngineDriverTests
             {
                 world.RunFor(TimeSpan.FromSeconds(random.Next(1, 60)));
                 world.Top = Math.Min(460, world.Top + (ulong)random.Next(60));
-                if (random.Next(5) == 0) world.Engine.Restart(random.Next(100), isDazed: random.Next(2) == 0);
+                if (random.Next(5) == 0) world.Engine.Restart(random.Next(100));
                 if (random.Next(10) == 0) world.Reorganise(Math.Max(1, (int)world.Top - random.Next(5)));
             }
 

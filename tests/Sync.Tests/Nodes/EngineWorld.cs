@@ -9,9 +9,10 @@ internal sealed class EngineWorld : ListStore
 {
     private static readonly Instant Start = (Instant)new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
-    public EngineWorld(EngineDriverOptions? options = null, ClientKind kind = ClientKind.Geth, bool isAlone = true)
+    /// <param name="seed">Decides the races of the client.</param>
+    public EngineWorld(EngineDriverOptions? options = null, ClientKind kind = ClientKind.Geth, bool isAlone = true, int seed = 0)
     {
-        Engine = new ClientModel(Chain[0], kind) { Clock = () => Now.TimeOfDay(TimeSpan.Zero) };
+        Engine = new ClientModel(Chain[0], kind, new Random(seed)) { Clock = () => Now.TimeOfDay(TimeSpan.Zero) };
         options ??= new EngineDriverOptions();
         Queue = new EngineDriver(options with { IsAlone = isAlone, BlockTime = TimeSpan.FromSeconds(2) }, Now);
     }
@@ -46,6 +47,9 @@ internal sealed class EngineWorld : ListStore
 
     /// <summary>Returns a status that overrides the client's response, or null.</summary>
     public Func<NodeStatusCode?> Fault { get; set; } = static () => null;
+
+    /// <inheritdoc cref="SimCalls.LookupFault"/>
+    public Func<ulong?, NodeRpcResponse?> LookupFault { get; set; } = static _ => null;
 
     /// <summary>All steps executed against the client, in order.</summary>
     public List<NodeStep> Steps { get; } = [];
@@ -86,7 +90,7 @@ internal sealed class EngineWorld : ListStore
     public void GiveFork(int from, int to, int? finalized = null)
     {
         BlockId[] right = [.. Chain];
-        Reorganise(from);
+        Replace(from);
         for (int n = 1; n <= to; n++)
         {
             Engine.NewPayload(Chain[n], Chain[n - 1].Hash);
@@ -146,7 +150,8 @@ internal sealed class EngineWorld : ListStore
         }
 
         if (step is NodeStep.FindHeads find) return new NodeStepResult.Found(Supported ?? find.Heads);
-        if (step is not NodeStep.Fetch fetch) return Do(step, new SimEngineCalls(Engine) { FailsTagQueries = FailsTagQueries });
+        SimEngineCalls calls = new(Engine) { FailsTagQueries = FailsTagQueries, LookupFault = LookupFault };
+        if (step is not NodeStep.Fetch fetch) return Do(step, calls);
         if (CanBackfill) Lowest = Math.Min(Lowest, fetch.First);
         if (fetch.First <= BrokenAt) BrokenAt = null;
         return new NodeStepResult.BackfillRequested("They are being fetched.");

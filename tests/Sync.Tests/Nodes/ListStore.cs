@@ -8,7 +8,7 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>A stored chain that tests modify directly.</summary>
 internal class ListStore : INodeStore
 {
-    private readonly HashSet<Hash32> _left = [];
+    private readonly Dictionary<Hash32, Hash32> _left = [];   // with their parent hashes
     private int _forks;
 
     /// <summary>All blocks by height, stored or not.</summary>
@@ -35,7 +35,13 @@ internal class ListStore : INodeStore
     /// <summary>Replaces the blocks from a height on. The old blocks stay stored.</summary>
     public virtual void Reorganise(int first)
     {
-        _left.UnionWith(Chain.Where(b => Has(b.Number)).Select(static b => b.Hash));
+        foreach (BlockId block in Chain.Skip(1).Where(b => Has(b.Number))) _left[block.Hash] = At(block.Number - 1).Hash;
+        Replace(first);
+    }
+
+    /// <summary>Gives the blocks from a height on new hashes.</summary>
+    protected void Replace(int first)
+    {
         _forks++;
         for (int n = first; n < Chain.Count; n++)
         {
@@ -56,9 +62,11 @@ internal class ListStore : INodeStore
     public ValueTask<ulong> FindRunEndAsync(ulong number) =>
         new(BrokenAt is { } broken && broken > number ? Math.Min(broken - 1, Top) : Top);
 
-    public ValueTask<StoredBlock?> GetAsync(BlockId block) => new(
-        _left.Contains(block.Hash) || block == Hidden
-            ? new StoredBlock(block.Number, block.Hash, At(block.Number - 1).Hash, 0, default) : null);
+    public ValueTask<StoredBlock?> GetAsync(BlockId block)
+    {
+        Hash32 parent = block == Hidden ? At(block.Number - 1).Hash : _left.GetValueOrDefault(block.Hash);
+        return new(parent == default ? null : new StoredBlock(block.Number, block.Hash, parent, 0, default));
+    }
 
     public ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(BlockRange range)
     {

@@ -17,7 +17,7 @@ public sealed class OpNodeDriverTests
         List<BlockId> chain = DevnetBlocks.Ids;
         OpNodeDriver queue = new(Start);
         queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[400]), place), Start);
-        Assert.Equal(new NodeStep.Compare(400), queue.Next(new NodeSyncTarget(chain[400]), Start));
+        Assert.Equal(400UL, Assert.IsType<NodeStep.Compare>(queue.Next(new NodeSyncTarget(chain[400]), Start)).Number);
         Assert.Equal(NodeState.Waiting, queue.Status.State);
         Assert.Contains("block 400", queue.Status.Text, StringComparison.Ordinal);
     }

@@ -3,163 +3,153 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Reorgs that start below the blocks that a client can report, so the driver must guess the common ancestor.</summary>
+/// <summary>Reorgs of 100 blocks in clients that have pruned blocks or states, or whose block queries fail.</summary>
 public sealed class PrunedClientReorgTests
 {
-    private const int FirstReplaced = 250;
+    private const int FirstReplaced = 251;
+    private const int OldHead = 350;
 
-    /// <summary>While op-reth rebuilds its indices, it responds SYNCING to a correct guess as well as to a wrong one.</summary>
-    /// <param name="lowest">The lowest stored block.</param>
-    /// <param name="safeLag">Distance from the head to the safe block; null without a trusted source.</param>
-    /// <param name="finalized">The client's finalized block, if it has one.</param>
-    [Theory]
-    [InlineData(0, null, null)]
-    [InlineData(0, null, 240)]
-    [InlineData(0, 80, 240)]
-    [InlineData(50, null, null)]
-    [InlineData(50, 70, null)]
-    public void Client_that_was_busy_during_the_reorg_follows_it(int lowest, int? safeLag, int? finalized)
+    [Fact]
+    public void Fork_point_that_the_client_cannot_report_is_found_through_its_stored_branch()
     {
-        for (int busySeconds = 0; busySeconds <= 120; busySeconds += 5)
-        {
-            EngineWorld world = Reorged(ClientKind.Reth, (ulong)lowest, (ulong?)safeLag, finalized);
-            world.Engine.Restart(lost: 0, isWaking: true);
-            world.Engine.IsAtWork = true;
-            world.RunFor(TimeSpan.FromSeconds(busySeconds));
-            world.Engine.IsAtWork = false;
-
-            Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(60));
-            Assert.All(world.Choices, static update => Assert.True(update.Head.Number >= FirstReplaced, $"{update}"));
-            Assert.All(world.Steps.OfType<NodeStep.Push>(), push => Assert.True(push.First > (ulong)(finalized ?? 0), $"{push}"));
-        }
+        EngineWorld world = Reorged(ClientKind.Nethermind, isOldBranchStored: true);
+        world.Engine.Keeps = 64;
+        world.RunUntilTip();
+        Assert.Equal((ulong)FirstReplaced, world.Steps.OfType<NodeStep.Push>().Min(static p => p.First));
     }
 
-    /// <summary>A rewind discards blocks, so neither the advice nor a forkchoice update may rest on a guess.</summary>
-    [Fact]
-    public void Client_that_refuses_every_guess_is_not_rewound()
+    [Theory]
+    [InlineData(ClientKind.Reth, 0)]
+    [InlineData(ClientKind.Reth, 300)]
+    [InlineData(ClientKind.Nethermind, 0)]
+    public void Client_whose_fork_point_is_unknown_gets_no_blocks_and_is_advised_to_restore_a_snapshot(ClientKind kind, int lowest)
     {
-        EngineWorld world = Reorged(ClientKind.Geth, lowest: 0, safeLag: null, finalized: null);
-        world.Fault = static () => NodeStatusCode.Syncing;
-        for (int second = 0; second < 120; second++)
+        EngineWorld world = Reorged(kind, isOldBranchStored: false);
+        world.Lowest = (ulong)lowest;
+        world.Engine.Keeps = 64;
+        world.RunFor(TimeSpan.FromMinutes(1));
+
+        AssertSnapshotAdvice(world);
+        Assert.Equal((OldHead, 0), (world.Engine.Payloads, world.Choices.Count()));
+        Assert.InRange(world.Lowest, lowest == 0 ? 0UL : 200, 300UL);
+        world.Engine.SetHead(200);
+        world.RunUntilTip();
+    }
+
+    /// <summary>The search doubles its steps, so it first asks for a pruned height.</summary>
+    [Fact]
+    public void Fork_point_just_above_the_pruned_blocks_is_found()
+    {
+        EngineWorld world = Reorged(ClientKind.Reth, isOldBranchStored: false);
+        world.Engine.Keeps = 100;
+        world.RunUntilTip();
+        Assert.Equal((ulong)FirstReplaced, world.Steps.OfType<NodeStep.Push>().Min(static p => p.First));
+    }
+
+    [Fact]
+    public void Client_that_is_far_ahead_and_has_pruned_the_stored_top_is_reported_as_ahead()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth);
+        world.RunUntilTip();
+        world.Engine.Keeps = 64;
+        world.Top = 300;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(NodeState.Ahead, world.Queue.Status.State);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Reorg_below_the_pruned_state_casts_no_vote_and_names_the_cause(bool isNewerVersion)
+    {
+        EngineWorld world = Reorged(ClientKind.Reth, isOldBranchStored: true);
+        world.Engine.KeepsStates = 64;
+        world.Engine.ReportsDatabaseErrors = isNewerVersion;
+        for (int second = 0; second < 60; second++)
         {
             world.RunFor(TimeSpan.FromSeconds(1));
-            Assert.DoesNotContain("rewind", world.Queue.Status.Text, StringComparison.Ordinal);
+            Assert.Null(world.Queue.Refused);
         }
 
-        Assert.Empty(world.Choices);
-        world.Fault = static () => null;
+        AssertSnapshotAdvice(world);
+        Assert.Contains("state at block #251 is pruned", world.Queue.Status.Text, StringComparison.Ordinal);
+        world.Engine.SetHead(200);
+        world.Engine.Restart(lost: 0);
         world.RunUntilTip();
     }
 
-    /// <summary>op-geth cannot follow without state 128 blocks below its head, or while it is frozen after a kill.</summary>
-    [Theory]
-    [InlineData(390, null, false)]
-    [InlineData(390, FirstReplaced - 1, false)]
-    [InlineData(350, null, true)]
-    public void Client_that_cannot_follow_gets_no_advice_with_a_guessed_height(int head, int? finalized, bool isFrozen)
-    {
-        EngineWorld world = Reorged(ClientKind.Geth, lowest: 0, safeLag: null, finalized, head);
-        world.Engine.Restart(lost: 0, isFrozen: isFrozen);
-        world.RunUntil(() => world.Queue.Status.State == NodeState.Stopped);
-
-        Assert.EndsWith("restore it from a snapshot.", world.Queue.Status.Text, StringComparison.Ordinal);
-        world.Engine.SetHead(100);
-        world.RunUntilTip();
-    }
-
-    /// <summary>The poll found the finalized block canonical, but the stored chain reorgs below it during the search.</summary>
-    [Theory]
-    [InlineData(10)]
-    [InlineData(1_000)]
-    public void Client_is_not_reorged_below_its_finalized_block_without_a_trusted_source(int keeps)
-    {
-        EngineWorld world = Reorged(ClientKind.Reth, lowest: 0, safeLag: null, finalized: 240);
-        world.Engine.Keeps = (ulong)keeps;
-        int comparisons = 0;
-        world.Fault = () =>
-        {
-            if (world.Steps[^1] is NodeStep.Compare && ++comparisons == 1) world.Reorganise(200);
-            return null;
-        };
-        world.RunFor(TimeSpan.FromMinutes(5));
-
-        Assert.Empty(world.Choices);
-        Assert.StartsWith("The client finalized block 240", world.Queue.Status.Text, StringComparison.Ordinal);
-    }
-
-    /// <summary>Each refusal lowers the height from which blocks are resent, until the client has pruned it.</summary>
+    /// <summary>op-reth gives the cause only once, and that may have been to the client's op-node or to another silo.</summary>
     [Fact]
-    public void Client_resumes_after_it_refused_several_blocks()
+    public void Cached_rejection_of_a_deep_reorg_casts_no_vote()
     {
-        EngineWorld world = new(kind: ClientKind.Reth) { Top = 350 };
-        world.RunUntilTip();
-        world.Engine.Keeps = 10;
-        world.Top = 360;
-        int pushes = 0;
-        world.Fault = () => world.Steps[^1] is NodeStep.Push && ++pushes <= 4 ? NodeStatusCode.Syncing : null;
-        world.RunUntilTip();
-    }
-
-    /// <summary>The client also accepts its own blocks, and op-geth would move its head back to one of them.</summary>
-    [Fact]
-    public void Refusal_of_any_batch_causes_no_update_to_a_shared_block()
-    {
-        for (int refused = 1; refused <= 14; refused++)
-        {
-            EngineWorld world = Reorged(ClientKind.Geth, lowest: 0, safeLag: null, finalized: null);
-            int pushes = 0;
-            world.Fault = () => world.Steps[^1] is NodeStep.Push && ++pushes == refused ? NodeStatusCode.Syncing : null;
-            world.RunUntilTip();
-            Assert.All(world.Choices, static update => Assert.True(update.Head.Number >= FirstReplaced, $"{update}"));
-        }
+        EngineWorld world = Reorged(ClientKind.Reth, isOldBranchStored: true);
+        world.Engine.KeepsStates = 64;
+        world.Engine.NewPayload(world.At(FirstReplaced), world.At(FirstReplaced - 1).Hash);
+        world.RunFor(TimeSpan.FromMinutes(1));
+        AssertSnapshotAdvice(world);
     }
 
     [Fact]
-    public void Gap_among_the_resent_blocks_causes_no_update_to_a_shared_block()
+    public void Invalid_first_block_of_a_deep_reorg_is_still_a_vote()
     {
-        EngineWorld world = new() { Top = 400 };
-        world.GiveFork(FirstReplaced, 350);
-        world.Engine.Keeps = 10;
-        world.RunUntil(() => world.Steps.LastOrDefault() is NodeStep.Push { Last: < FirstReplaced });
-        world.Lowest = 200;
-        world.RunUntilTip();
-        Assert.All(world.Choices, static update => Assert.True(update.Head.Number >= FirstReplaced, $"{update}"));
-    }
-
-    /// <summary>op-reth correctly ignores the forkchoice update to the rejected block's parent, so it is not stuck.</summary>
-    [Fact]
-    public void Client_that_rejects_the_new_branch_is_not_advised_to_restore_a_snapshot()
-    {
-        EngineWorld world = Reorged(ClientKind.Reth, lowest: 0, safeLag: null, finalized: null);
+        EngineWorld world = Reorged(ClientKind.Reth, isOldBranchStored: true);
         world.Engine.Bad.Add(world.At(FirstReplaced).Hash);
         world.RunFor(TimeSpan.FromMinutes(5));
+        Assert.Equal(world.At(FirstReplaced), world.Queue.Report.Refused);
         Assert.Contains("upgrade it", world.Queue.Status.Text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Blocks_are_backfilled_if_the_common_ancestor_is_not_stored()
+    public void Failed_block_query_is_retried_and_not_taken_for_a_pruned_block()
     {
-        EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, Lowest = 300 };
-        world.GiveFork(FirstReplaced, 350, finalized: 200);
-        world.Engine.Keeps = 10;
-        world.RunUntilTip();
+        for (int failing = 1; failing <= 12; failing++)
+        {
+            EngineWorld world = Reorged(ClientKind.Geth, isOldBranchStored: false);
+            int lookups = 0;
+            world.LookupFault = _ => ++lookups == failing ? new NodeRpcResponse(NodeStatusCode.Failed, "HTTP 429") : null;
+            world.RunUntilTip();
+            Assert.All(world.Steps.OfType<NodeStep.Push>().Take(1), static p => Assert.Equal((ulong)FirstReplaced, p.First));
+            Assert.Null(world.Queue.Facts.Unavailable);
+        }
     }
 
-    /// <summary>The store cannot show that this block is non-canonical, so it must not limit the guesses.</summary>
+    /// <summary>The store has a gap above the safe block, so only the client can show that its head descends from it.</summary>
     [Fact]
-    public void Client_follows_if_its_finalized_block_is_above_the_stored_chain()
+    public void Safe_block_is_not_sent_while_the_query_for_it_fails()
     {
-        EngineWorld world = Reorged(ClientKind.Reth, lowest: 0, safeLag: 20, finalized: null);
-        world.Engine.Choose(world.Engine.Head, world.Engine.At(348), world.Engine.At(348));
-        world.Top = 345;
+        EngineWorld world = new() { SafeLag = null };
         world.RunUntilTip();
+        world.BrokenAt = 450;
+        world.SafeLag = 20;
+        world.LookupFault = static number => number is null ? null : new NodeRpcResponse(NodeStatusCode.Failed, "HTTP 503");
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Empty(world.Engine.Named);
+
+        world.LookupFault = static _ => null;
+        world.RunFor(TimeSpan.FromSeconds(30));
+        Assert.Equal(world.At(440), world.Engine.Safe);
     }
 
-    private static EngineWorld Reorged(ClientKind kind, ulong lowest, ulong? safeLag, int? finalized, int head = 350)
+    private static void AssertSnapshotAdvice(EngineWorld world)
     {
-        EngineWorld world = new(kind: kind) { Top = 400, Lowest = lowest, SafeLag = safeLag, CanBackfill = false };
-        world.GiveFork(FirstReplaced, head, finalized);
-        world.Engine.Keeps = 10;
+        Assert.Equal((NodeState.Stopped, null), (world.Queue.Status.State, world.Queue.Report.Refused));
+        Assert.Contains("from a snapshot", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Empty(world.Engine.Mistakes);
+    }
+
+    private static EngineWorld Reorged(ClientKind kind, bool isOldBranchStored)
+    {
+        EngineWorld world = new(kind: kind) { Top = 400, SafeLag = 5 };
+        if (isOldBranchStored)
+        {
+            world.GiveFork(OldHead + 1, OldHead, finalized: 240);
+            world.Reorganise(FirstReplaced);
+        }
+        else
+        {
+            world.GiveFork(FirstReplaced, OldHead, finalized: 240);
+        }
+
         return world;
     }
 }

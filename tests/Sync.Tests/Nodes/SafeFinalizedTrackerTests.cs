@@ -12,9 +12,8 @@ public sealed class SafeFinalizedTrackerTests
     {
         EngineWorld world = new();
         world.RunUntilTip();
-        Assert.All(
-            world.Choices.Where(static c => c.Head.Number < 420), static c => Assert.Equal((null, null), (c.Safe, c.Finalized)));
-        Assert.Equal((world.At(440), world.At(420)), (world.Choices.Last().Safe, world.Choices.Last().Finalized));
+        Assert.DoesNotContain(world.Choices, static c => c.Safe?.Number > c.Head.Number || c.Finalized?.Number > c.Head.Number);
+        Assert.Equal((world.At(440), world.At(420)), (world.Engine.Safe, world.Engine.Finalized));
     }
 
     [Fact]
@@ -50,7 +49,7 @@ public sealed class SafeFinalizedTrackerTests
         world.RunUntilTip();
         int asked = world.Steps.FindIndex(static s => s is not NodeStep.GetHeads);
         Assert.IsType<NodeStep.FindHeads>(world.Steps[asked]);
-        Assert.Equal(new NodeStep.Compare(200), world.Steps[asked + 1]);
+        Assert.Equal(200UL, Assert.IsType<NodeStep.Compare>(world.Steps[asked + 1]).Number);
         Assert.All(world.Choices, static c => Assert.Equal((null, null), (c.Safe, c.Finalized)));
     }
 
@@ -102,10 +101,10 @@ public sealed class SafeFinalizedTrackerTests
         Assert.IsType<NodeStep.GetHeads>(step);
         queue.On(new NodeStepResult.HeadsReported(new NodeHeads(world.At(460)), HeadRelation.Canonical), world.Now);
         Instant now = world.Now + TimeSpan.FromSeconds(3);   // no other driver was detected
-        while (queue.Next(world.Tip, now) is not NodeStep.UpdateForkchoice)
+        HeadTags tags = new(world.Tip.Safe, world.Tip.Finalized);
+        while (queue.Next(world.Tip, now) is var question and not NodeStep.UpdateForkchoice)
         {
-            NodeStep question = queue.Next(world.Tip, now);
-            if (question is NodeStep.Confirm confirm) queue.On(new NodeStepResult.Confirmed(world.At(confirm.Number)), now);
+            if (question is NodeStep.Confirm) queue.On(new NodeStepResult.Confirmed(tags), now);
             else queue.On(new NodeStepResult.Compared(460, world.At(460), world.At(460)), now);
             Assert.InRange(++questions, 1, 2);
         }
@@ -131,17 +130,15 @@ public sealed class SafeFinalizedTrackerTests
     public void Client_with_another_block_at_the_safe_height_gets_no_tags_until_a_later_query_confirms_it()
     {
         EngineWorld world = new();
-        NodeSyncTarget target = new(world.At(460), world.At(440), world.At(420));
+        world.GiveFork(from: 430, to: 460);
+        BlockId head = world.Engine.Head;
+        NodeStep.Confirm confirm = new(head, world.Tip) { ClientHead = head };
+        Assert.Equal(new NodeStepResult.Confirmed(default), world.Do(confirm, new SimEngineCalls(world.Engine)));
+
         SafeFinalizedTracker tracker = new();
-        Assert.Equal(440UL, tracker.HeightToConfirm(target.Top, target, world.Now));
-
-        tracker.OnConfirmation(new BlockId(440, world.At(1).Hash), world.Now);
-        Assert.Equal(new NodeStep.UpdateForkchoice(target.Top, null, null), tracker.BuildForkchoice(target.Top, target));
-        Assert.Null(tracker.HeightToConfirm(target.Top, target, world.Now));
-
-        Instant later = world.Now + TimeSpan.FromSeconds(10);
-        Assert.Equal(440UL, tracker.HeightToConfirm(target.Top, target, later));
-        tracker.OnConfirmation(target.Safe, later);
-        Assert.Equal(target.Finalized, tracker.BuildForkchoice(target.Top, target).Finalized);
+        HeadTags wanted = new(world.At(440), world.At(420));
+        Assert.True(tracker.TryBeginConfirmation(head, wanted, isBatch: false, world.Now));
+        Assert.False(tracker.TryBeginConfirmation(head, wanted, isBatch: false, world.Now));
+        Assert.True(tracker.TryBeginConfirmation(head, wanted, isBatch: false, world.Now + TimeSpan.FromSeconds(10)));
     }
 }

@@ -133,6 +133,7 @@ public sealed class TipPathTests
         world.RunFor(TimeSpan.FromMinutes(2));
         Assert.Equal((NodeState.Stopped, world.At(302)), (world.Queue.Status.State, world.Queue.Report.Refused));
         world.Engine.OutdatedFrom = null;
+        world.Engine.Restart(lost: 0);
         world.RunFor(TimeSpan.FromSeconds(11));
         Assert.Equal(world.At(305), world.Engine.Head);
         Assert.Empty(world.Engine.Mistakes);
