@@ -12,6 +12,7 @@ public sealed partial class FedClient
     private readonly ClientPlan _plan;
     private readonly string _name;
     private bool _hasStrangeBlocks;
+    private bool _hadOtherDriver;
 
     public FedClient(NodeWorld world, ClientPlan plan, string name)
     {
@@ -35,6 +36,9 @@ public sealed partial class FedClient
 
     public ClientFeed Feed { get; }
 
+    /// <summary>The first protocol violation, or null. The client cannot attribute one if it has had another driver.</summary>
+    public string? Mistake => _hadOtherDriver ? null : Model.Mistakes.FirstOrDefault();
+
     public override string ToString() => _name;
 
     /// <summary>Kills the client, which loses its latest blocks.</summary>
@@ -50,6 +54,7 @@ public sealed partial class FedClient
     {
         if (!Feed.Calls.IsUp || Model.IsStaged) return;
         _hasStrangeBlocks = true;
+        _hadOtherDriver = true;
         DerivedChain chain = _world.Chain;
         ulong from = Math.Min(Model.Head.Number, chain.Tip.Number);
         while (Model.At(from) is { } block && !chain.IsBelow(block, chain.Tip)) from--;

@@ -60,7 +60,7 @@ public sealed class NodeWorld : IFeedWorld
 
         foreach (FedClient client in Clients)
         {
-            if (client.Model.Mistakes is [{ } mistake, ..]) throw new SimulationException($"{client}: {mistake}");
+            if (client.Mistake is { } mistake) throw new SimulationException($"{client}: {mistake}");
         }
     }
 
