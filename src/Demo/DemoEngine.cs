@@ -4,6 +4,7 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Demo;
 
 /// <summary>A stub execution client. Accepts payloads in order over the Engine API without executing them.</summary>
+/// <remarks>It models no real client: it never restarts, prunes or rejects a block.</remarks>
 internal sealed class DemoEngine : IAsyncDisposable
 {
     private readonly ulong _chainId;

@@ -114,20 +114,29 @@ internal sealed class ClientHeads
         bool isTakingOver = now - _takenOverAt < TakeoverHold;
         if (isTakingOver && !_wereTagsKnown && Known!.Client != ClientName.Nethermind) return default;
 
-        // A more recent driver may have set the client's finalized block.
-        if (Known!.Finalized is { } floor && floor != _deadFinalized && floor.Number <= Known.Unsafe.Number)
-        {
-            if (tags.Safe?.Number < floor.Number) tags = tags with { Safe = null };
-            if (tags.Finalized?.Number < floor.Number) tags = tags with { Finalized = null };
-        }
-
-        if (Known.Safe is not { } own || tags.Safe is not { } safe || safe.Number >= own.Number) return tags;
-        bool isReplaced = blocks.IsReorging && own.Number > blocks.CommonAncestor?.Number;
-        if (isReplaced || own == _deadSafe || own.Number > Known.Unsafe.Number) return tags;
+        tags = ApplyFinalizedFloor(tags);
+        if (Known!.Safe is not { } own || tags.Safe is not { } safe) return tags;
+        if (safe.Number >= own.Number || IsOffChain(own, blocks)) return tags;
 
         // Only the chain's safe head can lower a canonical one. A substitute for it, such as the finalized block, cannot.
         bool isHeld = isTakingOver && own != _acceptedSafe;
         return safe == target.Safe && !isHeld ? tags : tags with { Safe = null };
+    }
+
+    /// <summary>Drops the tags below the client's canonical finalized block, which a more recent driver may have set.</summary>
+    private HeadTags ApplyFinalizedFloor(HeadTags tags)
+    {
+        if (Known!.Finalized is not { } floor || floor == _deadFinalized || floor.Number > Known.Unsafe.Number) return tags;
+        if (tags.Safe?.Number < floor.Number) tags = tags with { Safe = null };
+        if (tags.Finalized?.Number < floor.Number) tags = tags with { Finalized = null };
+        return tags;
+    }
+
+    /// <summary>True if the client's safe block was reorged out, or the next update replaces it.</summary>
+    private bool IsOffChain(BlockId safe, PayloadDeliveryCursor blocks)
+    {
+        bool isReplaced = blocks.IsReorging && safe.Number > blocks.CommonAncestor?.Number;
+        return isReplaced || safe == _deadSafe || safe.Number > Known!.Unsafe.Number;
     }
 
     /// <summary>

@@ -93,10 +93,10 @@ public sealed class NodeGrainTests
             {
                 // Repeat the report, because each failed poll of the offered URL replaces it.
                 await heads.ReportSourceHeads(new SourceUpdate(null, null, null, null));
-                return engine.Model.Finalized is not null;
+                return engine.Head == 300 && engine.Model.Finalized == TestChain.Right.IdAt(100);
             },
             () => $"{engine.Model.Head}");
-        Assert.Equal([TestChain.Right.IdAt(100)], engine.Model.Named);
+        engine.Do(static client => Assert.Equal((null, 100UL), (client.Safe, client.Named.Max(static b => b.Number))));
     }
 
     [Theory]
@@ -163,7 +163,7 @@ public sealed class NodeGrainTests
         await ReportHeadsAsync(world, 320, 250, 150);
         await SiloWorld.UntilAsync(() => Task.FromResult(engine.Head == then), () => $"{engine.Model.Head}");
         await node.Pause(true);   // no call may reach the client while its history is read
-        Assert.All(engine.Model.Named, b => Assert.InRange(b.Number, 0UL, then));
+        engine.Do(client => Assert.All(client.Named, b => Assert.InRange(b.Number, 0UL, then)));
     }
 
     /// <summary>The client rejects JWTs that are off by an hour, and there is a backoff between attempts.</summary>

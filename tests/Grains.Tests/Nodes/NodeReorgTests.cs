@@ -36,10 +36,10 @@ public sealed class NodeReorgTests
             async () => HasAll(await node.GetReport()) && engine.Model.Head == TestChain.Fork.IdAt(360)
                 && engine.Model.Finalized == TestChain.Fork.IdAt(250),
             () => $"{engine.Model.Head}");
-        Assert.All(engine.Model.Named, static block => Assert.True(
+        engine.Do(static client => Assert.All(client.Named, static block => Assert.True(
             (block.Number <= 310 && block == TestChain.Right.IdAt(block.Number))
                 || (block.Number <= 305 && block == TestChain.Fork.IdAt(block.Number)),
-            $"{block} was never safe"));
+            $"{block} was never safe")));
 
         // Repeat the report, as a real source does. A source that has not responded for 1 minute is ignored.
         Task UntilSafeAsync(ulong tip, ulong safe, ulong finalized, TestChain chain) => SiloWorld.UntilAsync(

@@ -29,7 +29,7 @@ public sealed class ClientModel(BlockId genesis, ClientKind kind = ClientKind.Ge
     /// <summary>Blocks without a parent that op-reth keeps: <c>DEFAULT_BLOCK_BUFFER_LIMIT</c>.</summary>
     private const int BufferedMax = 64;
 
-    /// <summary>Number of blocks that staged sync imports per driver poll. Unverified: it only makes the sync take time.</summary>
+    /// <summary>Number of blocks that staged sync imports per driver poll. Unverified.</summary>
     private const int StageLength = 100;
 
     /// <summary>

@@ -93,7 +93,7 @@ public sealed class ClientModelConformanceTests
 
             string expected = Describe(step, kind);
             string actual = Describe(response, model, kind);
-            if (actual != expected) return (index, $"{sequence}, step {index}, {string.Join(' ', words)}: {actual}, not {expected}");
+            if (actual != expected) return (index, $"{sequence}, step {index}: {actual}, expected {expected}");
         }
 
         return null;

@@ -17,7 +17,8 @@ public sealed class TakeoverSafeHeadTests
         DriveExternally(world, head: 400, safe: 381, finalized: 300);
 
         world.RunFor(TimeSpan.FromSeconds(59));
-        Assert.Equal((world.At(405), world.At(381), world.At(355)), (world.Engine.Head, world.Engine.Safe, world.Engine.Finalized));
+        Assert.Equal(
+            (world.At(405), world.At(381), world.At(355)), (world.Engine.Head, world.Engine.Safe, world.Engine.Finalized));
         world.RunFor(TimeSpan.FromSeconds(30));
         Assert.Equal(world.At(380), world.Engine.Safe);
     }
