@@ -25,7 +25,7 @@ export function historyView() {
     for (const one of all) {
       const when = new Date(one.when);
       if (day(when) !== date) items.push(make('li.date', {}, date = day(when)));
-      const code = one.code ? [' ', make('code.quiet', {}, one.code)] : [];
+      const code = one.code ? [' ', make('code', {}, one.code)] : [];
       const item = make(
         'li',
         {},
