@@ -53,7 +53,7 @@ internal sealed class ClientBlockReader(Stream stream, ChainSpec chain, PayloadR
         if (facts.HasUnknownForkFields)
             throw Broken("the block belongs to an unsupported hardfork; upgrade OpSync");
         if (!new BodyMatcher([header]).TryJoin(0, BlockRlp.BodyOf(rest.Rest), out JoinedBlock block))
-            throw Broken("not an OP Stack block");
+            throw Broken("not an OP Stack block, or its transactions were pruned");
         byte[] plain = new byte[PayloadByNumber.ResponseHeaderSize + block.SszSize];
         PayloadResponse.WritePlainHead(block.Version, plain);
         block.WriteSsz(plain.AsSpan(PayloadByNumber.ResponseHeaderSize));

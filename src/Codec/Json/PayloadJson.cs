@@ -1,5 +1,6 @@
 using System.Text.Json;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Codec.Trie;
 
 namespace OpSync.Codec.Json;
@@ -131,6 +132,10 @@ public static class PayloadJson
         if (FindLaterField(fields) is not null) PayloadResponse.MarkLaterFork(response);
         return null;
     }
+
+    /// <summary>True if a block has no transactions although its header commits to some, as reth sent pruned ones.</summary>
+    public static bool IsPruned(JsonElement block) => !block.Member("transactions").Items().Any()
+        && Hash32.TryParse(block.Member("transactionsRoot").Text(), out Hash32 root) && root != OrderedTrie.EmptyRoot;
 
     private static string? CheckEncoding(JsonElement block, ExecutionPayload payload, PayloadVersion version)
     {

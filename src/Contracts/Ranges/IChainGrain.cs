@@ -248,4 +248,7 @@ public sealed record PeerAvailabilityUpdate(
 
     /// <summary>True for a healthy peer that is unusable only because it serves no old blocks.</summary>
     [Id(11)] public bool IsGossipOnly { get; init; }
+
+    /// <summary>True if it is unusable only because of its misbehavior cooldown. Urgent ranges may still use it.</summary>
+    [Id(12)] public bool IsLastResort { get; init; }
 }

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.Trie;
 
 namespace OpSync.Devp2p.Eth;
 
@@ -29,7 +30,7 @@ public sealed class BodyMatcher(IReadOnlyList<ReadOnlyMemory<byte>> headers)
 
     /// <summary>Joins a header with the body at the same index. A mismatch shows up when the payload hash is verified.</summary>
     /// <param name="block">A view of header and body, valid until the next call.</param>
-    /// <returns>False if the body is not valid for an OP Stack block.</returns>
+    /// <returns>False if the body is not valid for an OP Stack block, or its transactions were pruned.</returns>
     public bool TryJoin(int index, ReadOnlySpan<byte> body, out JoinedBlock block)
     {
         block = default;
@@ -39,6 +40,7 @@ public sealed class BodyMatcher(IReadOnlyList<ReadOnlyMemory<byte>> headers)
             return false;
         }
 
+        if (_transactions.Count == 0 && header.TransactionsRoot != OrderedTrie.EmptyRoot) return false;
         block = Join(index, header, body);
         return true;
     }
@@ -66,11 +68,11 @@ public sealed class BodyMatcher(IReadOnlyList<ReadOnlyMemory<byte>> headers)
 
     /// <summary>
     /// Returns true if the body's transactions match none of the headers, so it was not requested. An unknown hardfork cannot
-    /// cause this, because the root covers the raw transaction bytes.
+    /// cause this, because the root covers the raw transaction bytes. A body without transactions may have been pruned.
     /// </summary>
     public bool IsUnrequested(ReadOnlySpan<byte> body)
     {
-        if (!BodyRlp.TryRead(body, _transactions)) return false;
+        if (!BodyRlp.TryRead(body, _transactions) || _transactions.Count == 0) return false;
         Hash32 root = BodyRlp.ComputeRoot(body, _transactions);
         foreach (ReadOnlyMemory<byte> header in headers)
         {

@@ -82,6 +82,7 @@ internal sealed partial class PeerGrain(
     private DateTimeOffset? _bannedUntil;
     private ulong[]? _usableLastSent;
     private ulong[] _gossipOnlyLastSent = [];
+    private bool _isLastResortLastSent;
     private TimeSpan _sentAt;
     private TimeSpan _flushedAt;
 
@@ -483,7 +484,9 @@ internal sealed partial class PeerGrain(
         ulong[] usableFor = usable ? [.. Document.Chains.Where(Serves)] : [];
         ulong[] gossipOnly = GossipOnlyChains;
         bool isSame = _usableLastSent?.SequenceEqual(usableFor) == true && gossipOnly.SequenceEqual(_gossipOnlyLastSent);
-        if (isSame && !force) return;
+        bool isLastResort = _link.Connected && snapshot is { BannedUntil: null, Offense.Length: > 0 };
+        if (isSame && isLastResort == _isLastResortLastSent && !force) return;
+        _isLastResortLastSent = isLastResort;
         _gossipOnlyLastSent = gossipOnly;
         _usableLastSent = usableFor;
         _sentAt = Now;
@@ -506,6 +509,7 @@ internal sealed partial class PeerGrain(
                     Order: _link.Order)
                 {
                     IsGossipOnly = gossipOnly.Contains(chain),
+                    IsLastResort = isLastResort && Serves(chain),
                 });
         }
     }

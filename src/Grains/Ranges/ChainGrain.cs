@@ -388,7 +388,7 @@ internal sealed class ChainGrain(
     /// <remarks>The epoch keeps sequence numbers above those of previous activations, whose messages may still arrive.</remarks>
     private RangeContext Context(IReadOnlyList<BlockRange> withheld, int priority, string? preferredPeer) => new(
         (Epoch.Value << SequenceBits) + ++_sequence,
-        _peers.Available,
+        _peers.AvailableTo(priority),
         [.. withheld],
         priority,
         _peers.DescribeProblems(ChainId, stores.SpecOf(ChainId)?.Network),

@@ -1,4 +1,5 @@
 using OpSync.Contracts.Ranges;
+using OpSync.Sync.Peers;
 
 namespace OpSync.Grains.Ranges;
 
@@ -27,6 +28,7 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     private const int WokenMax = 16;
 
     private readonly Dictionary<string, AvailablePeer> _usable = [];
+    private readonly Dictionary<string, AvailablePeer> _lastResort = [];
     private readonly SortedDictionary<string, PeerProblem> _problems = new(StringComparer.Ordinal);   // by peer id
     private readonly SortedSet<string> _gossipOnly = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> _lastSequence = [];
@@ -52,6 +54,11 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
             .OrderBy(static o => o.Peer)
     ];
 
+    /// <summary>Returns the peers that a range may use, which for an urgent one include those of last resort.</summary>
+    public AvailablePeer[] AvailableTo(int priority) => PeerRequester.MayUseLastResort(priority)
+        ? [.. Available.Concat(_lastResort.Values).OrderBy(static o => o.Peer)]
+        : Available;
+
     /// <summary>Known peers that are not banned, but cannot take requests.</summary>
     public IEnumerable<string> Unavailable =>
         document.Peers.Where(id => !_usable.ContainsKey(id) && !_unconfirmed.Contains(id) && !document.BannedPeers.Contains(id));
@@ -73,7 +80,14 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
         if (isBanned) document.BannedPeers.Add(update.PeerId);
 
         bool isContextChanged = _unconfirmed.Remove(update.PeerId);
-        isContextChanged |= SetUsable(update);
+        AvailablePeer available = new(
+            new PeerKey(update.PeerId), update.InFlightMax, new PeerOrigin(update.Site, update.IsOperators), update.Pardons,
+            update.Headers, update.Order);
+        isContextChanged |= Set(_usable, available, update.Usable);
+
+        // Requests for headers still wait for the end of the cooldown.
+        AvailablePeer lastResort = available with { Headers = false, Order = PeerPreference.Last };
+        isContextChanged |= Set(_lastResort, lastResort, update.IsLastResort);
         isContextChanged |= SetProblem(update);
         isContextChanged |= update.IsGossipOnly ? _gossipOnly.Add(update.PeerId) : _gossipOnly.Remove(update.PeerId);
         return (!wasKnown || wasBanned != isBanned, isContextChanged);
@@ -97,7 +111,8 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
         document.BannedPeers.Remove(peerId);
         _lastSequence.Remove(peerId);
         _receivedAt.Remove(peerId);
-        return _usable.Remove(peerId) | _unconfirmed.Remove(peerId) | _problems.Remove(peerId) | _gossipOnly.Remove(peerId);
+        return _usable.Remove(peerId) | _lastResort.Remove(peerId) | _unconfirmed.Remove(peerId)
+            | _problems.Remove(peerId) | _gossipOnly.Remove(peerId);
     }
 
     /// <summary>Returns unavailable peers that have sent no update for a long time, and restarts their timeouts.</summary>
@@ -134,14 +149,12 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
             : $"{named}; check that rollup.json is for the right chain: its `l2_chain_id` is {chainId}";
     }
 
-    private bool SetUsable(PeerAvailabilityUpdate update)
+    /// <returns>True if the set has changed.</returns>
+    private static bool Set(Dictionary<string, AvailablePeer> peers, AvailablePeer peer, bool isMember)
     {
-        if (!update.Usable) return _usable.Remove(update.PeerId);
-        AvailablePeer available = new(
-            new PeerKey(update.PeerId), update.InFlightMax, new PeerOrigin(update.Site, update.IsOperators), update.Pardons,
-            update.Headers, update.Order);
-        bool isChanged = !_usable.TryGetValue(update.PeerId, out AvailablePeer before) || before != available;
-        _usable[update.PeerId] = available;
+        if (!isMember) return peers.Remove(peer.Peer.Value);
+        bool isChanged = !peers.TryGetValue(peer.Peer.Value, out AvailablePeer before) || before != peer;
+        peers[peer.Peer.Value] = peer;
         return isChanged;
     }
 

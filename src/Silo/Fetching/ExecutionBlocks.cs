@@ -78,9 +78,10 @@ internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadRese
             if (!(isContiguous ? matcher.TryJoin(i, bodies[i].Span, out JoinedBlock block)
                 : matcher.TryTake(bodies[i].Span, out headerIndex, out block)))
             {
-                // An unreadable body is not misbehavior: the local chain rules may lack a hardfork.
+                // A pruned or unreadable body is not misbehavior: the local chain rules may lack a hardfork.
                 isForeign = matcher.IsUnrequested(bodies[i].Span);
-                break;
+                if (isForeign) break;
+                continue;
             }
 
             _ready.Enqueue((_nextBody + headerIndex, Write(block)));

@@ -32,6 +32,8 @@ internal sealed class RpcBlockDecoder(RpcSyncClient client, ChainSpec chain, IEn
     public async ValueTask<(byte[]? Wire, CallProblem? Problem)> DecodeAsync(
         JsonElement block, CancellationToken cancellationToken)
     {
+        if (PayloadJson.IsPruned(block))
+            return (null, new CallProblem("the endpoint has pruned the block's transactions", Fault: CallFault.NotFound));
         if (PayloadJson.ReadUnchecked(block, chain, out byte[]? wire, _raw) is not { } error) return (wire, null);
         if (!_raw.FindMissing(block).Any()) return (null, new CallProblem(error));
         if (!_hasFetched)

@@ -184,9 +184,7 @@ internal sealed class FairShare
             _claimants.Add(requester.Id, claimant = new Claimant { RequestedAt = now, Pass = _pass });
         }
 
-        int priority = requester.IsUnproductive
-            ? requester.Priority - PeerRequester.LowestPriority + PriorityMax
-            : requester.Priority;
+        int priority = requester.OwnPriority;
         if (!requester.IsUnproductive || (claimant.IsNew && priority > 0)) claimant.Rank = Rank.Served;
         else claimant.Rank = claimant.IsNew ? Rank.New : Rank.InVain;
         claimant.Stride = Math.Pow(4, -Math.Clamp(priority, -PriorityMax, PriorityMax));

@@ -118,14 +118,14 @@ public sealed class PeerPolicy
         ArgumentOutOfRangeException.ThrowIfNegative(wanted);
         Advance(wall);
         if (IsExcluded) return new RequestGrant(0, _bans.ExclusionLeft, RefusalReason.Banned);
-        TimeSpan cooldown = CooldownLeft(now);
+        PeerRequester requester = claim ?? PeerRequester.Sole;
+        TimeSpan cooldown = PeerRequester.MayUseLastResort(requester.OwnPriority) ? TimeoutCooldownLeft(now) : CooldownLeft(now);
         if (cooldown > TimeSpan.Zero) return new RequestGrant(0, cooldown, RefusalReason.Resting);
 
         while (_inFlight.TryPeek(out TimeSpan since) && now - since >= PeerPolicyOptions.InFlightTimeout) _inFlight.Dequeue();
         int used = open ?? _inFlight.Count;
         int freeSlots = Math.Max(0, _rateController.InFlightMax - used);
         int tokens = _rateController.Available(now);
-        PeerRequester requester = claim ?? PeerRequester.Sole;
         int granted = _shares.Grant(requester, wanted, tokens, freeSlots, now);
         if (granted > 0)
         {
@@ -363,9 +363,11 @@ public sealed class PeerPolicy
         return PeerSanction.CooledDown;
     }
 
+    private TimeSpan TimeoutCooldownLeft(TimeSpan now) => _cooldownUntil > now ? _cooldownUntil - now : TimeSpan.Zero;
+
     private TimeSpan CooldownLeft(TimeSpan now)
     {
-        TimeSpan cooldown = _cooldownUntil > now ? _cooldownUntil - now : TimeSpan.Zero;
+        TimeSpan cooldown = TimeoutCooldownLeft(now);
         return cooldown > _bans.CooldownLeft ? cooldown : _bans.CooldownLeft;
     }
 

@@ -14,6 +14,15 @@ public readonly record struct PeerRequester(string Id, int Priority = 0)
     /// <summary>True if the requester is receiving no blocks.</summary>
     public bool IsUnproductive => Priority <= LowestPriority;
 
+    /// <summary>The priority before <see cref="UnproductivePriority"/> was applied.</summary>
+    public int OwnPriority => IsUnproductive ? Priority - LowestPriority + FairShare.PriorityMax : Priority;
+
+    /// <summary>
+    /// True if a range of this priority may use a peer in its misbehavior cooldown, for blocks that no other peer serves. New
+    /// blocks have such a priority, and all replicas would stall for the cooldown of their only supplier.
+    /// </summary>
+    public static bool MayUseLastResort(int priority) => priority > 0;
+
     /// <summary>
     /// Returns the priority for a requester that is receiving no blocks or has received none yet. Its first request keeps the
     /// original priority.

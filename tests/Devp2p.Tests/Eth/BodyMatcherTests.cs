@@ -53,6 +53,20 @@ public class BodyMatcherTests
     }
 
     [Fact]
+    public async Task Pruned_body_without_transactions_is_missing_and_proves_no_misbehavior()
+    {
+        (ReadOnlyMemory<byte>[] headers, _) = await ReadAllAsync();
+        BodyMatcher matcher = new(headers[100..110]);
+        byte[][] bodies = [[0xC2, 0xC0, 0xC0], [0xC3, 0xC0, 0xC0, 0xC0]];   // before and after Canyon
+        foreach (byte[] body in bodies)
+        {
+            Assert.False(matcher.TryJoin(0, body, out _));
+            Assert.False(matcher.TryTake(body, out _, out _));
+            Assert.False(matcher.IsUnrequested(body));
+        }
+    }
+
+    [Fact]
     public void Real_blocks_of_every_layout_round_trip()
     {
         string folder = RepositoryRoot.Combine("tests", "Vectors", "real-blocks");

@@ -1,5 +1,7 @@
 using System.Net;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
@@ -199,6 +201,26 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         PeerResponse response = await Ask(endpoint).QueryAsync(new GetAncestorsRequest(block.Id.Hash, null, 1), this, Token);
 
         Assert.Equal(block.Id, Assert.Single(Assert.IsType<CheckedBlock[]>(response.Value)).Id);
+    }
+
+    [Fact]
+    public async Task Pruned_block_that_is_returned_without_transactions_is_not_found()
+    {
+        JsonNode pruned = JsonNode.Parse(DevnetBlocks.Find("0x7"))!;
+        pruned["transactions"] = new JsonArray();
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(pruned);
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, which => which == "0x8" ? DevnetBlocks.Find(which) : json);
+        RpcSyncClient client = Ask(endpoint);
+
+        using RpcBlocks blocks = await client.GetAsync(7, 2, isFull: true, this, Token);
+        RpcBlockDecoder decoder = new(client, Chain, blocks.Results, this);
+        List<SpanPart> parts =
+            await RpcSpanReader.ReadAsync(blocks, 7, 2, decoder, NullLogger.Instance, Token).ToListAsync(Token);
+        PeerResponse byHash = await client.QueryAsync(new GetAncestorsRequest(DevnetBlocks.Ids[7].Hash, null, 1), this, Token);
+
+        Assert.Equal(SpanPart.Gap(FetchOutcome.NotFound), parts[0]);
+        Assert.NotNull(parts[1].Wire);
+        Assert.Equal(FetchOutcome.NotFound, byHash.Outcome);
     }
 
     [Fact]

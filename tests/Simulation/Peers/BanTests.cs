@@ -205,6 +205,37 @@ public sealed class BanTests
         Assert.Equal(RangeState.Complete, _world.Range(range).State);
     }
 
+    /// <summary>The ranges that fetch new blocks have priority 1.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_supplier_serves_new_blocks_during_its_cooldown(bool isConfigured)
+    {
+        _world = Start(Forked("peer") with { Configured = isConfigured });
+        _world.Until(() => Report.Connected);
+        _world.Wait(Grain.ReportMisbehavior(Scenario.ChainId));
+        string old = _world.Post(NewRangePost(10, 20));
+        string latest = _world.Post(NewRangePost(278, 280, Signed) with { Priority = 1 });
+        _world.Pass(2);
+
+        Assert.Equal(RangeState.Complete, _world.Range(latest).State);
+        Assert.NotEqual(RangeState.Complete, _world.Range(old).State);
+        Assert.NotNull(Report.RestingUntil);
+    }
+
+    [Fact]
+    public void Peer_in_cooldown_gets_no_request_for_new_blocks_that_another_peer_serves()
+    {
+        _world = Start(Forked("peer"), Honest("other"));
+        _world.Until(() => Report.Connected && _world.Peer("other").Connected);
+        _world.Wait(Grain.ReportMisbehavior(Scenario.ChainId));
+        _world.Pass(1);
+
+        _world.Completes(_world.Post(NewRangePost(260, 280, Signed) with { Priority = 1 }));
+
+        Assert.Equal(0, _world.Record("peer").Requests);
+    }
+
     private void Lie(int times)
     {
         for (ulong number = 1; number <= (ulong)times; number++)
