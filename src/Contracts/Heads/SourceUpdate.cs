@@ -68,4 +68,7 @@ public sealed record SourceUpdate(
 
     /// <summary>Height of its finalized L1 block; 0 if not reported.</summary>
     [Id(42)] public ulong L1Finalized { get; init; }
+
+    /// <summary>True if its own derivation pipeline has reached its safe head; false from older silos.</summary>
+    [Id(43)] public bool HasDerivedSafe { get; init; }
 }

@@ -22,6 +22,9 @@ internal sealed partial class ForkChoiceStoreEntry
     /// <summary>Only for 0.2.0, which stores the sources' safe block here even if it is on another branch.</summary>
     public L2BlockRef? Safe { get; set; }
 
+    /// <summary>Null up to 0.4.0.</summary>
+    public SafeHeadHold? SafeHold { get; set; }
+
     public List<ClientObservation> Clients { get; set; } = [];
 
     public List<BlockId> Replaced { get; set; } = [];
@@ -41,6 +44,7 @@ internal sealed partial class ForkChoiceStoreEntry
         HasSeenLiveL1 = store.HasSeenLiveL1,
         Unsafe = store.Unsafe,
         Safe = store.Safe,
+        SafeHold = store.SafeHold,
         Clients = [.. store.Clients.Values],
         Replaced = [.. store.Replaced],
         Outdated = store.Outdated,
@@ -57,6 +61,7 @@ internal sealed partial class ForkChoiceStoreEntry
         HasSeenLiveL1 = HasSeenLiveL1,
         Unsafe = Apart is null && Disputed is null ? Unsafe : null,
         Safe = safe,
+        SafeHold = SafeHold,
         Clients = Clients.ToImmutableDictionary(static c => c.Status.Node),
         Replaced = [.. Replaced],
         Outdated = Outdated ?? MigrateSuspect(),

@@ -198,6 +198,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         L1Finalized = update.L1Finalized,
         L1FinalizedTime = update.L1FinalizedTime,
         EarlyFinalized = update.EarlyFinalized,
+        HasDerivedSafe = update.HasDerivedSafe,
         SkipsParentCheck = update.SkipsParentCheck ?? true,
         HasUnknownImplementation = update.Kind == SourceKind.Execution || update.LacksHardforkTimes,
         HasInterop = update.HasInterop,

@@ -169,6 +169,7 @@ internal sealed class TrustedSourceClient(
         L1Finalized = heads.L1Finalized,
         L1FinalizedTime = heads.L1FinalizedTime,
         EarlyFinalized = heads.EarlyFinalized,
+        HasDerivedSafe = heads.HasDerivedSafe,
     };
 
     /// <summary>Returns the time of the finalized L1 block; null if unknown. An execution client has no view of L1.</summary>

@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads;
 
@@ -12,88 +13,88 @@ internal sealed class SourceClaimTracker
     /// <summary>Enough for a source that finalizes every 2 s, and is 15 minutes ahead of finalized L1.</summary>
     private const int CandidatesMax = 512;
 
-    private readonly DerivedBlockTracker _derived = new();
+    private readonly BatchTracker _batches = new();
     private readonly List<Candidate> _candidates = [];   // ascending
-    private ulong _highestSafe;
+    private ulong? _firstSafe;
+    private (Candidate Block, ulong L1FinalizedTime)? _lastAdvance;   // below the first safe head
 
     /// <summary>Records a report, and returns it with the highest confirmed block that it can claim.</summary>
     public SourceHeads Annotate(SourceHeads heads, ChainSpec chain, Instant now)
     {
         if ((heads.Finalized ?? heads.EarlyFinalized) is not { } finalized) return heads;
-        _derived.Add(heads, finalized, now);
-        Candidate current = _candidates.FindLast(c => c.Block.Id == finalized.Id) ?? AddCandidate(heads, finalized, chain, now);
-        bool hasBatchAbove = heads.Safe?.Id.Number > finalized.Id.Number;
-        if (hasBatchAbove)
+        ulong height = finalized.Id.Number;
+        Candidate current = Find(finalized.Id) ?? AddCandidate(heads, finalized, now);
+        BlockId safe = (heads.Safe ?? finalized).Id;
+        _firstSafe ??= safe.Number;
+        if (safe.Number > height)
         {
-            ulong safe = heads.Safe!.Value.Id.Number;
-            ulong time = heads.MayMixNodes ? heads.Blocks.Max(static b => b?.Timestamp ?? 0) : heads.L1Time;
-            _highestSafe = Math.Max(_highestSafe, safe);
-            current.BatchAbove ??= new Batch(safe, time, now);
-            current.IsConfirmed |= heads.HasOnlyFinalizedBatches || HasWindowEnded(finalized, heads, chain);
+            current.HasBatchAbove = true;
+            current.IsConfirmed |= heads.HasOnlyFinalizedBatches && chain.AltDaWindow == 0;
+            _candidates.FindLast(c => c.HasBatchAbove && c.Height <= height && HasWindowEnded(c.Block, heads, chain))
+                ?.IsConfirmed = true;
+
+            // A block is judged only once, because other nodes behind the URL may later derive a mark.
+            if (Find(safe) is null) _batches.OnSafe(heads, safe, now);
         }
 
-        // A load balancer may have taken an execution client's earlier safe head from another node.
+        foreach (ulong confirmed in _batches.TakeConfirmed(heads))
+            _candidates.FindLast(c => c.Height == confirmed || (c.Height < confirmed && c.HasBatchAbove))?.IsConfirmed = true;
+
         bool isEarly = heads.Finalized is null || heads.IsFinalizedAheadOfL1(chain);
-        bool isClaimable = current.IsConfirmed && !isEarly && (hasBatchAbove || !heads.MayMixNodes);
-        if (isClaimable) return heads with { ConfirmedClaim = finalized.Id };
-
-        Candidate? earlier = _candidates.FindLast(c => IsEarlierClaim(c, current, heads));
-        earlier?.IsConfirmed = true;
-        return heads with { ConfirmedClaim = earlier?.Block.Id };
+        Candidate? claim = current.IsConfirmed && !isEarly
+            ? current
+            : _candidates.FindLast(c => c.IsConfirmed && c.Height < height && c.Block.Timestamp <= heads.L1FinalizedTime);
+        return heads with { ConfirmedClaim = claim?.Block.Id };
     }
 
-    /// <summary>True if finalized L1 has reached the last L1 block that could include the block's batch.</summary>
-    private static bool HasWindowEnded(L2BlockRef block, SourceHeads heads, ChainSpec chain) =>
-        block.L1Origin?.Number + chain.BatchWindow <= heads.L1Finalized
-        || block.Timestamp + (chain.BatchWindow * SequencingWindows.EthereumBlockSeconds) <= heads.L1FinalizedTime;
-
-    /// <summary>True if a previous finalized block can be claimed in place of the current one.</summary>
-    private static bool IsEarlierClaim(Candidate earlier, Candidate current, SourceHeads heads)
+    /// <summary>True if finalized L1 has reached the last L1 block that could include or void the block's batch.</summary>
+    private static bool HasWindowEnded(L2BlockRef block, SourceHeads heads, ChainSpec chain)
     {
-        ulong height = current.Block.Id.Number;
-        if (earlier.Block.Id.Number >= height || earlier.Block.Timestamp > heads.L1FinalizedTime) return false;
-        if (earlier.BatchAbove is not { } batch) return false;
-        if (earlier.IsConfirmed || current.IsConfirmed) return true;
-
-        // Time alone is not enough, because an L1 reorg may have moved the batch to a later block.
-        bool hasFinalizedBatch = current.SeenAt > batch.SeenAt && batch.Safe <= height && height < heads.Safe?.Id.Number;
-        return hasFinalizedBatch && batch.SourceTime <= heads.L1FinalizedTime;
+        ulong window = chain.BatchWindow + chain.AltDaWindow;
+        return block.L1Origin?.Number + window <= heads.L1Finalized
+            || block.Timestamp + (window * SequencingWindows.EthereumBlockSeconds) <= heads.L1FinalizedTime;
     }
 
-    /// <summary>Checks a block only once, because other nodes behind the URL may later derive an EL sync mark.</summary>
-    private Candidate AddCandidate(SourceHeads heads, L2BlockRef block, ChainSpec chain, Instant now)
-    {
-        Candidate candidate = new(block, now) { IsConfirmed = _derived.Explains(heads, block, chain, now) };
-        if (block.Id.Number > _highestSafe && !(heads.Safe?.Id.Number > block.Id.Number))
-        {
-            // A second EL sync must not confirm the mark of the first.
-            foreach (Candidate other in _candidates.Where(static c => !c.IsConfirmed)) other.BatchAbove = null;
-        }
+    private Candidate? Find(BlockId block) => _candidates.FindLast(c => c.Block.Id == block);
 
+    private Candidate AddCandidate(SourceHeads heads, L2BlockRef block, Instant now)
+    {
+        Candidate candidate = new(block);
+        _batches.OnFinalized(heads, block.Id, now);
+        if (candidate.Height < _firstSafe && candidate.Height < heads.Safe?.Id.Number) OnAdvanceBelowFirstSafe(candidate, heads);
         if (_candidates.Count == CandidatesMax)
         {
             // The lowest block is the next to become a claim, unless a higher one already is.
             bool isSuperseded = _candidates.FindLastIndex(c => c.IsConfirmed && c.Block.Timestamp <= heads.L1FinalizedTime) > 0;
-            _candidates.RemoveAt(isSuperseded || _candidates[0].BatchAbove is null ? 0 : CandidatesMax - 1);
+            _candidates.RemoveAt(isSuperseded || !_candidates[0].HasBatchAbove ? 0 : CandidatesMax - 1);
         }
 
-        _candidates.Insert(_candidates.FindLastIndex(c => c.Block.Id.Number <= block.Id.Number) + 1, candidate);
+        _candidates.Insert(_candidates.FindLastIndex(c => c.Height <= candidate.Height) + 1, candidate);
         return candidate;
     }
 
+    /// <summary>
+    /// Batches from before the first report were not observed, and with Alt-DA they take hours to be finalized. A new mark is
+    /// above them. An older one can appear when its node joins a load balancer, but that explains only one advance.
+    /// </summary>
+    private void OnAdvanceBelowFirstSafe(Candidate candidate, SourceHeads heads)
+    {
+        if (candidate.Height <= _candidates[^1].Height) return;
+        if (_lastAdvance is var (previous, l1FinalizedTime) && l1FinalizedTime < heads.L1FinalizedTime)
+            previous.IsConfirmed = true;
+        _lastAdvance = (candidate, heads.L1FinalizedTime);
+    }
+
     /// <summary>A block that the source has reported as finalized.</summary>
-    private sealed class Candidate(L2BlockRef block, Instant seenAt)
+    private sealed class Candidate(L2BlockRef block)
     {
         public L2BlockRef Block => block;
 
-        public Instant SeenAt => seenAt;
+        public ulong Height => block.Id.Number;
 
         public bool IsConfirmed { get; set; }
 
-        /// <summary>The first higher safe head that was reported with it; or null.</summary>
-        public Batch? BatchAbove { get; set; }
+        /// <summary>True if it was reported with a higher safe head.</summary>
+        public bool HasBatchAbove { get; set; }
     }
-
-    /// <param name="SourceTime">Unix time of the source's L1 head, or of an execution client's latest block.</param>
-    private readonly record struct Batch(ulong Safe, ulong SourceTime, Instant SeenAt);
 }

@@ -31,6 +31,12 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>The block that it reports as finalized, if that fails the <see cref="FinalityCheck"/>; otherwise null.</summary>
     public L2BlockRef? EarlyFinalized { get; init; }
 
+    /// <summary>
+    /// True if its own derivation pipeline has reached its safe head. A light op-node copies that head from another node, and
+    /// execution-layer sync sets it without derivation.
+    /// </summary>
+    public bool HasDerivedSafe { get; init; }
+
     /// <summary>True if it may derive batches without checking their parent hash, as kona-node does.</summary>
     public bool SkipsParentCheck { get; init; }
 
@@ -54,6 +60,9 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>Its highest block.</summary>
     public BlockId? Tip => Unsafe is null || Unsafe.Value.Id.Number < Safe?.Id.Number ? Safe?.Id : Unsafe.Value.Id;
 
+    /// <summary>The Unix time by the source's own blocks: its L1 head, or the latest block of an execution client.</summary>
+    internal ulong Time => Math.Max(Safe?.Timestamp ?? 0, MayMixNodes ? Unsafe?.Timestamp ?? 0 : L1Time);
+
     /// <summary>The source's previous two finalized blocks, as far as they rose steadily to this one.</summary>
     internal (BlockId? Last, BlockId? BeforeLast) EarlierFinalized { get; init; }
 
@@ -61,9 +70,12 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     internal BlockId? ConfirmedClaim { get; init; }
 
     /// <summary>True if it has read no L1 block above the finalized one, so that no L1 reorg can change its safe head.</summary>
-    /// <remarks>A position before the safe block's timestamp cannot include its batch: it was rewound, or is unknown.</remarks>
+    /// <remarks>
+    /// A position before the safe block's timestamp cannot include its batch: it was rewound, or is unknown. Nor does the
+    /// position explain a safe head that the source has not derived.
+    /// </remarks>
     internal bool HasOnlyFinalizedBatches => !MayMixNodes && Finalized is not null
-        && (L1DerivedTime >= Safe?.Timestamp ? L1DerivedTime : L1Time) <= L1FinalizedTime;
+        && (HasDerivedSafe && L1DerivedTime >= Safe?.Timestamp ? L1DerivedTime : L1Time) <= L1FinalizedTime;
 
     /// <summary>Returns the heads of a sync status that pass the <see cref="FinalityCheck"/>.</summary>
     public static SourceHeads From(SyncStatus status, ChainSpec chain)
@@ -77,6 +89,7 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
             L1Finalized = status.FinalizedL1.Id.Number,
             L1FinalizedTime = status.FinalizedL1.Timestamp,
             EarlyFinalized = check.Claimed is null ? null : Known(status.FinalizedL2),
+            HasDerivedSafe = Known(status.PendingSafeL2)?.Id.Number >= status.SafeL2.Id.Number,
         };
 
         static L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block : null;

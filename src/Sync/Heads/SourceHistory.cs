@@ -46,7 +46,9 @@ internal sealed class SourceHistory(Instant start)
         heads = WithEarlierFinalized(_claims.Annotate(heads, chain, now), last);
 
         // Repeated execution-layer syncs look like steady advances, but each begins ahead of L1, perhaps during an outage.
-        bool mayBeElSynced = heads.IsFinalizedAheadOfL1(chain) || now - LastSafeAt >= Timeouts.ReportLifetime;
+        // A source that reports a safe head above its finalized one is no mock, and a light op-node does so with each mark.
+        bool mayBeElSynced = heads.IsFinalizedAheadOfL1(chain) || now - LastSafeAt >= Timeouts.ReportLifetime
+            || last.Safe?.Id.Number > last.Finalized?.Id.Number;
         if (mayBeElSynced) heads = heads with { EarlierFinalized = (heads.EarlierFinalized.Last, null) };
         if (heads.Safe is not null) LastSafeAt = now;
         _reports.RemoveAll(r => now - r.At >= Timeouts.ReportLifetime || Supersedes(heads, r.Heads));

@@ -67,13 +67,21 @@ public sealed class ProfileMatrixTests
     public async Task New_installation_without_a_supernode_backfills_the_interop_delay_at_its_start()
     {
         using ProfileWorld world = new(ChainProfile.OpMainnet, ProfileSource.OpNode, hasGossip: true);
-        while (world.Elapsed < TimeSpan.FromMinutes(4))
-        {
-            await world.StepAsync();
-            AssertHealthy(world);
-        }
+        await RunHealthyUntilAsync(TimeSpan.FromMinutes(4));
+        Assert.True(world.Stored?.Count >= world.Chain.Profile.BlocksIn(TimeSpan.FromHours(15)));
 
+        // After a start, the source must finalize twice.
+        await RunHealthyUntilAsync(TimeSpan.FromMinutes(13));
         Assert.NotNull(world.Heads.Finalized);
+
+        async Task RunHealthyUntilAsync(TimeSpan elapsed)
+        {
+            while (world.Elapsed < elapsed)
+            {
+                await world.StepAsync();
+                AssertHealthy(world);
+            }
+        }
     }
 
     [Fact]
@@ -133,9 +141,9 @@ public sealed class ProfileMatrixTests
     /// <summary>Returns the bound that docs/reference/chains.md gives for the delay behind the source's finalized head.</summary>
     private static TimeSpan FinalityBound(ChainProfile profile, ProfileSource source, bool hasGossip)
     {
-        bool isExecution = source is ProfileSource.Execution or ProfileSource.ExecutionWithL1;
+        bool showsDerivation = source is ProfileSource.OpNode or ProfileSource.Supernode;
         if (profile.HasInterop && source == ProfileSource.OpNode) return TimeSpan.FromHours(3) + TimeSpan.FromMinutes(6);
-        if (isExecution && profile.BatchInterval > profile.FinalityDelay) return profile.BatchInterval;
+        if (!showsDerivation && profile.BatchInterval > profile.FinalityDelay) return profile.BatchInterval;
 
         // L1 may supply a signer, so each start waits a minute for a gossip peer.
         return TimeSpan.FromSeconds(source == ProfileSource.ExecutionWithL1 && !hasGossip ? 120 : 30);

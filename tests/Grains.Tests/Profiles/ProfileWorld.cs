@@ -40,6 +40,7 @@ internal sealed class ProfileWorld : IDisposable
     private HealthMonitorDocument _monitor = new();
     private ProfileProcess _process;
     private (ulong Number, DateTimeOffset At) _sourceFinalized;
+    private ulong _safeAtStart;
     private DateTimeOffset _startedAt;
     private DateTimeOffset _prunedAt;
 
@@ -88,7 +89,7 @@ internal sealed class ProfileWorld : IDisposable
     public int Refetched { get; private set; }
 
     /// <summary>How long the oldest block that the source finalized during this process's life has waited for OpSync.</summary>
-    public TimeSpan FinalityLag => _awaited.TryPeek(out var oldest) ? Now - oldest.At : TimeSpan.Zero;
+    public TimeSpan FinalityLag => _awaited.Select(a => Now - a.At).Append(TimeSpan.Zero).Max();
 
     /// <summary>The fraction of the sequencing window for which the oldest unsafe block has waited.</summary>
     public double WindowUsed => (Now - Chain.Spec.TimeOf(Source.Safe)) / Chain.Profile.BatchWindowTime;
@@ -122,6 +123,7 @@ internal sealed class ProfileWorld : IDisposable
     {
         _startedAt = Now;
         _sourceFinalized = (Source.Finalized, Now);
+        _safeAtStart = Source.Safe;
         _awaited.Clear();
         return new ProfileProcess(Chain.Spec, _options, Follower, _monitor, _rpc, ProcessClock);
     }
@@ -154,7 +156,11 @@ internal sealed class ProfileWorld : IDisposable
         if (Source.Finalized > _sourceFinalized.Number)
         {
             _sourceFinalized = (Source.Finalized, Now);
-            if (Now - _startedAt > ObservationTime) _awaited.Enqueue(_sourceFinalized);
+
+            // A block that was batched before the start also waits until the source finalizes another batch.
+            TimeSpan grace = Source.Finalized <= _safeAtStart ? Chain.Profile.BatchInterval + ProfileChain.Epoch : TimeSpan.Zero;
+            if (Source.Finalized == _safeAtStart) grace += Chain.Profile.L1FinalityDelay;
+            if (Now - _startedAt > ObservationTime) _awaited.Enqueue((Source.Finalized, Now + grace));
         }
 
         while (_awaited.TryPeek(out var oldest) && oldest.Number <= Heads.Finalized?.Id.Number) _awaited.Dequeue();

@@ -69,6 +69,8 @@ public sealed record ForkChoiceResult
     /// <summary>The highest safe height that any source reports on the head's chain, or null.</summary>
     internal ulong? HighestReportedSafe { get; private init; }
 
+    internal SafeHeadHold? SafeHold { get; private init; }
+
     internal Instant? OpposedSince { get; private init; }
 
     internal Instant? DisagreedAt { get; private init; }
@@ -104,6 +106,7 @@ public sealed record ForkChoiceResult
             OpposedSince = choice.OpposedSince,
             DisagreedAt = context.Previous.DisagreedAt,
             Abandoned = choice.Abandoned,
+            SafeHold = context.Inputs.SafeHold,
             Outdated = context.Inputs.Outdated,
             DelayedClaims = context.Inputs.DelayedClaims,
         };
@@ -124,6 +127,7 @@ public sealed record ForkChoiceResult
         {
             Safe = safe is null || safe.Value.Number <= finality.Finalized?.Number ? finality.Finalized : safe,
             HasSafeMajority = hasMajority,
+            SafeHold = safeRule.TrackHold(voters, safe),
             HighestReportedSafe = safeRule.FindHighestVote(voters),
             Finalized = finality.Finalized,
             FinalityWait = finality.Wait,

@@ -32,6 +32,9 @@ public sealed record ForkChoiceStore
     /// <summary>The safe head.</summary>
     public L2BlockRef? Safe { get; init; }
 
+    /// <summary>Null until a source has reported a safe head.</summary>
+    public SafeHeadHold? SafeHold { get; init; }
+
     public OutdatedBranch? Outdated { get; init; }
 
     /// <summary>The claims that rule F3 delays, oldest first. Losing them only restarts the delay.</summary>
@@ -67,6 +70,7 @@ public sealed record ForkChoiceStore
     public ForkChoiceStore Restore(Instant now) => this with
     {
         ClockAdjustment = default,
+        SafeHold = SafeHold is { Since: { } since } ? SafeHold with { Since = Earlier(since, now) } : SafeHold,
         Signed = [.. Signed.Select(s => s with { ReceivedAt = Earlier(s.ReceivedAt, now) })],
         Clients = Clients.ToImmutableDictionary(static c => c.Key, c => c.Value with
         {
@@ -141,6 +145,7 @@ public sealed record ForkChoiceStore
         {
             Unsafe = context.Sources.Reports.Any() ? FindReportedTip(choice.Head, context) : Unsafe,
             Safe = safe,
+            SafeHold = choice.SafeHold,
             Finalized = finalized,
             Outdated = choice.Outdated,
             DelayedClaims = choice.DelayedClaims,

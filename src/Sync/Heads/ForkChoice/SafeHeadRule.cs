@@ -2,7 +2,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>Selects the safe head on the unsafe head's chain: rules S1 to S3 of ADR 10.</summary>
+/// <summary>Selects the safe head on the unsafe head's chain: rules S1 to S4 of ADR 10.</summary>
 internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chain)
 {
     private readonly AncestryIndex _ancestry = context.Ancestry;
@@ -43,11 +43,36 @@ internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chai
         if (FindHighestVote(voters) >= kept.Number) return (kept, true);
 
         // Reports are not persisted, so after a start a lower safe head waits as it would behind a recent higher report.
-        return context.Uptime < ForkChoiceTimeouts.Default.ReportLifetime ? (kept, false) : (voted, true);
+        bool isHeld = context.Uptime < ForkChoiceTimeouts.Default.ReportLifetime || !IsReleased(kept);
+        return isHeld ? (kept, false) : (voted, true);
+    }
+
+    /// <summary>S4: returns the hold of the selected safe head, for the next computation.</summary>
+    public SafeHeadHold? TrackHold(SourceBallots voters, BlockId? safe)
+    {
+        SafeHeadHold? hold = context.Inputs.SafeHold;
+        if (!voters.Reports.Any()) return hold;
+        ulong? reportedAt = voters.Reports.Where(HasReached).Max(static r => (ulong?)r.L1Time);
+
+        // Any later L1 head will do if the right one is unknown, as in the documents of 0.4.0.
+        ulong l1Time = reportedAt ?? hold?.L1Time ?? voters.Reports.Max(static r => r.L1Time);
+        return new SafeHeadHold(l1Time, voters.Latest.Any(HasReached) ? null : hold?.Since ?? context.Now);
+
+        bool HasReached(SourceHeads report) => report.Safe?.Id.Number >= safe?.Number && !chain.Excludes(report.Safe?.Id);
     }
 
     /// <summary>Returns the highest safe height that any voter reports on the chain, or null.</summary>
     public ulong? FindHighestVote(SourceBallots voters) => voters.Reports.Max(r => VoteOf(r)?.Number);
+
+    /// <summary>S4: true if a majority has passed the batch of the safe head without deriving it, or contradicts it.</summary>
+    /// <remarks>A restarting source is absent, then slow. It still votes, because others may have missed the batch.</remarks>
+    private bool IsReleased(BlockId safe)
+    {
+        if (context.Inputs.SafeHold is not { } hold) return false;
+        bool awaitsAbsent = context.Sources.Reports.Any(static r => !r.MayMixNodes);
+        return context.Sources.WithSources(b => b.Reports.Length > 0 || (b.IsAbsent && awaitsAbsent)).HasMajority(
+            b => Array.TrueForAll(b.Reports, r => hold.IsReleasedBy(r, context.Now) || _ancestry.Diverge(r.Tip, safe)));
+    }
 
     /// <summary>S3: false after execution-layer sync, and past a mismatched hardfork unless the sequencer is signing.</summary>
     private bool Counts(SourceHeads report)

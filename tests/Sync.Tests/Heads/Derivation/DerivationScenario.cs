@@ -11,12 +11,14 @@ internal sealed class DerivationScenario
     private static readonly ChainProfile?[] Profiles = [null, .. ChainProfile.All];
 
     private readonly Random _random;
+    private readonly bool _hasSlowNodes;
     private readonly DerivationWorld _world;
     private readonly Rollup _rollup;
 
-    private DerivationScenario(int seed, ChainProfile? profile)
+    private DerivationScenario(int seed, ChainProfile? profile, bool hasSlowNodes)
     {
         _random = new Random(seed);
+        _hasSlowNodes = hasSlowNodes;
         int epoch = Pick(1, 4, 8, 16);
         int interval = Pick(1, 3, 8, 20, 50);
         RollupPlan plan = new(
@@ -64,14 +66,19 @@ internal sealed class DerivationScenario
     private int NextBatchSlot => ((_rollup.Slot / _rollup.Plan.BatchInterval) + 1) * _rollup.Plan.BatchInterval;
 
     /// <returns>The violated check, or null.</returns>
-    public static string? Run(int seed) => Run(seed, Profiles[seed % Profiles.Length]);
+    public static string? Run(int seed) => Run(seed, ProfileOf(seed), hasSlowNodes: true);
 
-    /// <inheritdoc cref="Run(int)"/>
-    public static string? Run(int seed, ChainProfile? profile)
+    public static ChainProfile? ProfileOf(int seed) => Profiles[seed % Profiles.Length];
+
+    /// <param name="hasSlowNodes">
+    /// True to add light op-nodes, heads that change one at a time, and slow restarts. That changes the meaning of a seed.
+    /// </param>
+    /// <returns>The violated check, or null.</returns>
+    public static string? Run(int seed, ChainProfile? profile, bool hasSlowNodes)
     {
         try
         {
-            new DerivationScenario(seed, profile).Run();
+            new DerivationScenario(seed, profile, hasSlowNodes).Run();
             return null;
         }
         catch (SimulationException e)
@@ -120,6 +127,9 @@ internal sealed class DerivationScenario
             IsElSyncMode = Roll(0.4),
             ChecksOverlap = isSupernode || Roll(0.5),
             IsOutdated = Roll(0.4),
+            IsLight = _hasSlowNodes && !isKona && Roll(0.4),
+            StartDelay = _hasSlowNodes ? Pick(0, 0, 3) : 0,
+            L1Speed = _hasSlowNodes ? Pick(4, int.MaxValue) : int.MaxValue,
         });
         return new DerivingSource($"{index}", [.. nodes], isExecution, ServesConfig: Roll(0.3));
     }
@@ -144,11 +154,16 @@ internal sealed class DerivationScenario
         _world.SkewSeconds = _world.Sources.Exists(static s => s.IsExecutionClient) ? Math.Abs(skew) : skew;
     }
 
-    /// <summary>Assumption 4 of ADR 10: at most one execution client behind a load balancer does this.</summary>
+    /// <summary>
+    /// Assumption 4 of ADR 10: at most one execution client behind a load balancer does this, and a light op-node reports the
+    /// mark as finalized sooner than L1 finalizes a block.
+    /// </summary>
     private void CompleteElSync(DerivingNode node)
     {
         bool isSecond = _world.Sources.Exists(s => s.IsExecutionClient && Array.IndexOf(s.Nodes, node) > 0);
-        if (!isSecond && !node.IsSupernode && node.Executes(_rollup.Tip)) node.Restore(_rollup.Tip);
+        if (isSecond || node.IsSupernode || !node.Executes(_rollup.Tip)) return;
+        if (_hasSlowNodes) node.MarkDelay = _random.Next(node.IsLight ? Math.Min(2 * _rollup.Plan.Epoch, 50) : 2);
+        node.CompleteElSync(_rollup.Tip);
     }
 
     private void Sign(Transactions transactions, int slots)

@@ -23,14 +23,14 @@ public sealed class DerivationTests
     [InlineData(3_366)]   // the first block is rejected, so that genesis is the head
     [InlineData(3_488)]   // a reorg needs more reads than one pass allows, while the new branch grows
     [InlineData(5_211)]   // repeated execution-layer syncs look like a mock that reports safe as finalized
-    public void Regression_seed_passes(int seed) => Assert.Null(DerivationScenario.Run(seed, profile: null));
+    public void Regression_seed_passes(int seed) => Assert.Null(DerivationScenario.Run(seed, profile: null, hasSlowNodes: false));
 
     [Theory]
     [InlineData(3_623)]
     [InlineData(6_790)]   // the node with the mark first responds behind its URL after OpSync has lost its state
     [InlineData(7_744)]
     public void Seed_that_loses_the_batch_above_an_execution_layer_sync_passes(int seed) =>
-        Assert.Null(DerivationScenario.Run(seed));
+        Assert.Null(DerivationScenario.Run(seed, DerivationScenario.ProfileOf(seed), hasSlowNodes: false));
 
     /// <summary>Without gossip, nothing reveals that the source's client has rejected a transaction (ADR 10, limits).</summary>
     [Long]

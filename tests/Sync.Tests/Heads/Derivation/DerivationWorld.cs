@@ -46,6 +46,9 @@ internal sealed class DerivationWorld
 
     public int NoGossipUntil { get; set; }
 
+    /// <summary>True while every poll of a source fails.</summary>
+    public bool SkipsPolls { get; set; }
+
     public int SkewSeconds { get; set; }
 
     /// <summary>
@@ -53,6 +56,12 @@ internal sealed class DerivationWorld
     /// execution client and no L1 endpoint.
     /// </summary>
     public int FinalizedL1Lag { get; set; }
+
+    /// <summary>The height of OpSync's safe head, or 0.</summary>
+    public int SafeHeight => Find(Follower.Heads.Safe?.Id)?.Number ?? 0;
+
+    /// <summary>The highest block that OpSync has finalized.</summary>
+    public int FinalizedHeight => _finalized.Number;
 
     private Instant Now => (Instant)Rollup.Chain.TimeOf((ulong)Rollup.Slot);
 
@@ -63,6 +72,8 @@ internal sealed class DerivationWorld
     {
         for (; slots > 0; slots--) Step();
     }
+
+    public void RunUntil(int slot) => Run(slot - Rollup.Slot);
 
     /// <summary>Repairs all faults, and checks that every head catches up.</summary>
     public void Recover()
@@ -81,12 +92,17 @@ internal sealed class DerivationWorld
         {
             node.Repair();
             node.Speed = 200;
+            node.L1Speed = int.MaxValue;
         }
 
         // A canonical block from after the repair must become finalized, which also decides all earlier ones.
         int repairedAt = Rollup.Slot;
         int deadline = repairedAt + (6 * (plan.BatchInterval + plan.BatchBacklog + plan.Epoch)) + plan.ChallengeWindow
             + FinalizedL1Lag + 60;
+
+        // Rare batches that L1 finalizes within 10 minutes can look like repeated execution-layer syncs, unless they are derived.
+        bool showsDerivation = Sources.TrueForAll(static s => !s.IsExecutionClient) && Nodes.All(static n => !n.IsLight);
+        if (!showsDerivation && plan.BatchInterval > plan.Epoch) deadline += plan.Window + (2 * plan.ChallengeWindow);
         while (_finalized.Number < repairedAt && Rollup.Slot < deadline) Step();
 
         // The new branch can be finalized before its backfill is complete.
@@ -149,9 +165,9 @@ internal sealed class DerivationWorld
     private SourceHeads? Poll(DerivingSource source)
     {
         DerivingNode[] nodes = Array.FindAll(source.Nodes, n => Rollup.Slot >= n.DownUntil);
-        if (nodes.Length == 0) return null;
+        if (nodes.Length == 0 || SkipsPolls) return null;
         DerivingNode node = Pick();
-        RollupBlock finalized = source.IsExecutionClient ? Pick().Finalized : node.Finalized;
+        RollupBlock finalized = source.IsExecutionClient ? Pick().ReportedFinalized : node.ReportedFinalized;
         if (finalized.Number > node.Safe.Number) return null;
         int finalizedL1 = Math.Max(0, (source.IsExecutionClient ? Rollup.FinalizedL1 : node.FinalizedL1) - FinalizedL1Lag);
         ulong finalizedL1Time = Rollup.Chain.TimestampOf((ulong)finalizedL1);
@@ -163,7 +179,8 @@ internal sealed class DerivationWorld
             EarlyFinalized = check.Claimed is null ? null : finalized.Ref,
             L1 = (ulong)node.HeadL1,
             L1Time = Rollup.Chain.TimestampOf((ulong)Math.Max(node.HeadL1, node.CurrentL1.Number)),
-            L1DerivedTime = Rollup.Chain.TimestampOf((ulong)node.CurrentL1.Number),
+            L1DerivedTime = node.IsStarting ? 0 : Rollup.Chain.TimestampOf((ulong)node.CurrentL1.Number),
+            HasDerivedSafe = node.ReportsDerivation,
             L1FinalizedTime = finalizedL1Time,
             TrustedBefore = node.IsOutdated && source.ServesConfig ? Rollup.Chain.TimestampOf((ulong)Rollup.Plan.Hardfork) : null,
             IsSupernode = node.IsSupernode,

@@ -4,11 +4,14 @@ namespace OpSync.Sync.Tests.Heads.Derivation;
 /// A consensus node and its execution client, with Holocene derivation. After a divergence it finishes its span batch, stalls,
 /// and forces blocks once the sequencing window has expired.
 /// </summary>
+/// <remarks>tests/Simulation/source-models.md has the evidence for each behavior.</remarks>
 internal sealed class DerivingNode(Rollup rollup)
 {
     private readonly Queue<RollupBlock[]> _batches = [];
     private readonly Queue<RollupBlock> _span = [];
     private readonly Queue<(int L1, RollupBlock Block)> _derived = [];
+    private (RollupBlock Block, int Until)? _finalizedBeforeMark;
+    private int _idleUntil;
 
     public bool IsSupernode { get; init; }
 
@@ -20,6 +23,18 @@ internal sealed class DerivingNode(Rollup rollup)
     /// <summary>True for kona-node, which ignores the parent hash of singular batches.</summary>
     public bool SkipsParentCheck { get; set; }
 
+    /// <summary>True for a light op-node together with the node that it follows, which does the derivation.</summary>
+    public bool IsLight { get; init; }
+
+    /// <summary>Polls that see the mark of execution-layer sync as safe, but not yet as finalized.</summary>
+    public int MarkDelay { get; set; }
+
+    /// <summary>Slots after a restart during which it derives nothing, and reports zero as its L1 position.</summary>
+    public int StartDelay { get; init; }
+
+    /// <summary>L1 blocks that it reads per slot.</summary>
+    public int L1Speed { get; set; } = int.MaxValue;
+
     public int Confirmations { get; init; }
 
     /// <summary>Interval at which it reads L1 finality, in slots.</summary>
@@ -27,6 +42,9 @@ internal sealed class DerivingNode(Rollup rollup)
 
     /// <summary>Blocks per slot. A poll can see a partly derived span batch.</summary>
     public int Speed { get; set; } = 200;
+
+    /// <summary>False if it no longer finalizes L2 blocks, although it follows L1 finality.</summary>
+    public bool FinalizesL2 { get; set; } = true;
 
     public bool ChecksOverlap { get; set; } = true;
 
@@ -54,9 +72,27 @@ internal sealed class DerivingNode(Rollup rollup)
 
     public int FinalizedL1 { get; private set; }
 
-    /// <summary>Starts from a snapshot, or ends execution-layer sync: the block becomes all three heads.</summary>
+    public RollupBlock ReportedFinalized => IsMarking ? _finalizedBeforeMark!.Value.Block : Finalized;
+
+    /// <summary>True if it reports a pending safe head at or above its safe head.</summary>
+    public bool ReportsDerivation => !IsLight && !SkipsParentCheck && !IsMarking;
+
+    public bool IsStarting => rollup.Slot < _idleUntil;
+
+    private bool IsMarking => rollup.Slot <= _finalizedBeforeMark?.Until;
+
+    /// <summary>Ends execution-layer sync: the block becomes the safe head, and then the finalized head.</summary>
+    public void CompleteElSync(RollupBlock mark)
+    {
+        (RollupBlock, int) before = (Finalized, rollup.Slot + MarkDelay);
+        Restore(mark);
+        _finalizedBeforeMark = before;
+    }
+
+    /// <summary>Starts from a snapshot: the block becomes all three heads.</summary>
     public void Restore(RollupBlock block)
     {
+        _finalizedBeforeMark = null;
         Executed = block;
         Finalized = block;
         Reset();
@@ -66,6 +102,7 @@ internal sealed class DerivingNode(Rollup rollup)
     {
         HeadL1 = 0;
         FinalizedL1 = 0;
+        _idleUntil = rollup.Slot + StartDelay;
         Reset();
     }
 
@@ -126,11 +163,13 @@ internal sealed class DerivingNode(Rollup rollup)
         if (rollup.Slot % FinalityPoll == 0)
         {
             FinalizedL1 = rollup.FinalizedL1;
-            while (_derived.TryPeek(out var next) && next.L1 <= FinalizedL1 - rollup.Plan.ChallengeWindow)
+            while (FinalizesL2 && _derived.TryPeek(out var next) && next.L1 <= FinalizedL1 - rollup.Plan.ChallengeWindow)
                 Finalized = _derived.Dequeue().Block;
         }
 
-        for (int i = 0; i < Speed && Derive() is { } block; i++)
+        if (IsStarting) return;
+        int lastL1 = Math.Min(rollup.Slot - Confirmations, CurrentL1.Number + Math.Min(L1Speed, rollup.Slot));
+        for (int i = 0; i < Speed && Derive(lastL1) is { } block; i++)
         {
             Safe = block;
             _derived.Enqueue((CurrentL1.Number, block));
@@ -138,7 +177,7 @@ internal sealed class DerivingNode(Rollup rollup)
         }
     }
 
-    private RollupBlock? Derive()
+    private RollupBlock? Derive(int lastL1)
     {
         while (_span.Count == 0)
         {
@@ -150,7 +189,7 @@ internal sealed class DerivingNode(Rollup rollup)
 
             if (Math.Max(0, Safe.Number + 1 - rollup.Plan.OriginLag) + rollup.Plan.Window <= CurrentL1.Number)
                 return rollup.Build(Safe, Transactions.Deposits, IsOutdated);
-            if (CurrentL1.Number >= rollup.Slot - Confirmations) return null;
+            if (CurrentL1.Number >= lastL1) return null;
             CurrentL1 = rollup.L1[CurrentL1.Number + 1];
             if (CurrentL1.Number != MissedL1Block) Array.ForEach(CurrentL1.Batches, _batches.Enqueue);
         }

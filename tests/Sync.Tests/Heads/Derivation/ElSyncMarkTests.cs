@@ -25,10 +25,10 @@ public sealed class ElSyncMarkTests
     public void Mark_whose_batch_is_lost_in_an_L1_reorg_is_not_finalized(bool isExecution, bool hasTwoNodes, string interruption)
     {
         RollupBlock mark = SyncSource(isExecution, hasTwoNodes);
-        RunUntil(101);
+        _world.RunUntil(101);
         if (interruption == "erase") _world.Follower.Erase();
         if (interruption != "none") _world.Restart();
-        RunUntil(118);
+        _world.RunUntil(118);
         AssertLossIsSurvived(mark);
     }
 
@@ -39,11 +39,11 @@ public sealed class ElSyncMarkTests
     {
         RollupBlock mark = SyncSource(isExecution: false, hasTwoNodes: true);
         _synced.DownUntil = 112;   // finalized L1 advances in this slot, so the mark looks like its result
-        RunUntil(101);
+        _world.RunUntil(101);
         if (restarts) _world.Restart();
-        RunUntil(111);
+        _world.RunUntil(111);
         _other.DownUntil = Rollup.Never;
-        RunUntil(118);
+        _world.RunUntil(118);
         AssertLossIsSurvived(mark);
     }
 
@@ -53,11 +53,11 @@ public sealed class ElSyncMarkTests
     public void Mark_whose_batch_is_posted_again_and_lost_again_is_not_finalized(bool syncsAgain)
     {
         RollupBlock mark = SyncSource(isExecution: false, hasTwoNodes: false);
-        RunUntil(101);
+        _world.RunUntil(101);
         _world.Rollup.ReorgL1(3);
-        RunUntil(110);
+        _world.RunUntil(110);
         if (syncsAgain) _synced.Restore(_world.Rollup.Tip);
-        RunUntil(155);   // the batcher posts again shortly before the window ends
+        _world.RunUntil(155);   // the batcher posts again shortly before the window ends
         AssertLossIsSurvived(mark);
     }
 
@@ -67,30 +67,83 @@ public sealed class ElSyncMarkTests
     public void Finality_resumes_when_L1_finalizes_the_batch_above_the_mark(bool isExecution, ulong finalized)
     {
         SyncSource(isExecution, hasTwoNodes: false);
-        RunUntil(119);
+        _world.RunUntil(119);
         Assert.Equal(0UL, _world.Follower.Heads.Finalized?.Id.Number);
-        RunUntil(122);
+        _world.RunUntil(122);
         Assert.Equal(finalized, _world.Follower.Heads.Finalized?.Id.Number);
     }
 
-    private RollupBlock SyncSource(bool isExecution, bool hasTwoNodes)
+    /// <summary>The longest delay outlasts L1 finality, so that only the missing batch above the mark reveals it.</summary>
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(false, 4)]
+    [InlineData(false, 60)]
+    [InlineData(true, 4)]
+    [InlineData(true, 60)]
+    public void Mark_that_a_light_node_reports_as_safe_first_is_not_finalized_without_a_batch(bool isExecution, int delay)
+    {
+        _world.Rollup.BatcherDownUntil = Rollup.Never;
+        RollupBlock mark = SyncLightSource(isExecution, delay).Finalized;
+        _world.RunUntil(200);
+        Assert.True(mark.Diverges(_world.Rollup.Reference.Finalized));
+        _world.Recover();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Marks_that_a_light_node_reports_as_safe_first_are_not_finalized_if_their_batch_is_lost(bool syncsAgain)
+    {
+        DerivingNode light = SyncLightSource(isExecution: false, delay: 4);
+        RollupBlock mark = light.Finalized;
+        _world.RunUntil(60);
+        if (syncsAgain) light.CompleteElSync(_world.Rollup.Tip);
+        _world.RunUntil(118);
+        AssertLossIsSurvived(mark, light);
+    }
+
+    /// <summary>The mark is below the first safe head that OpSync sees, and appears just as finalized L1 advances.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Mark_of_a_node_that_joins_a_load_balancer_after_a_start_is_not_finalized(bool isExecution)
+    {
+        RollupBlock mark = SyncSource(isExecution, hasTwoNodes: true, markSlot: 90);
+        _synced.DownUntil = 112;
+        _world.RunUntil(101);
+        _world.Restart();
+        _world.RunUntil(111);
+        _other.DownUntil = Rollup.Never;
+        _world.RunUntil(118);
+        AssertLossIsSurvived(mark);
+    }
+
+    private DerivingNode SyncLightSource(bool isExecution, int delay)
+    {
+        DerivingNode light = new(_world.Rollup) { HasP2P = true, IsLight = true, MarkDelay = delay };
+        _world.Sources.Add(new DerivingSource("a", [light], isExecution, ServesConfig: true));
+        _world.RunUntil(35);
+        light.CompleteElSync(_world.Rollup.Tip);
+        return light;
+    }
+
+    private RollupBlock SyncSource(bool isExecution, bool hasTwoNodes, int markSlot = 35)
     {
         _world.Sources.Add(new DerivingSource("a", hasTwoNodes ? [_synced, _other] : [_synced], isExecution, ServesConfig: true));
-        RunUntil(35);
+        _world.RunUntil(markSlot);
         _synced.Restore(_world.Rollup.Tip);
         return _synced.Finalized;
     }
 
     /// <summary>Removes the batch from L1, and lets the sequencing window expire. The world throws if a check fails.</summary>
-    private void AssertLossIsSurvived(RollupBlock mark)
+    private void AssertLossIsSurvived(RollupBlock mark, DerivingNode? node = null)
     {
-        Assert.True(_synced.Safe.Number > _synced.Finalized.Number);
+        node ??= _synced;
+        Assert.True(node.Safe.Number > node.Finalized.Number);
         _world.Rollup.ReorgL1(40);
         _world.Rollup.BatcherDownUntil = Rollup.Never;
-        RunUntil(200);
+        _world.RunUntil(200);
         Assert.True(mark.Diverges(_world.Rollup.Reference.Finalized));
         _world.Recover();
     }
-
-    private void RunUntil(int slot) => _world.Run(slot - _world.Rollup.Slot);
 }

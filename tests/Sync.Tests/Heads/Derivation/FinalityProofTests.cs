@@ -114,14 +114,22 @@ public sealed class FinalityProofTests
     }
 
     [Theory]
-    [InlineData(2, 100UL)]    // one poll during the forkchoice update that ends execution-layer sync
-    [InlineData(6, 100UL)]
-    [InlineData(18, 220UL)]   // a node without P2P has derived a batch
-    public void Tip_that_is_reported_as_safe_only_seconds_before_it_is_finalized_is_not_claimed(int blocks, ulong expected)
+    [InlineData(2, false, 100UL)]    // one poll during the forkchoice update that ends execution-layer sync
+    [InlineData(6, false, 100UL)]
+    [InlineData(18, false, 100UL)]
+    [InlineData(2, true, 220UL)]     // a node without P2P has derived a batch
+    [InlineData(18, true, 220UL)]
+    public void Tip_that_is_reported_as_safe_and_then_as_finalized_is_claimed_only_if_it_was_derived(
+        int blocks, bool isDerived, ulong expected)
     {
         Start(hasGossip: true);
         Run(20, () => Live(150, 100));
-        Run(blocks, () => Live(220, 100) with { Unsafe = Block(220), L1FinalizedTime = Block(150).Timestamp });
+        Run(blocks, () => Live(220, 100) with
+        {
+            Unsafe = Block(220),
+            L1FinalizedTime = Block(150).Timestamp,
+            HasDerivedSafe = isDerived,
+        });
         Run(20, () => Live(220, 220) with { L1FinalizedTime = Block(150).Timestamp });
         Run(20, () => Live(220, 220));
         Assert.Equal(expected, Finality.Height);
@@ -197,8 +205,8 @@ public sealed class FinalityProofTests
     public void Finalized_block_that_was_not_seen_to_be_derived_waits_for_the_next_batch(int finalized, bool mayMixNodes)
     {
         Start(hasGossip: true);
-        Run(20, () => Live(150, 100) with { MayMixNodes = mayMixNodes });
-        Run(40, () => Live(finalized, finalized) with { MayMixNodes = mayMixNodes });
+        Run(20, () => mayMixNodes ? Execution(150, 100) : Live(150, 100));
+        Run(40, () => mayMixNodes ? Execution(finalized, finalized) : Live(finalized, finalized));
         Assert.Equal((100UL, FinalityWait.LaterBatch), Finality);
     }
 
@@ -241,7 +249,7 @@ public sealed class FinalityProofTests
         _now = 400;
         Start(hasGossip: true);
         Run(400, Poll);
-        Assert.InRange(Finality.Height ?? 0, 484UL, 489UL);   // counted from the report of the batch above it
+        Assert.InRange(Finality.Height ?? 0, 484UL, 494UL);   // counted from the report of the next safe head
 
         SourceHeads Poll() =>
             SourceHeads.FromExecution(Block(_now), Block(_now - 5), Block(_now - 10), Block(_now - 300).Timestamp, Chain);
@@ -269,8 +277,8 @@ public sealed class FinalityProofTests
         Start(hasGossip: true);
         foreach (int batch in (int[])[120, 140, 160])
         {
-            Run(20, () => Live(batch, batch - 20) with { MayMixNodes = true });
-            Run(20, () => Live(batch, batch) with { MayMixNodes = true });
+            Run(20, () => Execution(batch, batch - 20));
+            Run(20, () => Execution(batch, batch));
         }
 
         Assert.Equal((140UL, FinalityWait.LaterBatch), Finality);
@@ -311,7 +319,12 @@ public sealed class FinalityProofTests
         L1Time = Block(_now).Timestamp,
         L1DerivedTime = Block(safe).Timestamp,
         L1FinalizedTime = Block(safe).Timestamp,
+        HasDerivedSafe = true,
     };
+
+    /// <summary>An execution client on an L1 that finalizes within 30 s.</summary>
+    private SourceHeads Execution(int safe, int finalized) =>
+        SourceHeads.FromExecution(Block(_now), Block(safe), Block(finalized), Block(_now - 15).Timestamp, Chain);
 
     private void Start(bool hasGossip, FinalityMode? mode = null)
     {

@@ -15,6 +15,8 @@ public sealed class RecordedSourceTests
     private const string Pool = "supernode-pool";
     private const string SlowBatches = "slow-batches";
     private const string AltDa = "alt-da";
+    private const string LightSource = "light-source";
+    private const string SlowRestart = "slow-restart";
     private const ulong KonaHardfork = 80;
 
     /// <summary>The recording, the trusted node, and the lowest height that the whole replay must finalize.</summary>
@@ -32,6 +34,7 @@ public sealed class RecordedSourceTests
         { Pool, "supernode", 113 },
         { Pool, "pool", 0 },   // behind proxyd and without sourceKind, it counts as an op-node
         { Pool, "light", 0 },
+        { SlowRestart, "source", 256 },
     };
 
     [Long]
@@ -62,9 +65,47 @@ public sealed class RecordedSourceTests
     public void Replay_with_gossip_reaches_the_finalized_block_of_a_healthy_source(string name, string node, ulong finalized) =>
         Assert.Equal(finalized, Replay(Load(name), name, node, new FollowOptions { Signer = default(Address) }, 0)?.Number);
 
+    /// <summary>Block 132 is the mark of execution-layer sync. Nothing above block 115 is batched.</summary>
+    [Theory]
+    [InlineData("light", true)]
+    [InlineData("light", false)]
+    [InlineData("upstream", true)]
+    [InlineData("upstream", false)]
+    public void Mark_that_a_source_reports_as_safe_before_it_is_finalized_is_not_finalized(string node, bool hasGossip)
+    {
+        SyncStatusRecording recording = Load(LightSource);
+        FollowOptions options = new() { Signer = hasGossip ? default(Address) : null };
+        for (int start = 0; start < recording.Polls.Count; start++)
+            Assert.InRange(Replay(recording, LightSource, node, options, start)?.Number ?? 0, 0UL, 115UL);
+    }
+
+    /// <summary>The source restarts at second 155, and has derived its safe head again at second 297.</summary>
+    [Theory]
+    [InlineData(true, null)]
+    [InlineData(false, null)]
+    [InlineData(true, 152)]
+    [InlineData(true, 170)]
+    [InlineData(false, 230)]
+    public void Slow_restart_of_the_source_lowers_no_safe_head(bool hasGossip, int? restartSecond)
+    {
+        SyncStatusRecording recording = Load(SlowRestart);
+        FollowOptions options = new() { Signer = hasGossip ? default(Address) : null };
+        long? restartAt = recording.Polls[0].Time + restartSecond;
+        List<ulong> safe = [];
+        Replay(recording, SlowRestart, "source", options, 0, (follower, time) =>
+        {
+            safe.Add(follower.Heads.Safe?.Id.Number ?? 0);
+            if (!(time >= restartAt)) return;
+            restartAt = null;
+            follower.Start(options, (Instant)DateTimeOffset.FromUnixTimeSeconds(time), "source");
+        });
+        Assert.Equal(safe.Order(), safe);
+        Assert.Equal(329UL, safe[^1]);
+    }
+
     private static SyncStatusRecording Load(string name) => name switch
     {
-        Interop => new(name, window: 3_600),
+        Interop or LightSource or SlowRestart => new(name, window: 3_600),
         Pool => new(name, window: 3_600, reference: "pool"),
         SlowBatches => new(name, window: 150),
         AltDa => new(name, window: 100),
@@ -86,8 +127,11 @@ public sealed class RecordedSourceTests
         }
     }
 
+    /// <param name="afterPoll">Receives the follower and the Unix time after each poll of the source.</param>
     /// <returns>The finalized head at the end.</returns>
-    private static BlockId? Replay(SyncStatusRecording recording, string name, string source, FollowOptions options, int start)
+    private static BlockId? Replay(
+        SyncStatusRecording recording, string name, string source, FollowOptions options, int start,
+        Action<Follower, long>? afterPoll = null)
     {
         ChainSpec chain = recording.Tree.Chain;
         Follower follower = new(recording.Tree, recording.Tree.Find);
@@ -113,6 +157,7 @@ public sealed class RecordedSourceTests
             };
             follower.Reconciler.Sources.OnResponse(source, heads, now);
             follower.Tick(now);
+            afterPoll?.Invoke(follower, time);
         }
 
         return follower.Heads.Finalized?.Id;

@@ -25,6 +25,7 @@ internal sealed class Rollup
             1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 12_000))
         {
             BatchWindow = (ulong)plan.Window,
+            AltDaWindow = 2 * (ulong)plan.ChallengeWindow,
         };
         Tree = new BlockTree(Chain);
         Tip = new RollupBlock(

@@ -508,12 +508,15 @@ public sealed class WrongFinalityTests
     {
         (_hasGossip, _now, _options) = (true, 300, new FollowOptions());
         Start("a");
-        Run(20, () => [Heads(_canonical) with { Finalized = _dead[250], MayMixNodes = true }]);
+        Run(20, () => [Execution() with { Finalized = _dead[250] }]);
         Assert.Null(_follower.Heads.Finalized);
         Assert.NotEqual(FinalityWait.Confirmation, _follower.Heads.ForkChoice!.FinalityWait);
 
-        Run(20, () => [Heads(_canonical) with { MayMixNodes = true }]);
+        Run(20, () => [Execution()]);
         AssertFinalityIsCurrent();
+
+        SourceHeads Execution() =>
+            Heads(_canonical) with { MayMixNodes = true, L1FinalizedTime = _canonical[_now - 20].Timestamp };
     }
 
     [Fact]
