@@ -36,6 +36,8 @@ internal sealed class BatchTracker
     /// <summary>Judges the safe heads up to a block that the source reports as finalized for the first time.</summary>
     public void OnFinalized(SourceHeads heads, BlockId finalized, Instant now)
     {
+        // This block may be a mark, and may have been mistaken for a batch while it was only safe.
+        if (!(heads.Safe?.Id.Number > finalized.Number)) _awaited.RemoveAll(static c => c.IsProvisional);
         foreach (SafeHead safe in _unfinalized.Where(s => s.Block.Number <= finalized.Number))
         {
             if (Judge(safe, heads, finalized, now) is { } confirmation) Append(_awaited, confirmation);
@@ -64,7 +66,8 @@ internal sealed class BatchTracker
         bool hasBatchAbove = heads.Safe?.Id.Number > finalized.Number;
 
         // A finalized block without a batch above it may be a mark that has skipped a lost batch.
-        if (safe.Block != finalized) return hasBatchAbove ? new Confirmation(height - 1, safe.FirstTime) : null;
+        if (safe.Block != finalized)
+            return hasBatchAbove ? new Confirmation(height - 1, safe.FirstTime, IsProvisional: true) : null;
 
         // On a halted chain, EL sync can end at a tip that was already derived.
         bool hasMoved = heads.Tip?.Number > height || heads.L1FinalizedTime > safe.L1FinalizedTime;
@@ -79,7 +82,7 @@ internal sealed class BatchTracker
         if (safe.LastSeenAt - safe.FirstSeenAt >= Timeouts.FinalizedAge)
             return new Confirmation(height, EarliestInclusion(safe.FirstTime), NeedsBatchAbove: true);
 
-        return hasBatchAbove ? new Confirmation(height - 1, heads.Time) : null;
+        return hasBatchAbove ? new Confirmation(height - 1, heads.Time, IsProvisional: true) : null;
     }
 
     /// <summary>A source and the poll see a batch late, so L1 may finalize it in an earlier epoch than the report's.</summary>
@@ -112,5 +115,7 @@ internal sealed class BatchTracker
 
     /// <summary>The source's finalized blocks up to a height are confirmed once finalized L1 has reached a Unix time.</summary>
     /// <param name="NeedsBatchAbove">True if the block at that height also needs a higher safe head.</param>
-    private readonly record struct Confirmation(ulong Height, ulong L1Time, bool NeedsBatchAbove = false);
+    /// <param name="IsProvisional">True if it rests on a higher safe head, which may still turn out to be a mark.</param>
+    private readonly record struct Confirmation(
+        ulong Height, ulong L1Time, bool NeedsBatchAbove = false, bool IsProvisional = false);
 }

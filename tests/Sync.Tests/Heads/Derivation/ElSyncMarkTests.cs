@@ -102,6 +102,22 @@ public sealed class ElSyncMarkTests
         AssertLossIsSurvived(mark, light);
     }
 
+    /// <summary>The third mark is safe while the second is finalized, so it looks like a batch above the second.</summary>
+    [Fact]
+    public void Three_marks_of_a_light_node_without_a_batch_are_not_finalized()
+    {
+        _world.Rollup.BatcherDownUntil = Rollup.Never;
+        DerivingNode light = SyncLightSource(isExecution: false, delay: 4);
+        foreach (int slot in (int[])[60, 61])
+        {
+            _world.RunUntil(slot);
+            light.CompleteElSync(_world.Rollup.Tip);
+        }
+
+        _world.RunUntil(200);
+        _world.Recover();
+    }
+
     /// <summary>The mark is below the first safe head that OpSync sees, and appears just as finalized L1 advances.</summary>
     [Theory]
     [InlineData(false)]
