@@ -1,7 +1,10 @@
 # Shortcuts for common tasks.
-.PHONY: build test long kubernetes coverage demo bench sim fmt archive dockerfiles release ci
+.PHONY: build lint test long kubernetes coverage demo bench sim fmt archive dockerfiles release ci
 build:
 	dotnet build -c Release OpSync.Orleans.sln
+# Builds every project with the analyzers, as CI does.
+lint:
+	dotnet build -c Release OpSync.Orleans.sln -p:RunAnalyzers=true
 test:
 	dotnet test -c Release OpSync.Orleans.sln
 long:
@@ -14,7 +17,7 @@ COVERED ?= Sync
 TESTS ?= Sync.Tests Simulation
 coverage:
 	for project in $(TESTS); do \
-	  dotnet test -c Release tests/$$project -p:RunAnalyzers=false --results-directory artifacts/coverage/$$project \
+	  dotnet test -c Release tests/$$project --results-directory artifacts/coverage/$$project \
 	    --collect 'XPlat Code Coverage;Include=[OpSync.$(COVERED)]*;SingleHit=true' || exit; \
 	done
 demo:

@@ -12,9 +12,9 @@ work=$(mktemp -d)
 trap 'umount -R "$work/images/overlay" 2>/dev/null || true; rm -rf "$work"' EXIT
 
 "$here/base.sh" "$work/base"
-# Analyzers and ReadyToRun take most of the build time, and other CI steps cover both.
+# ReadyToRun takes much of the build time, and another CI step covers it.
 environment=(PATH=/usr/bin DOTNET_NOLOGO=1 DOTNET_TieredPGO=0 NUGET_CERT_REVOCATION_MODE=offline
-  RunAnalyzers=false PublishReadyToRun=false)
+  PublishReadyToRun=false)
 tar -C "$work/base" -c . | pod import -q "${environment[@]/#/-cENV=}" - base
 # Only the Docker format supports health checks.
 pod build -q --format docker --network host --build-arg SDK=base --build-arg RUNTIME=base --build-arg COMMIT=0123abcd \
