@@ -103,6 +103,7 @@ internal sealed class HeadPublisher(
             Gossip = silos.BuildReport(),
             Reorganisations = [.. reconciler.Record.Reorgs],
             IsUnsure = View.IsUnconfirmed,
+            IsSafeHeld = View.ForkChoice is { IsSafeHeld: true },
             LocalSafe = choice is { HasSafeMajority: true, Divergence.Since: null } ? source.FindLocalSafe(View.Safe?.Id) : null,
             ClockProblem = silos.ClockProblem,
             FinalityHold = source.DescribeHold(choice.Hold),

@@ -163,10 +163,11 @@ public sealed class SyncTargetWatcher(
         {
             // A head that the trusted source reported earlier may have been reorged out. While the source is unresponsive or
             // reports no safe head, the safe head is unknown.
-            BlockId? safe = now.Source?.Safe == now.Safe?.Id ? now.Safe?.Id : null;
+            BlockId? safe = now.IsSafeHeld || now.Source?.Safe == now.Safe?.Id ? now.Safe?.Id : null;
             BlockId? finalized = now.Source is { Problem: null } ? now.Finalized?.Id : null;
             NodeSyncTarget? found = await links.FindTipAsync(id, now.Stored, safe, finalized, default).ConfigureAwait(false);
             if (found is not { } tip) return null;
+            tip = tip with { IsSafeHeld = now.IsSafeHeld };
 
             // The chain's head may not be stored yet, in which case the previous one still serves.
             _aboveGap = await ConfirmAsync(now.Unsafe?.Id).ConfigureAwait(false)

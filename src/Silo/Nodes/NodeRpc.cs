@@ -113,6 +113,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
                 (401, _) or (403, _) => NodeStatusCode.Forbidden,
                 (413, _) => NodeStatusCode.TooLarge,
                 (PrunedHistory, _) => NodeStatusCode.Pruned,
+                _ when problem.Mentions("history has expired") => NodeStatusCode.Pruned,
                 (0, CallFault.NotFound) => NodeStatusCode.Lacking,
                 (_, CallFault.Unreachable) => NodeStatusCode.Unreachable,
                 (_, CallFault.Timeout) => NodeStatusCode.Timeout,

@@ -73,7 +73,7 @@ internal sealed class ClientHeads
         NodeHeads heads = Known!;
         bool isBatch = blocks.SinceForkchoice > 0;
         bool isCurrent = !isBatch && heads.Unsafe == head;
-        if (target.Safe is not null) _takenOverAt ??= now;
+        if (target is { Safe: not null, IsSafeHeld: false }) _takenOverAt ??= now;
 
         // op-reth ignores the tags of an update to an ancestor of its head.
         bool mayCarryTags = isBatch || (isCurrent && !blocks.IsReorging);
@@ -112,14 +112,15 @@ internal sealed class ClientHeads
     private HeadTags Limit(HeadTags tags, PayloadDeliveryCursor blocks, NodeSyncTarget target, Instant now)
     {
         bool isTakingOver = now - _takenOverAt < TakeoverHold;
-        if (isTakingOver && !_wereTagsKnown && Known!.Client != ClientName.Nethermind) return default;
+        bool mayHaveHigherTags = (isTakingOver || target.IsSafeHeld) && !_wereTagsKnown;
+        if (mayHaveHigherTags && Known!.Client != ClientName.Nethermind) return default;
 
         tags = ApplyFinalizedFloor(tags);
         if (Known!.Safe is not { } own || tags.Safe is not { } safe) return tags;
         if (safe.Number >= own.Number || IsOffChain(own, blocks)) return tags;
 
         // Only the chain's safe head can lower a canonical one. A substitute for it, such as the finalized block, cannot.
-        bool isHeld = isTakingOver && own != _acceptedSafe;
+        bool isHeld = target.IsSafeHeld || (isTakingOver && own != _acceptedSafe);
         return safe == target.Safe && !isHeld ? tags : tags with { Safe = null };
     }
 

@@ -45,7 +45,7 @@ internal sealed class DatabaseFaultDetector
 
     private static string? ExplainCause(NodeRpcResponse response)
     {
-        if (response.Status is not (NodeStatusCode.Invalid or NodeStatusCode.Failed)) return null;
+        if (response.Status is not (NodeStatusCode.Invalid or NodeStatusCode.Failed or NodeStatusCode.Pruned)) return null;
         string cause = response.Text.TrimEnd('.');
         if (Mentions(response, "is pruned") || Mentions(response, "history has expired"))
         {

@@ -12,6 +12,12 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
     /// <summary>The chain's head if it is stored above a gap that follows <see cref="Top"/>; otherwise null.</summary>
     public BlockId? AboveGap { get; init; }
 
+    /// <summary>
+    /// True if no source reports <see cref="Safe"/> now. It lowers no client's safe head, because the other instance of an HA
+    /// pair may hold a higher one.
+    /// </summary>
+    public bool IsSafeHeld { get; init; }
+
     /// <summary>Returns the target for a node. A gap does not hold up a node whose head is already above its start.</summary>
     public NodeSyncTarget For(BlockId? head) =>
         AboveGap is { } upper && head?.Number > Top.Number ? this with { Top = upper, AboveGap = null } : this;
@@ -30,7 +36,10 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
     /// <param name="rank">The trust rank of that block in the store.</param>
     public NodeSyncTarget At(BlockId block, TrustRank rank)
     {
-        return new NodeSyncTarget(block, Lower(Safe, TrustRank.Safe), Lower(Finalized, TrustRank.Finalized));
+        return new NodeSyncTarget(block, Lower(Safe, TrustRank.Safe), Lower(Finalized, TrustRank.Finalized))
+        {
+            IsSafeHeld = IsSafeHeld,
+        };
 
         BlockId? Lower(BlockId? head, TrustRank rankMin)
         {

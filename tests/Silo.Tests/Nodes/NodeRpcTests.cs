@@ -150,6 +150,7 @@ public sealed class NodeRpcTests
     [Theory]
     [InlineData(NodeKind.Engine, null, "", NodeStatusCode.Lacking)]
     [InlineData(NodeKind.Engine, 4444, "pruned history unavailable", NodeStatusCode.Pruned)]
+    [InlineData(NodeKind.Engine, -32603, "block #5 is not available, history has expired", NodeStatusCode.Pruned)]
     [InlineData(NodeKind.Engine, -32000, "header not found", NodeStatusCode.Failed)]
     [InlineData(NodeKind.OpNode, -32000, "could not get payload: not found", NodeStatusCode.Lacking)]
     [InlineData(NodeKind.OpNode, -32000, "historical state is not available", NodeStatusCode.Pruned)]

@@ -34,6 +34,26 @@ public sealed class SyncTargetWatcherTests
         Assert.Equal(isConfirmed ? stored : null, (await watcher.FindAsync(Scenario.ChainId)).Tip);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Safe_head_that_no_source_reports_is_a_target_only_while_it_is_held(bool isHeld)
+    {
+        HeadsReport report = HeadsReport.Of(Scenario.ChainId, 1, FollowState.Live) with
+        {
+            Safe = new Head(new L2BlockRef(Id(90), Id(89).Hash, 0, null, 0), HeadSource.Signature, default),
+            IsSafeHeld = isHeld,
+        };
+        INodeLinks links = StubProxy.Of<INodeLinks>((method, arguments) => method.Name == nameof(INodeLinks.GetTip)
+            ? _tip
+            : Task.FromResult<NodeSyncTarget?>(new NodeSyncTarget(Id(100), (BlockId?)arguments[2])));
+        IHeadGrain heads = StubProxy.Of<IHeadGrain>((_, _) => Task.FromResult(report));
+        using SyncTargetWatcher watcher = new(StubProxy.Of<IGrainFactory>((_, _) => heads), links, _time);
+
+        NodeSyncTarget? target = (await watcher.FindAsync(Scenario.ChainId)).Tip;
+        Assert.Equal((isHeld, isHeld), (target?.Safe == Id(90), target?.IsSafeHeld));
+    }
+
     [Fact]
     public async Task Nodes_keep_the_last_top_without_tags_and_are_woken_by_gossip_while_the_head_grain_hangs()
     {

@@ -32,6 +32,9 @@ internal sealed class EngineWorld : ListStore
     /// <summary>A safe head that is stored above a gap; it replaces the one at <see cref="SafeLag"/>.</summary>
     public BlockId? SafeAboveGap { get; set; }
 
+    /// <inheritdoc cref="NodeSyncTarget.IsSafeHeld"/>
+    public bool IsSafeHeld { get; set; }
+
     /// <summary>False if the source reports a safe head but no finalized head.</summary>
     public bool HasFinalized { get; set; } = true;
 
@@ -60,7 +63,10 @@ internal sealed class EngineWorld : ListStore
 
     public NodeSyncTarget Tip => new(
         Chain[(int)Top], SafeAboveGap ?? (SafeLag is { } lag ? At(Top - Math.Min(Top, lag)) : null),
-        HasFinalized && SafeLag is { } twice ? At(Top - Math.Min(Top, 2 * twice)) : null);
+        HasFinalized && SafeLag is { } twice ? At(Top - Math.Min(Top, 2 * twice)) : null)
+    {
+        IsSafeHeld = IsSafeHeld,
+    };
 
     public void RunUntilTip()
     {

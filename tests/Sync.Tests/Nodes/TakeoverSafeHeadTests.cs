@@ -73,6 +73,22 @@ public sealed class TakeoverSafeHeadTests
         Assert.Equal(world.At(395), world.Engine.Safe);
     }
 
+    [Theory]
+    [InlineData(381UL, 381UL)]
+    [InlineData(310UL, 380UL)]
+    public void Safe_head_that_is_held_through_a_restart_of_the_source_only_raises_that_of_a_client(ulong safe, ulong expected)
+    {
+        EngineWorld world = new(kind: ClientKind.Reth) { Top = 405, SafeLag = 25, IsSafeHeld = true };
+        DriveExternally(world, head: 400, safe, finalized: 300);
+        world.RunUntilTip();
+        Assert.Equal(world.At(expected), world.Engine.Safe);
+
+        // The source has nearly caught up, so the minute starts now.
+        world.IsSafeHeld = false;
+        world.RunFor(TimeSpan.FromSeconds(59));
+        Assert.Equal(world.At(expected), world.Engine.Safe);
+    }
+
     private static void DriveExternally(EngineWorld world, ulong head, ulong safe, ulong finalized)
     {
         for (ulong number = world.Engine.Head.Number + 1; number <= head; number++)

@@ -26,6 +26,9 @@ public sealed record ForkChoiceResult
     /// <summary>True if the sources currently support <see cref="Safe"/>.</summary>
     public bool HasSafeMajority { get; private init; }
 
+    /// <summary>True if the safe head is held above the majority's, while the sources derive it again.</summary>
+    public bool IsSafeHeld { get; private init; }
+
     /// <inheritdoc cref="ForkChoiceContext.NeedsProof"/>
     public bool NeedsProof { get; private init; }
 
@@ -120,13 +123,14 @@ public sealed record ForkChoiceResult
     {
         SafeHeadRule safeRule = new(context, chain);
         SourceBallots voters = safeRule.SelectVoters(voting);
-        (BlockId? safe, bool hasMajority) = safeRule.SelectSafe(voters);
+        (BlockId? safe, bool hasMajority, bool isHeld) = safeRule.SelectSafe(voters);
         FinalityRule finalityRule = new(context, chain, voters, Outdated);
         FinalityChoice finality = finalityRule.SelectFinalized();
         return this with
         {
             Safe = safe is null || safe.Value.Number <= finality.Finalized?.Number ? finality.Finalized : safe,
             HasSafeMajority = hasMajority,
+            IsSafeHeld = isHeld,
             SafeHold = safeRule.TrackHold(voters, safe),
             HighestReportedSafe = safeRule.FindHighestVote(voters),
             Finalized = finality.Finalized,

@@ -2,7 +2,7 @@ namespace OpSync.Sync.Heads.ForkChoice;
 
 /// <summary>Limits how long the safe head is held above the sources' reports: rule S4 of ADR 10.</summary>
 /// <remarks>A restarted source derives again from its finalized head, and proxyd bans a replica whose safe head falls.</remarks>
-/// <param name="L1Time">Unix time of the L1 head at which the safe head was last reported; 0 if no source had one.</param>
+/// <param name="L1Time">Unix time of the L1 head at which the safe head was last reported.</param>
 /// <param name="Since">Since when the sources report only lower safe heads; null while one reports this head.</param>
 public sealed record SafeHeadHold(ulong L1Time, Instant? Since = null)
 {

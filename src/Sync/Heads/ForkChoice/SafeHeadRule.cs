@@ -33,18 +33,18 @@ internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chai
     }
 
     /// <summary>S1: the highest block of the chain that a majority has reached. Without a majority, the previous one.</summary>
-    public (BlockId? Safe, bool HasMajority) SelectSafe(SourceBallots voters)
+    public (BlockId? Safe, bool HasMajority, bool IsHeld) SelectSafe(SourceBallots voters)
     {
         BlockId? retained = RetainPrevious();
-        if (voters.FindMajorityBlock(VoteOf, _ancestry) is not { } voted) return (retained, false);
-        if (retained is not { } kept || kept != _previous || voted.Number >= kept.Number) return (voted, true);
+        if (voters.FindMajorityBlock(VoteOf, _ancestry) is not { } voted) return (retained, false, false);
+        if (retained is not { } kept || kept != _previous || voted.Number >= kept.Number) return (voted, true, false);
 
         // A source that rejoins the vote does not lower the safe head while another one still reports it.
-        if (FindHighestVote(voters) >= kept.Number) return (kept, true);
+        if (FindHighestVote(voters) >= kept.Number) return (kept, true, false);
 
         // Reports are not persisted, so after a start a lower safe head waits as it would behind a recent higher report.
         bool isHeld = context.Uptime < ForkChoiceTimeouts.Default.ReportLifetime || !IsReleased(kept);
-        return isHeld ? (kept, false) : (voted, true);
+        return isHeld ? (kept, false, true) : (voted, true, false);
     }
 
     /// <summary>S4: returns the hold of the selected safe head, for the next computation.</summary>
@@ -52,13 +52,16 @@ internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chai
     {
         SafeHeadHold? hold = context.Inputs.SafeHold;
         if (!voters.Reports.Any()) return hold;
-        ulong? reportedAt = voters.Reports.Where(HasReached).Max(static r => (ulong?)r.L1Time);
+        ulong? reportedAt = voters.Reports.Where(HasReached).Max(static r => (ulong?)L1TimeOf(r));
 
         // Any later L1 head will do if the right one is unknown, as in the documents of 0.4.0.
-        ulong l1Time = reportedAt ?? hold?.L1Time ?? voters.Reports.Max(static r => r.L1Time);
+        ulong l1Time = reportedAt ?? hold?.L1Time ?? voters.Reports.Max(L1TimeOf);
         return new SafeHeadHold(l1Time, voters.Latest.Any(HasReached) ? null : hold?.Since ?? context.Now);
 
         bool HasReached(SourceHeads report) => report.Safe?.Id.Number >= safe?.Number && !chain.Excludes(report.Safe?.Id);
+
+        // An execution client reports no L1 head, but the batch was posted before its latest block.
+        static ulong L1TimeOf(SourceHeads report) => report.MayMixNodes ? report.Time : report.L1Time;
     }
 
     /// <summary>Returns the highest safe height that any voter reports on the chain, or null.</summary>

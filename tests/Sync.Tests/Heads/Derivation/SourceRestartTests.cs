@@ -48,6 +48,19 @@ public sealed class SourceRestartTests
         Assert.Equal((199, 199), (safe, RunAndFindLowestSafe(150)));
     }
 
+    /// <summary>Once the op-nodes' reports have expired, only the client reports the safe head, and it has no L1 head.</summary>
+    [Fact]
+    public void Execution_client_that_outlasts_two_op_nodes_does_not_end_the_hold()
+    {
+        DerivingNode[] opNodes = [AddSource(startDelay: 0), AddSource(startDelay: 0)];
+        DerivingNode client = AddSource(startDelay: 30, isExecution: true);
+        int safe = RestartAt(200, opNodes);
+        Array.ForEach(opNodes, static n => n.DownUntil = 205);
+        _world.RunUntil(204);
+        client.Restart();
+        Assert.InRange(RunAndFindLowestSafe(100), safe, int.MaxValue);
+    }
+
     [Fact]
     public void Held_safe_head_is_not_finalized()
     {
