@@ -212,10 +212,13 @@ public sealed class GrainWorld
     /// <summary>Starts the process with only its persisted state.</summary>
     private void Boot()
     {
-        Silo = new SimSilo(Scheduler, Disk, Chance) { Sent = Checks.OnSent, Ran = Checks.OnRan };
+        Silo = Plan.Starting is null
+            ? new SimSilo(Scheduler, Disk, Chance) { Sent = Checks.OnSent, Ran = Checks.OnRan }
+            : new SimSilo(Scheduler, Disk, Chance);
         (Budget, Links) = (new SimBudget(Plan.Budget, Scheduler), new SimLinks(this));
         (Writer, Reports) = (new SimWriter(this), new Reports(this));
         AddServices(Silo);
+        Plan.Starting?.Invoke(this);
         foreach (PeerRecord record in _records.Where(static r => r.Plan.Configured || !r.IsKnown)) Introduce(record);
         foreach (SimChain chain in Plan.Chains) _ = TryAsync(() => JoinAsync(Silo.Grains.GetChain(chain.Id)), Start);
         Poster.Resume();

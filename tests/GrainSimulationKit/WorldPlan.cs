@@ -27,6 +27,12 @@ public sealed record WorldPlan
     /// <summary>Chain following settings; null to run without head grains.</summary>
     public FollowOptions? Following { get; init; }
 
+    /// <summary>
+    /// Adds the rest of the service at each start of the process; or null. The invariants of range sync are then not checked,
+    /// because they assume a chain that reorgs at most once.
+    /// </summary>
+    public Action<GrainWorld>? Starting { get; init; }
+
     /// <summary>The link to the other instance of an HA pair, or null.</summary>
     public IPairLink? Pair { get; init; }
 

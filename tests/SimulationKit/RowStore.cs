@@ -97,6 +97,12 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
         return new(rows.Islands(range, rankMin));
     }
 
+    public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)
+    {
+        Before(nameof(GetUsageAsync), 0);
+        return new(new StoreUsage(Blocks: 0, Bytes: 0, Free: null, Problem: null));
+    }
+
     // The simulations do not use the following methods. Blocks are added through a writer.
     public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(
         IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) => throw new NotSupportedException();
@@ -106,8 +112,6 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
         throw new NotSupportedException();
 
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
-
-    public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
     public ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken) => throw new NotSupportedException();
 

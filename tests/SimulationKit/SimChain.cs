@@ -14,7 +14,11 @@ public sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 
     /// <summary>The fork that is canonical after the reorg.</summary>
     public const ulong Next = 5_000_000;
 
-    private const ulong GenesisTime = 1_700_000_000;
+    /// <summary>Unix time of block 0.</summary>
+    public ulong GenesisTime { get; init; } = 1_700_000_000;
+
+    /// <summary>Returns the branch that fork 0 currently has at a height, for a chain that reorgs repeatedly; or null.</summary>
+    public Func<ulong, ulong>? CanonicalBranch { get; init; }
 
     public ulong Id => id;
 
@@ -35,6 +39,7 @@ public sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 
     public Hash32 Hash(ulong number, ulong fork = 0)
     {
         ulong branch = number <= forkPoint || (fork == Next && number < leaves) ? 0 : fork;
+        if (branch == 0 && CanonicalBranch is not null) branch = CanonicalBranch(number);
         Span<ulong> words = stackalloc ulong[4];
         ulong state = ((number + 1) * 0x9E3779B97F4A7C15) ^ ((branch + 1) * 0xD1B54A32D192ED03) ^ (id * 0xC2B2AE3D27D4EB4F);
         foreach (ref ulong word in words)

@@ -200,7 +200,7 @@ internal static class NodeEndpoints
         return TypedResults.NoContent();
     }
 
-    private static async Task<IResult> PauseAsync(
+    internal static async Task<IResult> PauseAsync(
         string node, [Range(1, FleetEndpoints.PauseMax)] int? seconds, string? why, IGrainFactory grains, TimeProvider time,
         GrainReportReader reports)
     {
@@ -218,7 +218,7 @@ internal static class NodeEndpoints
         return await ToResultAsync(node, paused, reports);
     }
 
-    private static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports)
+    internal static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports)
     {
         if (await FindAsync(node, grains) is null) return NoNode(node);
         return await ToResultAsync(node, await grains.GetNode(node).Pause(false), reports);
@@ -230,7 +230,7 @@ internal static class NodeEndpoints
     private static Task<IResult> UndrainAsync(string node, IGrainFactory grains, NodeStatusCache statusCache) =>
         SetDrainedAsync(node, isDrained: false, grains, statusCache);
 
-    private static async Task<IResult> SetDrainedAsync(
+    internal static async Task<IResult> SetDrainedAsync(
         string node, bool isDrained, IGrainFactory grains, NodeStatusCache statusCache)
     {
         if (await FindAsync(node, grains) is not { } report) return NoNode(node);

@@ -79,8 +79,7 @@ public static class GatewayHosting
         services.AddSingleton<StateReportCache>();
         services.AddSingleton<GatewayClock>();
         services.AddSingleton<HealthProbes>();
-        services.AddSingleton<NodeStatusCache>();
-        services.AddSingleton<NodeHealthChecker>();
+        services.AddNodeViews();
         services.AddSingleton<IdempotencyCache>();
         services.AddSingleton<LiveSource>();
         services.AddSingleton<LiveFeeds>();

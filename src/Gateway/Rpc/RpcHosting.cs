@@ -30,9 +30,7 @@ public static class RpcHosting
         services.TryAddSingleton<CallerMetrics>();
         services.TryAddSingleton<CallerRateLimiter>();
         services.TryAddSingleton<GatewayChains>();
-        services.TryAddSingleton<Outages>();
-        services.TryAddSingleton<NodeStatusCache>();
-        services.TryAddSingleton<GrainReportReader>();
+        services.AddNodeViews();
         services.AddSingleton<HeadsReportCache>();
         services.AddSingleton<HeadFeeds>();
         services.AddHostedService<GatewaySourcePublisher>();

@@ -8,6 +8,9 @@ namespace OpSync.Gateway.Views;
 /// <summary>Collects the observations for a health check, and applies <see cref="ServingPolicy"/>.</summary>
 internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time)
 {
+    private const ConfigureAwaitOptions IgnoresFailure =
+        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
+
     /// <summary>Maximum wait for the other nodes' reports. Load balancers count a check as failed after 1 or 2 s.</summary>
     private static readonly TimeSpan OthersTimeout = TimeSpan.FromMilliseconds(700);
 
@@ -57,12 +60,12 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
     private async Task<(NodeReport[] Reports, bool IsComplete)> ObserveOthersAsync(
         NodeReport node, Task<string[]> names, ServingLimits limits)
     {
-        await ((Task)names).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)names).ConfigureAwait(IgnoresFailure);
         if (!names.IsCompletedSuccessfully) return ([], false);
         Task<Observed?>[] reads = [.. (await names).Where(n => n != node.Name).Select(n => ObserveAsync(n, limits))];
         Task all = Task.WhenAll(reads);
         all.Ignore();
-        await all.WaitAsync(OthersTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await all.WaitAsync(OthersTimeout, time).ConfigureAwait(IgnoresFailure);
         Observed?[] known = await Task.WhenAll(reads.Where(static read => read.IsCompletedSuccessfully));
         NodeReport[] reports =
             [.. known.Select(static o => o?.Report).OfType<NodeReport>().Where(r => r.ChainId == node.ChainId)];

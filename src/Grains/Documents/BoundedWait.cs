@@ -8,4 +8,10 @@ internal static class BoundedWait
         this Task task, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken = default) =>
         await task.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    /// <summary>
+    /// Returns a task that completes on the calling grain's scheduler. A bounded wait for a signal with asynchronous
+    /// continuations would otherwise resume through the thread pool, which the simulation cannot order.
+    /// </summary>
+    public static async Task OnGrainSchedulerAsync(this Task signal) => await signal;
 }

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Storing;
@@ -38,7 +39,7 @@ internal sealed class HeadPublisher(
     public long Sequence { get; private set; } = time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Completes on the next change.</summary>
-    public Task Changed => _changed.Task;
+    public Task Changed => field is { IsCompleted: false } ? field : field = _changed.Task.OnGrainSchedulerAsync();
 
     /// <summary>Refreshes the view and wakes waiters if anything visible to readers has changed.</summary>
     public void Publish()

@@ -89,7 +89,7 @@ internal sealed class NodeGrain
         if (_session.IsRunning && Document.Head is not null)
         {
             TimeSpan timeout = _handoff is null ? FirstPollTimeout : PendingCallStatus.ResponseGracePeriod;
-            _firstPoll = _session.FirstPoll.WaitAtMostAsync(timeout, _time, CancellationToken.None);
+            _firstPoll = _session.FirstPoll.OnGrainSchedulerAsync().WaitAtMostAsync(timeout, _time, CancellationToken.None);
         }
 
         return Task.CompletedTask;

@@ -121,7 +121,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     /// <summary>Cancels the call in flight, and returns once no further call can be made.</summary>
     public async Task StopAsync()
     {
-        await _stop.CancelAsync();
+        Cancel();
         await _running;
         await _monitoring;
         _progress = Progress;
@@ -144,7 +144,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     }
 
     /// <summary>Ends the runner if the activation is discarded without a regular deactivation.</summary>
-    public void Dispose() => _stop.Cancel();
+    public void Dispose() => Cancel();
 
     async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken stop)
     {
@@ -163,10 +163,12 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
     Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
     {
-        if (wait.WakesOnUpdate) return _chainChanged.WaitAtMostAsync(wait.Timeout, silo.Time, stop);
+        // Timers truncate to milliseconds, so the runner would spin through the last fraction of each wait.
+        TimeSpan timeout = TimeSpan.FromMilliseconds(Math.Ceiling(wait.Timeout.TotalMilliseconds));
+        if (wait.WakesOnUpdate) return _chainChanged.WaitAtMostAsync(timeout, silo.Time, stop);
         return Driver is EngineDriver { IsPairDriving: true }
-            ? _handedOver.WaitAtMostAsync(wait.Timeout, silo.Time, stop)
-            : Task.Delay(wait.Timeout, silo.Time, stop);
+            ? _handedOver.WaitAtMostAsync(timeout, silo.Time, stop)
+            : Task.Delay(timeout, silo.Time, stop);
     }
 
     async Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken stop)
@@ -177,7 +179,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         }
 
         await silo.PairView.Suspension.WaitAsync(stop);
-        if (!await writer.ConfirmOwnershipAsync(stop)) await _stop.CancelAsync();
+        if (!await writer.ConfirmOwnershipAsync(stop)) Cancel();
         stop.ThrowIfCancellationRequested();
         PendingCall = (step, Now);
         try
@@ -210,6 +212,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         _reporter.Report(ChainId, status);
         return Task.CompletedTask;
     }
+
+    /// <summary>Cancels within the grain's turn. <c>CancelAsync</c> would use the thread pool.</summary>
+    private void Cancel() => _stop.Cancel();
 
     private async Task RunAsync(bool wasActive, CancellationToken stop)
     {

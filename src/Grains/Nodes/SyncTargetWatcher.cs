@@ -10,7 +10,8 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Provides the sync target for a silo's nodes from memory, so that no node waits for a grain or the store.</summary>
 /// <remarks>One background loop per chain polls the head grain and checks its heads against the store.</remarks>
 public sealed class SyncTargetWatcher(
-    IGrainFactory grains, INodeLinks links, TimeProvider time, ILogger<SyncTargetWatcher>? log = null) : IDisposable
+    IGrainFactory grains, INodeLinks links, TimeProvider time, ILogger<SyncTargetWatcher>? log = null,
+    BackgroundScheduler? scheduler = null) : IDisposable
 {
     /// <summary>Duration of a long poll. Some changes, such as a failing source, do not end it.</summary>
     private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(1);
@@ -31,7 +32,8 @@ public sealed class SyncTargetWatcher(
     public async ValueTask<(NodeSyncTarget? Tip, Task Changed)> FindAsync(ulong chainId)
     {
         ChainWatcher chain = (_chains.GetValueOrDefault(chainId) ?? Add(chainId)).Value;
-        await chain.Started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await chain.Started.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         return chain.Find();
     }
 
@@ -50,16 +52,19 @@ public sealed class SyncTargetWatcher(
 
     private Lazy<ChainWatcher> Add(ulong chainId) => _chains.GetOrAdd(chainId, new Lazy<ChainWatcher>(() =>
     {
-        ChainWatcher chain = new(chainId, grains.GetHeads(chainId), links, time, log ?? NullLogger<SyncTargetWatcher>.Instance);
+        ChainWatcher chain = new(
+            chainId, grains.GetHeads(chainId), links, time, log ?? NullLogger<SyncTargetWatcher>.Instance,
+            scheduler ?? new BackgroundScheduler());
         chain.Start(() => _isDisposed);
         return chain;
     }));
 
-    private sealed class ChainWatcher(ulong id, IHeadGrain heads, INodeLinks links, TimeProvider time, ILogger log)
+    private sealed class ChainWatcher(
+        ulong id, IHeadGrain heads, INodeLinks links, TimeProvider time, ILogger log, BackgroundScheduler scheduler)
     {
         private readonly Lock _lock = new();
-        private readonly TaskCompletionSource _loaded = NewSignal();
-        private TaskCompletionSource _changed = NewSignal();
+        private readonly TaskCompletionSource _loaded = scheduler.NewSignal();
+        private TaskCompletionSource _changed = scheduler.NewSignal();
         private NodeSyncTarget? _target;
         private long _loadedAt = time.GetTimestamp();
         private BlockId? _aboveGap;
@@ -77,9 +82,7 @@ public sealed class SyncTargetWatcher(
         {
             Tip.BlockAdded += Signal;
             Started = _loaded.Task.WaitAsync(PollTime, time);
-
-            // The loop outlives the grain call that starts it, and must not inherit its request context.
-            using (ExecutionContext.SuppressFlow()) _ = Task.Run(() => RunAsync(isStopped));
+            scheduler.Start(() => RunAsync(isStopped));
         }
 
         public (NodeSyncTarget? Tip, Task Changed) Find()
@@ -92,9 +95,7 @@ public sealed class SyncTargetWatcher(
             }
         }
 
-        private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        private void Signal() => Interlocked.Exchange(ref _changed, NewSignal()).SetResult();
+        private void Signal() => Interlocked.Exchange(ref _changed, scheduler.NewSignal()).SetResult();
 
         private async Task RunAsync(Func<bool> isStopped)
         {
@@ -106,7 +107,7 @@ public sealed class SyncTargetWatcher(
                 long? previous = sequence;
                 try
                 {
-                    sequence = await LoadAsync(previous).ConfigureAwait(false);
+                    sequence = await LoadAsync(previous);
                     logged.Clear();
                 }
                 catch (Exception e)
@@ -121,7 +122,7 @@ public sealed class SyncTargetWatcher(
                 bool isFruitless = sequence is null || sequence == previous;
                 if (isFruitless && time.GetElapsedTime(began) < RetryDelay)
                 {
-                    await Task.Delay(RetryDelay, time).ConfigureAwait(false);
+                    await Task.Delay(RetryDelay, time);
                 }
             }
         }
@@ -130,7 +131,7 @@ public sealed class SyncTargetWatcher(
         {
             Task<HeadsReport> call = after is { } known ? heads.Wait(known, PollTime) : heads.GetReport();
             call.Ignore();
-            HeadsReport report = await call.WaitAsync(TargetAgeMax, time).ConfigureAwait(false);
+            HeadsReport report = await call.WaitAsync(TargetAgeMax, time);
             long receivedAt = time.GetTimestamp();
             Latest = report;
 
@@ -146,7 +147,7 @@ public sealed class SyncTargetWatcher(
                 });
             }
 
-            NodeSyncTarget? target = report.IsUnsure ? null : await FindTargetAsync(report).ConfigureAwait(false);
+            NodeSyncTarget? target = report.IsUnsure ? null : await FindTargetAsync(report);
             bool hasChanged = report.Sequence != after || target != Find().Tip;
             lock (_lock)
             {
@@ -165,18 +166,18 @@ public sealed class SyncTargetWatcher(
             // reports no safe head, the safe head is unknown.
             BlockId? safe = now.IsSafeHeld || now.Source?.Safe == now.Safe?.Id ? now.Safe?.Id : null;
             BlockId? finalized = now.Source is { Problem: null } ? now.Finalized?.Id : null;
-            NodeSyncTarget? found = await links.FindTipAsync(id, now.Stored, safe, finalized, default).ConfigureAwait(false);
+            NodeSyncTarget? found = await links.FindTipAsync(id, now.Stored, safe, finalized, default);
             if (found is not { } tip) return null;
             tip = tip with { IsSafeHeld = now.IsSafeHeld };
 
             // The chain's head may not be stored yet, in which case the previous one still serves.
-            _aboveGap = await ConfirmAsync(now.Unsafe?.Id).ConfigureAwait(false)
-                ?? await ConfirmAsync(_aboveGap).ConfigureAwait(false);
+            _aboveGap = await ConfirmAsync(now.Unsafe?.Id)
+                ?? await ConfirmAsync(_aboveGap);
             return tip with { AboveGap = _aboveGap };
 
             async Task<BlockId?> ConfirmAsync(BlockId? head) =>
                 head is { } block && block.Number > tip.Top.Number && block.Number <= now.Unsafe?.Id.Number
-                    && (await links.FindTipAsync(id, tip, block.Number, default).ConfigureAwait(false))?.Top == block
+                    && (await links.FindTipAsync(id, tip, block.Number, default))?.Top == block
                     ? head : null;
         }
     }

@@ -128,11 +128,7 @@ public static class SiloHosting
         services.AddSingleton<PayloadCallCache>();
         services.AddSingleton<INodeLinks, NodeLinks>();
         services.AddSingleton<LostBlockFetcher>();
-        services.AddSingleton<SyncTargetWatcher>();
-        services.AddSingleton<OpNodeDirectory>();
-        services.AddSingleton<NodeServices>();
-        services.AddSingleton(static s => s.GetRequiredService<NodeServices>().PairView);
-        services.AddSingleton<NodeSnapshotCache>();
+        services.AddNodeServices();
         services.AddSingleton<IProcessRestartDetector>(
             s => new ProcessRestartDetector(s.GetRequiredService<TimeProvider>(), headers));
         services.AddSingleton(s => new ServeProtocol(

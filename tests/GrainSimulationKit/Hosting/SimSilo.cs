@@ -11,7 +11,7 @@ namespace OpSync.GrainSimulationKit.Hosting;
 /// One silo process that runs the production grains on one thread in virtual time. It replaces Orleans: calls have latency, get
 /// reordered, and sometimes fail.
 /// </summary>
-/// <remarks>Grains that use the thread pool cannot run here, which excludes those that drive nodes or fetch state.</remarks>
+/// <remarks>Grains that use the thread pool cannot run here, which excludes those that fetch state.</remarks>
 public sealed class SimSilo
 {
     private const string RuntimeContext = "Orleans.Runtime.RuntimeContext, Orleans.Core.Abstractions";
@@ -67,6 +67,9 @@ public sealed class SimSilo
     /// <summary>Called each time a grain's code has run.</summary>
     public Action<Grain> Ran { get; init; } = static _ => { };
 
+    /// <summary>Services from production's wiring. They take precedence over those passed to <see cref="Add"/>.</summary>
+    public IServiceProvider? Services { get; set; }
+
     public IEnumerable<GrainId> ActiveGrains => _active.Keys;
 
     internal bool IsOnItsThread => Environment.CurrentManagedThreadId == _thread;
@@ -74,6 +77,9 @@ public sealed class SimSilo
     /// <summary>Registers a service for constructor injection into grains.</summary>
     public void Add<TService>(TService service)
         where TService : notnull => _services[typeof(TService)] = service;
+
+    /// <summary>Returns the service that a grain would receive.</summary>
+    public TService Get<TService>() => (TService)Find(typeof(TService));
 
     /// <summary>Returns the ID of a grain reference.</summary>
     public static GrainId IdOf(IAddressable grain) => ((Reference)grain).Id;
@@ -99,7 +105,8 @@ public sealed class SimSilo
     internal object Find(Type service) => service.IsAssignableTo(typeof(ILogger))
         ? Loggers.GetOrAdd(
             service, static t => Activator.CreateInstance(typeof(NullLogger<>).MakeGenericType(t.GenericTypeArguments))!)
-        : _services.GetValueOrDefault(service) ?? throw new NotSupportedException($"This silo has no {service.Name}.");
+        : Services?.GetService(service) ?? _services.GetValueOrDefault(service)
+            ?? throw new NotSupportedException($"This silo has no {service.Name}.");
 
     /// <summary>Runs code in an activation's context, to which its continuations return.</summary>
     internal void Enter(Activation activation, IGrainContext context, Action act)

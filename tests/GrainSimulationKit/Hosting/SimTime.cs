@@ -3,6 +3,11 @@ namespace OpSync.GrainSimulationKit.Hosting;
 /// <summary>The clocks of a simulated machine. Timers run on the virtual-time scheduler.</summary>
 public sealed class SimTime(EventScheduler scheduler) : TimeProvider
 {
+    private const int ReadsPerInstantMax = 2_000_000;
+
+    private TimeSpan _readAt;
+    private int _reads;
+
     /// <summary>Time for which the process was suspended. Both clocks have advanced, but no timer has fired.</summary>
     public TimeSpan Slept { get; set; }
 
@@ -11,7 +16,14 @@ public sealed class SimTime(EventScheduler scheduler) : TimeProvider
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    public override long GetTimestamp() => (scheduler.Now + Slept).Ticks;
+    public override long GetTimestamp()
+    {
+        // A loop that waits for time to pass without a timer would otherwise hang the test.
+        _reads = scheduler.Now == _readAt ? _reads + 1 : 0;
+        _readAt = scheduler.Now;
+        if (_reads > ReadsPerInstantMax) throw new SimulationException("A loop spins while no time passes.");
+        return (scheduler.Now + Slept).Ticks;
+    }
 
     public override DateTimeOffset GetUtcNow() => scheduler.Wall + Slept + Set;
 

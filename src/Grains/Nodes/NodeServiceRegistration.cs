@@ -1,0 +1,17 @@
+using Microsoft.Extensions.DependencyInjection;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>The wiring of the node grains, shared by the silo and the simulation.</summary>
+public static class NodeServiceRegistration
+{
+    /// <summary>Registers the services of the node grains. The host supplies the clock and the links to other programs.</summary>
+    public static void AddNodeServices(this IServiceCollection services)
+    {
+        services.AddSingleton<SyncTargetWatcher>();
+        services.AddSingleton<OpNodeDirectory>();
+        services.AddSingleton<NodeServices>();
+        services.AddSingleton(static s => s.GetRequiredService<NodeServices>().PairView);
+        services.AddSingleton<NodeSnapshotCache>();
+    }
+}

@@ -1,0 +1,50 @@
+using OpSync.Contracts;
+using OpSync.Grains.Nodes;
+
+namespace OpSync.GrainSimulationKit.Hosting;
+
+/// <summary>Replaces the thread pool of a simulated process. Its work ends when the process is killed.</summary>
+public sealed class SimBackground(SimSilo silo) : BackgroundScheduler
+{
+    private readonly Context _context = new(silo);
+
+    /// <summary>Starts work. An exception fails the scenario, unless an outage explains it.</summary>
+    public override void Start(Func<Task> work) => _context.Post(state => _ = RunAsync(work), null);
+
+    public override TaskCompletionSource NewSignal() => new();
+
+    private async Task RunAsync(Func<Task> work)
+    {
+        try
+        {
+            await work();
+        }
+        catch (Exception e)
+        {
+            if (!TransientErrors.IsTransient(e)) silo.Fail(e);
+        }
+    }
+
+    private sealed class Context(SimSilo silo) : SynchronizationContext
+    {
+        public override void Post(SendOrPostCallback d, object? state)
+        {
+            if (silo.IsOnItsThread) silo.Scheduler.After(TimeSpan.Zero, () => Enter(d, state));
+            else silo.Fail(new SimulationException("Background work waits for the thread pool, which no seed decides."));
+        }
+
+        private void Enter(SendOrPostCallback callback, object? state)
+        {
+            SynchronizationContext? outer = Current;
+            SetSynchronizationContext(this);
+            try
+            {
+                callback(state);
+            }
+            finally
+            {
+                SetSynchronizationContext(outer);
+            }
+        }
+    }
+}
