@@ -3,6 +3,12 @@ namespace OpSync.Model;
 /// <summary>Input of <see cref="ServingPolicy"/>: current observations of one replica, and the operator's decisions.</summary>
 public sealed record ReplicaObservation
 {
+    /// <summary>True if the node is configured as taking no user traffic, as the client of a trusted source is.</summary>
+    public bool TakesNoTraffic { get; init; }
+
+    /// <summary>True for an op-node, which users do not call.</summary>
+    public bool IsOpNode { get; init; }
+
     /// <summary>True if an operator has drained the replica.</summary>
     public bool IsDrained { get; init; }
 
@@ -21,11 +27,17 @@ public sealed record ReplicaObservation
     /// <summary>True if the head is on a branch that fork choice has excluded.</summary>
     public bool IsOnExcludedBranch { get; init; }
 
+    /// <summary>True if the sequencer merely reorged that branch, so that the replica only waits for the batch.</summary>
+    public bool IsReorgedOut { get; init; }
+
     /// <summary>The last head that the Engine API reported; null if there is none.</summary>
     public ReplicaHead? Head { get; init; }
 
     /// <summary>Status of the JSON-RPC port that users call.</summary>
     public RpcPortStatus Rpc { get; init; }
+
+    /// <summary>True if this port has responded before, and now keeps returning errors or timing out.</summary>
+    public bool IsRpcFailing { get; init; }
 
     /// <summary>The head that this port reports; null if there is none.</summary>
     public ReplicaHead? RpcHead { get; init; }

@@ -13,52 +13,70 @@ public static class ServingPolicy
     /// <summary>Default limit for <see cref="ReplicaHead.LateSeconds"/>.</summary>
     public const double LateSecondsMax = 30;
 
+    private const string FailingPortReason = "The node's RPC port returns errors or times out on every request.";
+
     private static readonly ReplicaHead Ideal = new(Number: 0, LagSeconds: 0, LateSeconds: 0, Behind: 0);
 
     /// <summary>An unknown status passes, because a fault of OpSync would otherwise take all replicas out of rotation.</summary>
     public static bool Passes(ServingStatus status) =>
         status is ServingStatus.Serving or ServingStatus.FailOpen or ServingStatus.Unknown;
 
-    /// <summary>Returns the verdict for one replica.</summary>
+    /// <summary>Returns whether a node serves, given the other nodes of its chain.</summary>
+    /// <param name="others">The chain's other nodes whose status is known.</param>
+    /// <param name="failsOpen">True to pass the best replicas if none is current.</param>
+    public static ServingVerdict Decide(
+        ReplicaObservation node, IEnumerable<ReplicaObservation> others, ServingLimits limits = default, bool failsOpen = false)
+    {
+        if (!DependsOnOthers(node, limits, failsOpen)) return Evaluate(node, limits);
+
+        ReplicaObservation[] rivals = FindRivals(node, [.. others]);
+
+        // If no port is known to work, the fault is probably in OpSync's own access to them.
+        if (!rivals.Append(node).Any(r => HasWorkingPort(r, limits)))
+        {
+            rivals = Array.ConvertAll(rivals, static r => r with { IsRpcFailing = false });
+            if (node.IsRpcFailing) return WithUnknownPort(Compare(node with { IsRpcFailing = false }, rivals, limits, failsOpen));
+        }
+
+        return Compare(node, rivals, limits, failsOpen);
+    }
+
+    /// <summary>False if <see cref="Decide"/> does not read the other nodes, so that a caller need not collect them.</summary>
+    public static bool DependsOnOthers(ReplicaObservation node, ServingLimits limits, bool failsOpen) =>
+        StatusOf(node, limits) switch
+        {
+            ServingStatus.RpcClosed => node.IsRpcFailing,
+            ServingStatus.Behind or ServingStatus.Unreachable or ServingStatus.ExcludedBranch => failsOpen,
+            _ => false,
+        };
+
+    /// <summary>True if a node counts as a replica. An op-node stands for its client only if the chain lists no client.</summary>
+    /// <param name="chain">The nodes of its chain.</param>
+    public static bool IsReplica(ReplicaObservation node, IEnumerable<ReplicaObservation> chain) =>
+        !node.TakesNoTraffic && (!node.IsOpNode || chain.All(static other => other.IsOpNode || other.TakesNoTraffic));
+
+    /// <summary>Returns the verdict from a node's own observations, which is the first step of <see cref="Decide"/>.</summary>
     public static ServingVerdict Evaluate(ReplicaObservation replica, ServingLimits limits = default)
     {
-        if (FindObstacle(replica) is { } obstacle) return Verdict(obstacle);
-        if (HeadOf(replica) is not { } head || IsWithin(head, Ideal, limits) is not { } isCurrent)
-        {
-            return Verdict(ServingStatus.NoHead);
-        }
+        ServingStatus status = StatusOf(replica, limits);
+        if (status == ServingStatus.RpcClosed && replica.IsRpcFailing) return new ServingVerdict(status, FailingPortReason);
+        if (status is not (ServingStatus.Serving or ServingStatus.Behind)) return Verdict(status);
 
-        string reason = string.Create(
-            CultureInfo.InvariantCulture,
-            $"The node's head is {head.LagSeconds ?? 0:F0} s old and {Plural.Of(head.Behind ?? 0, "block")} behind.");
-        return new ServingVerdict(isCurrent ? ServingStatus.Serving : ServingStatus.Behind, reason);
-    }
-
-    /// <summary>As <see cref="Evaluate"/>, but if no replica is current, the limits count from the best one.</summary>
-    /// <param name="others">The chain's other replicas whose status is known.</param>
-    public static ServingVerdict EvaluateFailOpen(
-        ReplicaObservation replica, IEnumerable<ReplicaObservation> others, ServingLimits limits = default)
-    {
-        ServingVerdict verdict = Evaluate(replica, limits);
-        if (verdict.Status != ServingStatus.Behind) return verdict;
-
-        // A replica without a higher head is no better, even if it was observed just before it exceeded the limit.
         ReplicaHead head = HeadOf(replica)!;
-        foreach (ReplicaObservation other in others.Where(o => HeadOf(o)?.Number > head.Number))
-        {
-            if (other.IsKeptBehind && !replica.IsKeptBehind) continue;
-            ServingStatus status = Evaluate(other, limits).Status;
-            if (status == ServingStatus.Serving) return verdict;
-            if (status == ServingStatus.Behind && IsWithin(head, HeadOf(other)!, limits) == false) return verdict;
-        }
-
-        return new ServingVerdict(ServingStatus.FailOpen, $"{verdict.Reason} {Verdict(ServingStatus.FailOpen).Reason}");
+        return new ServingVerdict(status, string.Create(
+            CultureInfo.InvariantCulture,
+            $"The node's head is {head.LagSeconds ?? 0:F0} s old and {Plural.Of(head.Behind ?? 0, "block")} behind."));
     }
 
-    /// <summary>Returns the highest last known head. An unreachable replica counts, because users may still reach it.</summary>
-    public static ReplicaHead? FindBestHead(IEnumerable<ReplicaObservation> replicas) => replicas
-        .Where(static r => r is { IsDrained: false, IsRestarting: false, IsOnExcludedBranch: false })
-        .Select(HeadOf).MaxBy(static head => head?.Number);
+    /// <summary>
+    /// Returns the highest last known head of a node and the replicas that could replace it. An unreachable replica counts,
+    /// because users may still reach it. A reorged branch counts only if there is no other.
+    /// </summary>
+    public static ReplicaHead? FindBestHead(ReplicaObservation node, IEnumerable<ReplicaObservation> others) =>
+        FindRivals(node, [.. others]).Prepend(node)
+            .Where(static r => r is { IsDrained: false, IsRestarting: false } && (!r.IsOnExcludedBranch || r.IsReorgedOut))
+            .OrderBy(static r => r.IsOnExcludedBranch).ThenByDescending(static r => HeadOf(r)?.Number)
+            .Select(HeadOf).FirstOrDefault(static head => head is not null);
 
     /// <summary>Returns a status with its general description.</summary>
     public static ServingVerdict Verdict(ServingStatus status) => new(status, status switch
@@ -75,19 +93,85 @@ public static class ServingPolicy
         _ => "The node's status is unknown, because OpSync's silos or store are not responding.",
     });
 
+    /// <summary>Returns the nodes to which a load balancer could send a node's users instead.</summary>
+    private static ReplicaObservation[] FindRivals(ReplicaObservation node, ReplicaObservation[] others) => Array.FindAll(
+        others,
+        other => !other.TakesNoTraffic && (!other.IsOpNode || node.IsOpNode) && (!other.IsKeptBehind || node.IsKeptBehind));
+
+    private static bool HasWorkingPort(ReplicaObservation replica, ServingLimits limits) =>
+        StatusOf(replica, limits) == ServingStatus.Serving
+        || replica is { Rpc: RpcPortStatus.Responding, IsDrained: false, IsRestarting: false, IsOnExcludedBranch: false };
+
+    private static ServingVerdict WithUnknownPort(ServingVerdict verdict) => verdict.Status == ServingStatus.Serving
+        ? new ServingVerdict(
+            ServingStatus.Unknown, $"{FailingPortReason} No other replica's port works either, so users may be unaffected.")
+        : verdict;
+
+    private static ServingVerdict Compare(
+        ReplicaObservation node, ReplicaObservation[] rivals, ServingLimits limits, bool failsOpen)
+    {
+        ServingVerdict verdict = Evaluate(node, limits);
+        return failsOpen && !verdict.Passes && IsAmongBest(node, rivals, limits)
+            ? new ServingVerdict(ServingStatus.FailOpen, $"{verdict.Reason} {Verdict(ServingStatus.FailOpen).Reason}")
+            : verdict;
+    }
+
+    /// <summary>True if a node that fails its own check can serve, and no rival would serve its users better.</summary>
+    private static bool IsAmongBest(ReplicaObservation node, ReplicaObservation[] rivals, ServingLimits limits)
+    {
+        Fitness own = FitnessOf(node, limits);
+        if (own == Fitness.None) return false;
+
+        ReplicaHead head = HeadOf(node)!;
+        foreach (ReplicaObservation rival in rivals)
+        {
+            // A rival without a higher head is no better, even if it was observed just before it exceeded the limit.
+            if (own == Fitness.Behind && !node.IsUnreachable && HeadOf(rival)?.Number <= head.Number) continue;
+
+            Fitness other = FitnessOf(rival, limits);
+            if (other > own) return false;
+            if (other == own && own <= Fitness.Behind && IsWithin(head, HeadOf(rival)!, limits) == false) return false;
+        }
+
+        return true;
+    }
+
+    private static Fitness FitnessOf(ReplicaObservation replica, ServingLimits limits)
+    {
+        // Users do not call the Engine API, so a port that responds shows that the client still serves them.
+        bool hasOnlyPort = replica is { IsUnreachable: true, Rpc: RpcPortStatus.Responding };
+        ReplicaObservation reached = hasOnlyPort ? replica with { IsUnreachable = false, Head = HeadOf(replica) } : replica;
+        return StatusOf(reached, limits) switch
+        {
+            ServingStatus.Serving => hasOnlyPort ? Fitness.CurrentByPort : Fitness.Current,
+            ServingStatus.Behind => Fitness.Behind,
+            ServingStatus.ExcludedBranch when replica.IsReorgedOut && HeadOf(replica) is not null => Fitness.ReorgedOut,
+            _ => Fitness.None,
+        };
+    }
+
+    private static ServingStatus StatusOf(ReplicaObservation replica, ServingLimits limits)
+    {
+        if (FindObstacle(replica) is { } obstacle) return obstacle;
+        if (HeadOf(replica) is not { } head || IsWithin(head, Ideal, limits) is not { } isCurrent) return ServingStatus.NoHead;
+        return isCurrent ? ServingStatus.Serving : ServingStatus.Behind;
+    }
+
     private static ServingStatus? FindObstacle(ReplicaObservation replica) => replica switch
     {
         { IsRestarting: true } => ServingStatus.Restarting,
         { IsDrained: true } => ServingStatus.Drained,
         { IsUnreachable: true } => ServingStatus.Unreachable,
-        { Rpc: RpcPortStatus.Closed } => ServingStatus.RpcClosed,
+        { Rpc: RpcPortStatus.Closed } or { IsRpcFailing: true } => ServingStatus.RpcClosed,
         { IsOnExcludedBranch: true } => ServingStatus.ExcludedBranch,
         _ => null,
     };
 
     /// <summary>The RPC port may belong to another client, so its head is used only if the Engine API cannot be read.</summary>
     private static ReplicaHead? HeadOf(ReplicaObservation replica) =>
-        replica is { IsUnauthorized: true, Rpc: RpcPortStatus.Responding, RpcHead: { } head } ? head : replica.Head;
+        (replica.IsUnauthorized || replica.IsUnreachable) && replica is { Rpc: RpcPortStatus.Responding, RpcHead: { } head }
+            ? head
+            : replica.Head;
 
     /// <summary>Returns whether a head is within the limits of a better one; null if a required value is unknown.</summary>
     private static bool? IsWithin(ReplicaHead head, ReplicaHead best, ServingLimits limits)
@@ -98,5 +182,18 @@ public static class ServingPolicy
         bool isTooOld = head.LagSeconds - best.LagSeconds > limits.MaxLag;
         bool isTooFar = head.Behind > best.Behind && head.Behind - best.Behind > limits.MaxBehind;
         return !isTooOld && !isTooFar;
+    }
+
+    /// <summary>How well a replica would serve users, from worst to best.</summary>
+    private enum Fitness
+    {
+        None,
+        ReorgedOut,
+        Behind,
+
+        /// <summary>Only its RPC port shows a current head, and that port may belong to another client.</summary>
+        CurrentByPort,
+
+        Current,
     }
 }

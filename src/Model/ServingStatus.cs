@@ -21,7 +21,7 @@ public enum ServingStatus : byte
     /// <summary>The Engine API does not respond.</summary>
     Unreachable = 5,
 
-    /// <summary>The JSON-RPC port refuses connections.</summary>
+    /// <summary>The JSON-RPC port refuses connections, or fails every request.</summary>
     RpcClosed = 6,
 
     /// <summary>The head is on a branch that fork choice has excluded.</summary>

@@ -18,11 +18,11 @@ public sealed class NodeSettingCopyTests
 {
     private static readonly NodeSetup Plain = new() { ChainId = 10, Kind = NodeKind.Engine, Url = "http://a:1/" };
 
-    /// <summary>Members that OpSync sets itself.</summary>
+    /// <summary>Members that OpSync sets itself, or that only a file sets.</summary>
     private static readonly string[] NonSettings =
     [
         nameof(NodeSetup.IsConfigured), nameof(NodeSetup.SetupProblem), nameof(NodeSetup.Expected),
-        nameof(NodeSetup.HasStartupGrace),
+        nameof(NodeSetup.HasStartupGrace), nameof(NodeSetup.TakesNoTraffic),
     ];
 
     public static TheoryData<string> Settings =>

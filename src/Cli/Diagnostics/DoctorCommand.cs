@@ -154,6 +154,7 @@ internal static class DoctorCommand
             checks.AddRange(await backfill.RunAsync(cancellationToken));
             checks.AddRange(SetupAdvice.FindMissingGossip(config, chain, probed));
             checks.AddRange(SetupAdvice.FindSinglePointsOfFailure(config, chain, probed));
+            checks.AddRange(SetupAdvice.FindSourceClients(config, chain));
         }
 
         return checks;

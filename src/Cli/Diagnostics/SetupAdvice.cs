@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Nodes;
 using OpSync.Devp2p.Records;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Multiaddrs;
@@ -67,6 +68,23 @@ internal static class SetupAdvice
 
         bool WorksWithout(string? host) =>
             gossip.Any(h => h != host) || (sources.Any(h => h != host) && (hasDiscovery || servers.Any(h => h != host)));
+    }
+
+    /// <summary>Returns a notice for each observed client that supplies blocks, and also counts as a replica.</summary>
+    public static IEnumerable<CheckResult> FindSourceClients(ServiceConfig config, ChainConfig chain)
+    {
+        Uri[] suppliers = [.. chain.Gateway.Sources.Select(static s => s.Url), .. chain.Endpoints.Select(static e => e.Url)];
+        KeyValuePair<string, NodeSetup>[] replicas =
+        [
+            .. config.Nodes.Where(
+                n => n.Value is { Kind: NodeKind.Engine, TakesNoTraffic: false } && n.Value.ChainId == chain.Spec.ChainId),
+        ];
+        return from node in replicas
+               where replicas.Length > 1 && node.Value.IsReadOnly && node.Value.Rpc is { } rpc && suppliers.Contains(new Uri(rpc))
+               select new CheckResult(
+                   $"role of {node.Key}", Severity.Notice,
+                   "This client supplies blocks to OpSync, and counts as a replica for fail-open and rolling restarts.",
+                   "If it takes no user traffic, as is usual for the source's client, set nodes[].replica to false.");
     }
 
     /// <summary>True for a libp2p peer. A devp2p peer only serves blocks on request.</summary>

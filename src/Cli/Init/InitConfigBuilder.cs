@@ -86,7 +86,7 @@ internal static class InitConfigBuilder
 
             if (chain.IsObserved)
             {
-                AddObserved(nodeList, own, chains.Count > 1 ? chain.Name : null, names, directory, summary);
+                AddObserved(nodeList, own, chain, namesChain: chains.Count > 1, names, directory, summary);
                 continue;
             }
 
@@ -151,14 +151,15 @@ internal static class InitConfigBuilder
     }
 
     private static void AddObserved(
-        JsonArray entries, ProbedNode[] nodes, string? chain, HashSet<string> names, string directory, List<string> summary)
+        JsonArray entries, ProbedNode[] nodes, InitChain chain, bool namesChain, HashSet<string> names, string directory,
+        List<string> summary)
     {
         // A node that has only batched blocks would count as stalled between any two batches.
         ProbedNode[] observed = [.. nodes.Where(static n => n is { IsSupernode: false, HasOnlyBatchedBlocks: false })];
         foreach (ProbedNode node in observed)
         {
             JsonObject json = new() { ["name"] = NameOf(node, observed, names) };
-            if (chain is not null) json["chain"] = chain;
+            if (namesChain) json["chain"] = chain.Name;
             string setting = node.Kind switch
             {
                 ProbedNodeKind.OpNode => "opNode",
@@ -170,8 +171,21 @@ internal static class InitConfigBuilder
             json["driver"] = HasSupernode(node, nodes) ? NodeSetup.Supernode : NodeSetup.Observe;
             entries.Add(json);
             summary.Add($"observes {node.Software} {node.DisplayUrl}, as '{json["name"]}', and cannot change it");
+            if (!IsPartOfSource(node, chain, nodes)) continue;
+
+            json["replica"] = false;
+            if (node.Kind != ProbedNodeKind.OpNode)
+            {
+                summary.Add($"takes '{json["name"]}' for the source's client. If users call it, remove its \"replica\" setting");
+            }
         }
     }
+
+    /// <summary>The first JSON-RPC URL is that of the source's client, unless a prompt supplied that one.</summary>
+    private static bool IsPartOfSource(ProbedNode node, InitChain chain, ProbedNode[] nodes) =>
+        chain.Sources.Any(source => source.Url == node.Url)
+        || (chain is { Sources.Count: > 0, SourceRpc: null }
+            && node == nodes.FirstOrDefault(static n => n.Kind == ProbedNodeKind.Execution));
 
     private static bool HasSupernode(ProbedNode node, ProbedNode[] nodes) =>
         node.Kind != ProbedNodeKind.OpNode && nodes.Any(n => n.IsSupernode && IsOnSameHost(n, node))

@@ -10,6 +10,9 @@ namespace OpSync.Contracts.Nodes;
 [GenerateSerializer, Immutable, Alias("opsync.node-report")]
 public sealed record NodeReport
 {
+    /// <summary>A node whose head is late by less than this many seconds is at the tip.</summary>
+    public const double AtTipLateSecondsMax = 10;
+
     /// <summary>Node name.</summary>
     [Id(0)] public required string Name { get; init; }
 
@@ -204,11 +207,26 @@ public sealed record NodeReport
     /// <summary>True if the node rejects OpSync's credentials.</summary>
     [Id(46), JsonIgnore] public bool IsUnauthorized { get; init; }
 
-    /// <summary>The head that the RPC port reports during that time; or null.</summary>
+    /// <summary>The head that the RPC port reports while the Engine API cannot be read; or null.</summary>
     [Id(47), JsonIgnore] public RpcHeadReport? RpcHead { get; init; }
 
     /// <summary>True if the node's head is on a non-canonical branch.</summary>
     [Id(48), JsonIgnore] public bool IsOnExcludedBranch { get; init; }
+
+    /// <inheritdoc cref="ReplicaObservation.IsReorgedOut"/>
+    [Id(140), JsonIgnore] public bool IsReorgedOut { get; init; }
+
+    /// <inheritdoc cref="ReplicaObservation.IsRpcFailing"/>
+    [Id(141), JsonIgnore] public bool IsRpcFailing { get; init; }
+
+    /// <summary>True if the node is configured as taking no user traffic; omitted otherwise.</summary>
+    [Id(142), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool TakesNoTraffic { get; init; }
+
+    /// <summary>True if the node is at the tip, whichever program drives it. It is briefly busy with each block.</summary>
+    [JsonIgnore]
+    public bool IsAtTip => State is NodeState.AtTip or NodeState.Ahead
+        || (LateSeconds < AtTipLateSecondsMax && State is NodeState.Syncing or NodeState.Waiting or NodeState.Standby);
 }
 
 /// <summary>The head of a client's RPC port, with its ages as in <see cref="NodeReport"/>.</summary>

@@ -6,25 +6,46 @@ public static class NodeServing
     /// <param name="fleet">Lists the drained nodes; null to disregard drains.</param>
     public static ReplicaObservation ToObservation(this NodeReport node, RollingRestartReport? fleet = null) => new()
     {
+        TakesNoTraffic = node.TakesNoTraffic,
+        IsOpNode = node.Kind == NodeKind.OpNode,
         IsDrained = fleet?.IsDrained(node.Name) == true,
         IsRestarting = fleet?.IsOut(node.Name) == true,
         IsKeptBehind = node.KeptAt is not null,
         IsUnreachable = node.IsSilent,
         IsUnauthorized = node.IsUnauthorized,
         IsOnExcludedBranch = node.IsOnExcludedBranch,
+        IsReorgedOut = node.IsReorgedOut,
         Head = node.Head is { } head ? new ReplicaHead(head.Number, node.LagSeconds, node.LateSeconds, node.Behind) : null,
         Rpc = node.RpcPort,
+        IsRpcFailing = node.IsRpcFailing,
         RpcHead = node.RpcHead is { } rpc
             ? new ReplicaHead(rpc.Block.Number, rpc.LagSeconds, rpc.LateSeconds, (node with { Head = rpc.Block }).Behind)
             : null,
     };
 
+    /// <summary>Returns the observations of the other nodes of a node's chain.</summary>
+    public static IEnumerable<ReplicaObservation> OthersIn(
+        this NodeReport node, IEnumerable<NodeReport> nodes, RollingRestartReport? fleet = null) =>
+        from other in nodes
+        where other.ChainId == node.ChainId && other.Name != node.Name
+        select other.ToObservation(fleet);
+
+    /// <summary>True if a node counts as a replica of its chain. See <see cref="ServingPolicy.IsReplica"/>.</summary>
+    public static bool IsReplicaIn(this NodeReport node, IEnumerable<NodeReport> nodes) =>
+        ServingPolicy.IsReplica(node.ToObservation(), node.OthersIn(nodes));
+
     /// <summary>Returns the verdict for a node. A drain applies even if the node's status is unknown.</summary>
     /// <param name="node">Null if there is no current report.</param>
-    public static ServingVerdict Evaluate(
-        string name, NodeReport? node, RollingRestartReport? fleet, ServingLimits limits = default)
+    /// <param name="nodes">The current reports of the fleet. The node itself and other chains are skipped.</param>
+    public static ServingVerdict Decide(
+        string name, NodeReport? node, IEnumerable<NodeReport> nodes, RollingRestartReport? fleet,
+        ServingLimits limits = default, bool failsOpen = false)
     {
-        if (node is not null) return ServingPolicy.Evaluate(node.ToObservation(fleet), limits);
+        if (node is not null)
+        {
+            return ServingPolicy.Decide(node.ToObservation(fleet), node.OthersIn(nodes, fleet), limits, failsOpen);
+        }
+
         if (fleet?.IsOut(name) == true) return ServingPolicy.Verdict(ServingStatus.Restarting);
         return ServingPolicy.Verdict(fleet?.IsDrained(name) == true ? ServingStatus.Drained : ServingStatus.Unknown);
     }

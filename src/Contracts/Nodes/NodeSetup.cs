@@ -66,6 +66,10 @@ public sealed record NodeSetup
     /// <summary>True if the node may be set up before its client has started, as a discovered pod is.</summary>
     [Id(60), JsonIgnore] public bool HasStartupGrace { get; init; }
 
+    /// <summary>True if the node takes no user traffic, so that it never counts as a replica.</summary>
+    /// <remarks>Only a file sets it. It is not sent to the HA pair, whose other instance may reject an unknown member.</remarks>
+    [Id(140), JsonIgnore] public bool TakesNoTraffic { get; init; }
+
     /// <summary>The <c>driver</c> setting; null for standby and failover.</summary>
     /// <remarks>
     /// Observe mode sets both flags. Version 0.3.0 stores and replicates them unchanged, and never drives a node that has an

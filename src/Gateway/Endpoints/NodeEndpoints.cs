@@ -224,19 +224,21 @@ internal static class NodeEndpoints
         return await ToResultAsync(node, await grains.GetNode(node).Pause(false), reports);
     }
 
-    private static Task<IResult> DrainAsync(string node, IGrainFactory grains, NodeStatusCache statusCache) =>
-        SetDrainedAsync(node, isDrained: true, grains, statusCache);
+    private static Task<IResult> DrainAsync(
+        string node, IGrainFactory grains, NodeStatusCache statusCache, GrainReportReader reports) =>
+        SetDrainedAsync(node, isDrained: true, grains, statusCache, reports);
 
-    private static Task<IResult> UndrainAsync(string node, IGrainFactory grains, NodeStatusCache statusCache) =>
-        SetDrainedAsync(node, isDrained: false, grains, statusCache);
+    private static Task<IResult> UndrainAsync(
+        string node, IGrainFactory grains, NodeStatusCache statusCache, GrainReportReader reports) =>
+        SetDrainedAsync(node, isDrained: false, grains, statusCache, reports);
 
     internal static async Task<IResult> SetDrainedAsync(
-        string node, bool isDrained, IGrainFactory grains, NodeStatusCache statusCache)
+        string node, bool isDrained, IGrainFactory grains, NodeStatusCache statusCache, GrainReportReader reports)
     {
         if (await FindAsync(node, grains) is not { } report) return NoNode(node);
         RollingRestartReport fleet = await grains.GetFleet().SetDrained(node, isDrained);
         statusCache.InvalidateFleet();
-        return TypedResults.Ok(report with { Serving = NodeServing.Evaluate(node, report, fleet).Status });
+        return TypedResults.Ok(await reports.WithServingAsync(report, fleet));
     }
 
     /// <summary>Queries only registered names, to avoid activating grains for arbitrary input.</summary>

@@ -18,9 +18,6 @@ internal sealed class FleetMetrics : IDisposable
     /// <summary>The instrument on which the Prometheus rules for incidents are based.</summary>
     public const string IncidentsName = "opsync.incidents";
 
-    /// <summary>A node that lags by less than this is at the tip, regardless of its driver.</summary>
-    private const double AtTipLagSecondsMax = 10;
-
     private readonly Meter _meter = new("OpSync.Gateway");
     private readonly GatewayChains _chains;
     private readonly GrainReportReader _reports;
@@ -45,7 +42,8 @@ internal sealed class FleetMetrics : IDisposable
             static n => (int)n.State);
         Node(
             "at_tip", null, "1 if the node is at the tip, whether OpSync or its own op-node drives it, otherwise 0.",
-            static n => IsAtTip(n) ? 1 : 0);
+            static n => n.IsAtTip ? 1 : 0);
+        Node("serving", null, "1 if the replica passes its health check with the default limits, otherwise 0.", MeasureServing);
         _meter.CreateObservableCounter(
             NodePrefix + "failovers", () => _nodes.Select(n => Of(n, n.Failover?.Count ?? 0)),
             "{failover}", "Times that OpSync took over from the client's other driver.");
@@ -93,8 +91,12 @@ internal sealed class FleetMetrics : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    private static bool IsAtTip(NodeReport node) => node.State is NodeState.AtTip or NodeState.Ahead
-        || node is { State: NodeState.Standby or NodeState.Syncing or NodeState.Waiting, LateSeconds: < AtTipLagSecondsMax };
+    /// <summary>Returns null for a node that is no replica, or whose status is unknown.</summary>
+    private double? MeasureServing(NodeReport node)
+    {
+        if (node.Serving is null or ServingStatus.Unknown || !node.IsReplicaIn(_nodes)) return null;
+        return node.Serving == ServingStatus.Serving ? 1 : 0;
+    }
 
     private IEnumerable<Measurement<int>> MeasureIncidents()
     {

@@ -56,8 +56,15 @@ internal sealed class GrainReportReader(
         Task<RollingRestartReport?> fleet = FindFleetAsync();
         string[] names = (await _nodeNames.ReadAsync(() => grains.GetNodeRegistry().List())).Value;
         foreach (string removed in _nodes.Keys.Except(names)) _nodes.TryRemove(removed, out _);
-        NodeReport?[] all = await Task.WhenAll(names.Select(n => OfNodeAsync(n, fleet)));   // null if it was just removed
-        return [.. all.OfType<NodeReport>().Where(n => chainId is null || n.ChainId == chainId)];
+        NodeReading?[] all = await Task.WhenAll(names.Select(OfNodeAsync));   // null if it was just removed
+        NodeReport[] current = [.. all.Select(static n => n?.Current).OfType<NodeReport>()];
+        RollingRestartReport? decisions = await fleet;
+        return
+        [
+            .. from node in all.OfType<NodeReading>()
+               where chainId is null || node.Shown.ChainId == chainId
+               select node.Shown.ChainId == 0 && node.Current is null ? node.Shown : WithServing(node, current, decisions),
+        ];
     }
 
     /// <summary>Returns a chain's states, highest first, or none if they are unavailable.</summary>
@@ -65,31 +72,33 @@ internal sealed class GrainReportReader(
         QueryAsync($"states of chain {chainId}", () => grains.GetStateSync(chainId).List(), static () => [], chainId: chainId);
 
     /// <summary>Adds the serving status to a current report.</summary>
-    public async Task<NodeReport> WithServingAsync(NodeReport node) => WithServing(node, node, await FindFleetAsync());
+    /// <param name="fleet">The drains that a command has just stored; null to read them.</param>
+    public async Task<NodeReport> WithServingAsync(NodeReport node, RollingRestartReport? fleet = null)
+    {
+        fleet ??= await FindFleetAsync();
+        bool needsOthers = ServingPolicy.DependsOnOthers(node.ToObservation(fleet), limits: default, failsOpen: false);
+        return WithServing(new NodeReading(node, node), needsOthers ? await OfNodesAsync(node.ChainId) : [], fleet);
+    }
 
-    private static NodeReport WithServing(NodeReport shown, NodeReport? current, RollingRestartReport? fleet) =>
-        shown with { Serving = NodeServing.Evaluate(shown.Name, current, fleet).Status };
+    private static NodeReport WithServing(NodeReading node, IReadOnlyList<NodeReport> current, RollingRestartReport? fleet) =>
+        node.Shown with { Serving = NodeServing.Decide(node.Shown.Name, node.Current, current, fleet).Status };
 
     private Task<RollingRestartReport?> FindFleetAsync() => QueryAsync("fleet", statusCache.FindFleetAsync, static () => null);
 
-    private Task<NodeReport?> OfNodeAsync(string name, Task<RollingRestartReport?> fleet) =>
-        QueryAsync($"node {name}", () => ReadNodeAsync(name, fleet), () => new NodeReport
-        {
-            Name = name,
-            ChainId = 0,
-            Address = "",
-            Text = Problem,
-        }, node: name, catchesTimeout: true);
+    private Task<NodeReading?> OfNodeAsync(string name) => QueryAsync(
+        $"node {name}", () => ReadNodeAsync(name),
+        () => new NodeReading(new NodeReport { Name = name, ChainId = 0, Address = "", Text = Problem }, Current: null),
+        node: name, catchesTimeout: true);
 
     /// <summary>A node whose grain does not respond keeps its last known head, but is not shown as current.</summary>
-    private async Task<NodeReport?> ReadNodeAsync(string name, Task<RollingRestartReport?> fleet)
+    private async Task<NodeReading?> ReadNodeAsync(string name)
     {
         LastKnown<NodeReport?> known = _nodes.GetOrAdd(name, _ => LastKnown.ForStatus<NodeReport?>(time, outages));
         (NodeReport? report, TimeSpan? staleFor) = await known.ReadAsync(() => grains.GetNode(name).GetReport());
         if (report is null) return null;
-        if (staleFor is not { } age) return WithServing(report, report, await fleet);
+        if (staleFor is not { } age) return new NodeReading(report, report);
         NodeReport? polled = (await statusCache.PollAsync(name))?.Value;
-        return WithServing(report, polled, await fleet) with
+        NodeReport shown = report with
         {
             RpcPort = polled?.RpcPort ?? RpcPortStatus.Unknown,
             State = NodeState.Starting,
@@ -101,6 +110,7 @@ internal sealed class GrainReportReader(
             LateSeconds = null,
             BlocksPerSecond = 0,
         };
+        return new NodeReading(shown, polled);
     }
 
     /// <summary>Runs a query. On failure, logs the error once, with the given identifiers, and returns a fallback.</summary>
@@ -121,4 +131,8 @@ internal sealed class GrainReportReader(
             return fallback();
         }
     }
+
+    /// <param name="Shown">The report for display.</param>
+    /// <param name="Current">The report from which the serving status is decided; null if there is no recent one.</param>
+    private sealed record NodeReading(NodeReport Shown, NodeReport? Current);
 }

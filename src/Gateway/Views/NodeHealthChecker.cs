@@ -18,23 +18,24 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
     public async Task<NodeHealthJson?> CheckAsync(string name, ServingLimits limits, bool failsOpen)
     {
         Task<RollingRestartReport?> readingFleet = cache.FindFleetAsync();
-        Task<string[]> names = failsOpen ? cache.ListNamesAsync() : Task.FromResult<string[]>([]);
+        Task<string[]> names = cache.ListNamesAsync();
         names.Ignore();
         Observed? observed = await ObserveAsync(name, limits);
         if (observed is { Report: null }) return null;
 
         RollingRestartReport? fleet = await readingFleet;
-        ServingVerdict verdict = NodeServing.Evaluate(name, observed?.Report, fleet, limits);
+        NodeReport[] others = [];
         ReplicaHead? best = null;
-        if (failsOpen && verdict.Status is ServingStatus.Behind or ServingStatus.Unreachable && observed?.Report is { } node)
+        if (observed?.Report is { } node && ServingPolicy.DependsOnOthers(node.ToObservation(fleet), limits, failsOpen))
         {
-            (NodeReport[] reports, bool isComplete) = await ObserveOthersAsync(node, names, limits);
-            ReplicaObservation own = node.ToObservation(fleet);
-            ReplicaObservation[] others = [.. reports.Select(other => other.ToObservation(fleet))];
-            verdict = ServingPolicy.EvaluateFailOpen(own, others, limits);
-            if (isComplete) best = ServingPolicy.FindBestHead([own, .. others]);
+            (others, bool isComplete) = await ObserveOthersAsync(node, names, limits);
+            if (failsOpen && isComplete)
+            {
+                best = ServingPolicy.FindBestHead(node.ToObservation(fleet), node.OthersIn(others, fleet));
+            }
         }
 
+        ServingVerdict verdict = NodeServing.Decide(name, observed?.Report, others, fleet, limits, failsOpen);
         return new NodeHealthJson
         {
             Passes = verdict.Passes,
@@ -112,6 +113,7 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
             IsUnauthorized = false,
             IsOnExcludedBranch = remote.Serving == ServingStatus.ExcludedBranch,
             RpcPort = isRpcClosed ? RpcPortStatus.Closed : remote.RpcPort,
+            IsRpcFailing = local.IsRpcFailing && remote.RpcPort != RpcPortStatus.Responding,
             Head = remote.Head,
             LagSeconds = remote.LagSeconds,
             LateSeconds = remote.LagSeconds - intendedLag,

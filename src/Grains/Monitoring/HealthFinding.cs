@@ -50,6 +50,9 @@ internal sealed record HealthFinding(Condition Condition, string Text)
     /// </summary>
     public bool IsDelay { get; init; }
 
+    /// <summary>True if maintenance explains the finding. It then opens an incident only after its own grace period.</summary>
+    public bool IsPlanned { get; init; }
+
     /// <summary>Findings with the same key are the same problem, regardless of their texts.</summary>
     public IncidentKey Key => new(Code, ChainId, Node, Range, Peer);
 

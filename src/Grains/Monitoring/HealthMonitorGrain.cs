@@ -94,7 +94,8 @@ internal sealed class HealthMonitorGrain(
         List<Incident> update = _tracker.Update(
             [
                 .. ClusterHealthRules.Evaluate(_cluster),
-                .. chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)),
+                .. MaintenanceRules.Apply(
+                    chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)), nodes, _rollingRestart),
                 .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
                 .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
                 .. _configuration.Evaluate(time.GetElapsedTime(0)), .. pairRules.Evaluate(Document.Incidents, now),

@@ -43,7 +43,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     /// <summary>Health status at the last evaluation.</summary>
     public HealthSummary Summary { get; private set; } = new();
 
-    /// <summary>Findings of the last evaluation that are still within their grace period.</summary>
+    /// <summary>Findings of the last evaluation that are unplanned and still within their grace period.</summary>
     public IReadOnlyList<HealthFinding> Pending { get; private set; } = [];
 
     /// <summary>Ids of the incidents that were open before a restart and may have cleared in the meantime.</summary>
@@ -78,7 +78,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         _startedAt ??= clock;
         OrderedDictionary<IncidentKey, HealthFinding> seen = Track(findings, now, clock);
         List<Incident> changed = OpenOrUpdate(seen, now, clock);
-        Pending = [.. seen.Where(s => _problems[s.Key].Incident is null).Select(static s => s.Value)];
+        Pending = [.. seen.Where(s => _problems[s.Key].Incident is null && !s.Value.IsPlanned).Select(static s => s.Value)];
         List<Incident> present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
         foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
         {
@@ -158,7 +158,8 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
 
             if (problem.Incident is not { } known)
             {
-                if (lasting.Contains(finding.Cause) && EnsureCapacity(now)) changed.Add(Begin(problem, finding));
+                bool isDue = finding.IsPlanned ? clock - problem.BeganAt >= finding.GracePeriod : lasting.Contains(finding.Cause);
+                if (isDue && EnsureCapacity(now)) changed.Add(Begin(problem, finding));
                 continue;
             }
 

@@ -247,7 +247,8 @@ internal sealed class FleetGrain(
 
     private FleetNode ToFleetNode(NodeReport node, bool isFresh) => FleetNodeMapper.Map(
         node, isFresh, Drained.Contains(node.Name),
-        _pairNodes?.FirstOrDefault(n => n.Name == node.Name && n.ChainId == node.ChainId));
+        _pairNodes?.FirstOrDefault(n => n.Name == node.Name && n.ChainId == node.ChainId),
+        node.OthersIn(_known.Values, new RollingRestartReport { Drained = Drained }));
 
     private async Task ReadPairNodesAsync() => _pairNodes = await pair.GetNodesAsync();
 
@@ -280,7 +281,7 @@ internal sealed class FleetGrain(
                 Script = n.Script,
                 Head = _known.GetValueOrDefault(n.Name)?.Head,
                 IsAlone = n.IsOut && _known.GetValueOrDefault(n.Name) is { } node
-                    && _fleet.Count(f => f.ChainId == node.ChainId) == 1,
+                    && node.OthersIn(_known.Values).All(static other => other.TakesNoTraffic),
             }),
         ],
     };

@@ -6,21 +6,21 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Converts a node's report to the input of the restart policies.</summary>
 internal static class FleetNodeMapper
 {
-    /// <summary>A node that lags by less than this many seconds is considered at the tip, regardless of its state.</summary>
-    private const double AtTipLagSecondsMax = 10;
-
     /// <param name="isFresh">False if the report is from an earlier poll, so the node's current status is unknown.</param>
     /// <param name="remote">The node's report from the other instance of the HA pair, or null.</param>
-    public static FleetNode Map(NodeReport node, bool isFresh, bool isDrained, NodeReport? remote)
+    /// <param name="others">The other nodes of its chain.</param>
+    public static FleetNode Map(
+        NodeReport node, bool isFresh, bool isDrained, NodeReport? remote, IEnumerable<ReplicaObservation> others)
     {
-        ServingVerdict verdict = ServingPolicy.Evaluate(node.ToObservation());
-        bool isReady = isFresh && IsInPlace(node) && verdict.Status is ServingStatus.Serving or ServingStatus.Behind;
+        ServingVerdict verdict = ServingPolicy.Decide(node.ToObservation(), others);
+        bool isReady = isFresh && node.IsAtTip && verdict.Status is ServingStatus.Serving or ServingStatus.Behind;
         return new FleetNode(node.Name, node.ChainId)
         {
             IsAtTip = isReady && node.KeptAt is null && !isDrained,
             IsAtTarget = isReady,
             MayServe = !isFresh || verdict.Passes || node.State == NodeState.Starting,
             IsKeptBehind = node.KeptAt is not null,
+            IsReplica = ServingPolicy.IsReplica(node.ToObservation(), others),
             IsObserved = node.IsObserved,
             IsDrained = isDrained,
             IsPaused = node.State == NodeState.Paused,
@@ -32,9 +32,6 @@ internal static class FleetNodeMapper
             Behind = node.Missing,
         };
     }
-
-    private static bool IsInPlace(NodeReport node) => node.State is NodeState.AtTip or NodeState.Ahead
-        || (node.LateSeconds < AtTipLagSecondsMax && node.State is NodeState.Syncing or NodeState.Waiting or NodeState.Standby);
 
     private static bool? IsRpcResponding(NodeReport node) =>
         node.HasRpc && node.RpcPort != RpcPortStatus.Mismatch ? node.RpcPort == RpcPortStatus.Responding : null;

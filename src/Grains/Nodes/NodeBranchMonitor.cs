@@ -18,8 +18,12 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
     private const int RootsMax = 4;
 
     private (long At, BlockId? Stored)? _divergence;
+    private BlockId? _stoppedAt;
 
     public bool IsExcluded { get; private set; }
+
+    /// <summary>True if the sequencer merely reorged the node's branch: no block of it is excluded, and it has ended.</summary>
+    public bool IsReorgedOut { get; private set; }
 
     /// <param name="head">The node's head; null if it is unknown, or known to be canonical.</param>
     public async Task CheckAsync(NodeAddress port, ChainSpec chain, BlockId? head, CancellationToken stop)
@@ -40,12 +44,18 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         _divergence ??= (silo.Time.GetTimestamp(), heads.Stored);
         bool isProven = hasExcluded == true || heads.Stored != _divergence.Value.Stored;
         IsExcluded = isProven && silo.Time.GetElapsedTime(_divergence.Value.At) >= ReorgGracePeriod;
+
+        // A node that extends the branch with unsigned blocks derives its own chain, for example after a missed hardfork.
+        if (_stoppedAt is null || silo.Links.GetTip(port.ChainId).Find(block) is not null) _stoppedAt = block;
+        IsReorgedOut = IsExcluded && hasExcluded == false && block.Number <= _stoppedAt.Value.Number;
     }
 
     private void Clear()
     {
         _divergence = null;
+        _stoppedAt = null;
         IsExcluded = false;
+        IsReorgedOut = false;
     }
 
     private async Task<bool?> HasExcludedBlockAsync(NodeAddress port, BlockId head, HeadsReport heads, CancellationToken stop)

@@ -30,6 +30,10 @@ internal sealed record NodeDocument : IDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasStartupGrace { get; set; }
 
+    /// <inheritdoc cref="NodeSetup.TakesNoTraffic"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool TakesNoTraffic { get; set; }
+
     public bool IsConfigured { get; set; }
 
     /// <summary>
@@ -155,6 +159,7 @@ internal sealed record NodeDocument : IDocument
         SyncMode = SyncMode,
         SkipsStartCheck = SkipsStartCheck,
         HasStartupGrace = HasStartupGrace,
+        TakesNoTraffic = TakesNoTraffic,
         IsConfigured = IsConfigured,
         Rpc = Rpc,
         Head = KeptAt,
@@ -181,6 +186,7 @@ internal sealed record NodeDocument : IDocument
             SyncMode = setup.SyncMode,
             SkipsStartCheck = setup.SkipsStartCheck,
             HasStartupGrace = setup.HasStartupGrace,
+            TakesNoTraffic = setup.TakesNoTraffic,
             IsConfigured = setup.IsConfigured,
             WasAddedByCommand = IsConfigured ? WasAddedByCommand : setup.IsConfigured && Exists,
             Rpc = setup.Rpc,

@@ -35,6 +35,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             Driver = Settings.ToSetup().Driver,
             SyncMode = Settings.SyncMode,
             HasStartupGrace = Settings.HasStartupGrace,
+            TakesNoTraffic = Settings.TakesNoTraffic,
             IsPausedWithFleet = Settings.Pause is { Fleet: not null, Individual.IsPaused: false },
             IsConfigured = Settings.IsConfigured,
             KeptAt = Settings.KeptAt,
@@ -52,9 +53,11 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             IsStuck = session.PendingCall is { } call && PendingCallStatus.IsStuck(call.Step, session.Now - call.Since),
             HasSlowCall = session.HasSlowCall,
             RpcPort = GetRpcPortStatus(observed),
+            IsRpcFailing = session.Rpc.IsFailing,
             Stall = BuildStallReport(),
             Finality = session.Finality,
             IsOnExcludedBranch = session.IsOnExcludedBranch,
+            IsReorgedOut = session.IsReorgedOut,
             Failover = BuildFailoverReport(),
         };
         if (silo.Pair.Address is not null)
@@ -64,6 +67,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         }
 
         if (spec is not null && head is { } block) report = WithHeadAge(report, block.Number, spec, chain, now);
+        if (IsFallingBehind(report)) report = report with { State = NodeState.Syncing };
         if (spec is not null) report = WithRpcHead(report, spec, chain, now);
         return session.Driver is { } driver ? WithObservations(report, driver) : report;
     }
@@ -78,6 +82,11 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         Text = "Cannot decrypt the node's settings. Restore the identity key of the service, or add the node again.",
         Since = silo.Time.GetUtcNow(),
     };
+
+    /// <summary>A driver reports the tip while it sends block after block, however slow the client is.</summary>
+    private static bool IsFallingBehind(NodeReport report) =>
+        report is { State: NodeState.AtTip, LateSeconds: >= NodeReport.AtTipLateSecondsMax }
+        && report.Top?.Number > report.Head?.Number + 1;
 
     private static NodeReport WithHeadAge(NodeReport report, ulong head, ChainSpec spec, ChainPosition chain, DateTimeOffset now)
     {

@@ -55,12 +55,14 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     public RpcPortMonitor Rpc { get; private set; } = new(silo, RpcPortHistory.None);
 
     /// <summary>
-    /// The head of the RPC port while the Engine API rejects OpSync's credentials. Null if the client has no other driver: it is
+    /// The head of the RPC port while OpSync cannot read the Engine API. Null if the client has no other driver: it is
     /// stalled then, so an advancing port belongs to another client.
     /// </summary>
     public BlockId? RpcHead => HasNoOtherDriver && silo.Pair.Address is null ? null : Rpc.Head;
 
     public bool IsOnExcludedBranch => _branch.IsExcluded;
+
+    public bool IsReorgedOut => _branch.IsReorgedOut;
 
     public FinalityComparison? Finality => _finality.Result;
 

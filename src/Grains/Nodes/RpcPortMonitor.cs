@@ -7,23 +7,30 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Polls the port that a client's users call. It runs beside the driver, so that a busy port delays no block.</summary>
 internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
 {
+    /// <summary>Number of polls, a second apart, for which a proxy may cache the latest block.</summary>
+    private const int CachedPollsMax = 5;
+
     /// <summary>Maximum distance between the heads of a client's two ports.</summary>
     private static readonly TimeSpan HeadTolerance = TimeSpan.FromSeconds(5);
 
     private readonly RpcPortTracker _tracker = new(history);
+    private readonly Queue<ulong> _recentHeads = new();
 
     public RpcPortHistory History => _tracker.History;
 
     public RpcPortStatus Status => _tracker.Status;
 
-    /// <summary>The port's head while the Engine API is up but rejects OpSync's credentials; otherwise null.</summary>
+    public bool IsFailing => _tracker.IsFailing;
+
+    /// <summary>The port's head while the Engine API is unreachable or rejects OpSync's credentials; otherwise null.</summary>
     public BlockId? Head { get; private set; }
 
     /// <param name="engineHead">The last head that the Engine API reported or accepted.</param>
     public async Task PollAsync(
         NodeAddress engine, ChainSpec chain, BlockId? engineHead, bool isUnauthorized, CancellationToken stop)
     {
-        if (NodePorts.RpcOf(engine) is not { } rpc || History == RpcPortHistory.Contradicted) return;
+        if (NodePorts.RpcOf(engine) is not { } rpc) return;
+        RecordEngineHead(engineHead);
         (BlockId? polled, NodeRpcResponse? error) = await silo.ReadHeadAsync(rpc, checksChain: isUnauthorized, stop);
         ulong tolerance = chain.BlocksIn(HeadTolerance, engineHead?.Number ?? chain.Genesis.Number);
         bool isPlausible = polled is { } head && engineHead is { } known
@@ -36,11 +43,24 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
         }
 
         (BlockId? current, NodeRpcResponse? engineError) = await silo.ReadHeadAsync(engine, checksChain: false, stop);
-        if (current is { } before && await ContradictsAsync(engine, rpc, before, tolerance, stop)) _tracker.OnContradiction();
+        if (current is not { } before) _tracker.OnUnverified();
+        else if (await ContradictsAsync(engine, rpc, before, tolerance + ProgressTo(before), stop)) _tracker.OnContradiction();
         else _tracker.OnPolled(error: null);
+
+        bool isEngineLost = engineError is { Status: NodeStatusCode.Unreachable or NodeStatusCode.Timeout };
         bool isEngineUp = engineError is null or { Status: NodeStatusCode.Forbidden };
-        Head = isUnauthorized && isEngineUp && Status == RpcPortStatus.Responding ? polled : null;
+        bool usesPort = isUnauthorized ? isEngineUp : isEngineLost;
+        Head = usesPort && Status == RpcPortStatus.Responding ? polled : null;
     }
+
+    private void RecordEngineHead(BlockId? head)
+    {
+        if (head is { } known) _recentHeads.Enqueue(known.Number);
+        if (_recentHeads.Count > CachedPollsMax) _recentHeads.Dequeue();
+    }
+
+    /// <summary>Returns how far the client has advanced recently. During a catch-up, a cached head trails by that much.</summary>
+    private ulong ProgressTo(BlockId head) => head.Number - _recentHeads.Append(head.Number).Min();
 
     /// <summary>Reads the port between two reads of the Engine API, because the head moves fast during a catch-up.</summary>
     private async Task<bool> ContradictsAsync(

@@ -155,6 +155,7 @@ internal sealed class NodeConfigParser(SettingValues values)
             SetupProblem = missingSecret,
             SyncMode = mode,
             SkipsStartCheck = values.Get(Settings.NodeSkipSyncStartCheck[index]),
+            TakesNoTraffic = !values.Get(Settings.NodeReplica[index]),
             IsConfigured = true,
             Rpc = rpc?.OriginalString,
             Head = head,

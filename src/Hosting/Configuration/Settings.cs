@@ -201,6 +201,10 @@ internal static class Settings
         "How a client that is far behind gets its blocks: consensus-layer (from OpSync) or execution-layer (from its own peers)")
         with
     { IsLive = true };
+    public static readonly EntrySetting<bool> NodeReplica = Switch(
+        "nodes[].replica", true,
+        "The node takes user traffic. If false, it never counts for fail-open or rolling restarts") with
+    { IsLive = true };
     public static readonly EntrySetting<bool> NodeSkipSyncStartCheck = Switch(
         "nodes[].skipSyncStartCheck", false, "Do not search for a common L1 block below the client's safe head") with
     { IsLive = true };

@@ -19,6 +19,9 @@ public sealed record FleetNode(string Name, ulong ChainId)
     /// <summary>True if the node is held at a lagging head, and therefore never serves traffic.</summary>
     public bool IsKeptBehind { get; init; }
 
+    /// <summary>False for a node that users do not call: an op-node beside clients, or a node marked that way.</summary>
+    public bool IsReplica { get; init; } = true;
+
     /// <summary>True if the node is in observe mode, so that no script may run for it.</summary>
     public bool IsObserved { get; init; }
 

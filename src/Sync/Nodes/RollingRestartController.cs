@@ -48,7 +48,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         if (CheckEligibility(wanted, fleet) is { } refusal) return refusal;
         if (wanted.FirstOrDefault(f => spec.Rules.MinAvailable(SizeOf(f, fleet)) >= SizeOf(f, fleet)) is { } first)
         {
-            return $"{first.Name} can never be restarted: its chain has {SizeOf(first, fleet)} nodes that are not paused, and "
+            return $"{first.Name} can never be restarted: its chain has {SizeOf(first, fleet)} replicas that are not paused, and "
                 + $"{spec.Rules.LeastAtTip} others must stay at the tip.";
         }
 
@@ -185,7 +185,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         // A node that serves no traffic costs no availability. After a missed hardfork, that may be every node.
         if (node is { IsAtTarget: false, MayServe: false } or { IsDrained: true }) return null;
         HashSet<string> gone = [.. Out, node.Name];
-        FleetNode[] others = [.. fleet.Where(f => f.ChainId == node.ChainId && !f.IsKeptBehind && !gone.Contains(f.Name))];
+        FleetNode[] others = [.. fleet.Where(f => CanReplace(f, node) && !gone.Contains(f.Name))];
         int least = State!.Rules.MinAvailable(SizeOf(node, fleet));
         int there = others.Count(static f => f.IsAtTip);
         return there >= least ? null
@@ -231,5 +231,8 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
 
     /// <summary>Counts the node and the other nodes of its chain that serve traffic.</summary>
     private static int SizeOf(FleetNode node, IReadOnlyList<FleetNode> fleet) =>
-        fleet.Count(f => f.ChainId == node.ChainId && !f.IsPaused && (!f.IsKeptBehind || f.Name == node.Name));
+        fleet.Count(f => !f.IsPaused && (CanReplace(f, node) || f.Name == node.Name));
+
+    private static bool CanReplace(FleetNode other, FleetNode node) =>
+        other.ChainId == node.ChainId && other is { IsReplica: true, IsKeptBehind: false };
 }

@@ -106,17 +106,12 @@ public sealed class SidecarReadiness(double? maxLag)
         // If OpSync reaches no Engine API, all replicas fall behind the chain, and the best ones must stay ready.
         NeedsChainHead = _gateway.BestHead is null;
         if ((_gateway.BestHead ?? _gateway.ChainHead) is not { } best || best.Number < head.Number) return null;
-        return ServingPolicy.EvaluateFailOpen(replica, [Observe(best, now)], _limits).Status;
+        return ServingPolicy.Decide(replica, [Observe(best, now)], _limits, failsOpen: true).Status;
     }
 
     private static ReplicaObservation Observe(TimedHead head, DateTimeOffset now)
     {
         double age = Math.Max(0, (now - head.Time).TotalSeconds);
-        return new ReplicaObservation
-        {
-            IsUnauthorized = true,
-            Rpc = RpcPortStatus.Responding,
-            RpcHead = new ReplicaHead(head.Number, age, age, Behind: null),
-        };
+        return new ReplicaObservation { Head = new ReplicaHead(head.Number, age, age, Behind: null) };
     }
 }

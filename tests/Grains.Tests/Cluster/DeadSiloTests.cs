@@ -34,7 +34,7 @@ public sealed class DeadSiloTests
         INodeReaderGrain reader = fleet.Grains.GetGrain<INodeReaderGrain>(0);
         NodeReport? stalled = await TestTime.UntilAsync(
             () => reader.Read(Node),
-            static node => NodeServing.Evaluate(Node, node, null, new ServingLimits(MaxLag: 4)).Status == ServingStatus.Behind);
+            static node => NodeServing.Decide(Node, node, [], null, new ServingLimits(MaxLag: 4)).Status == ServingStatus.Behind);
         Assert.Equal(fleet.Clients[Node].Head, stalled!.Head?.Number);
     }
 }

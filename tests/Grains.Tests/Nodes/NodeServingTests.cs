@@ -85,7 +85,7 @@ public sealed class NodeServingTests
     public void Other_instance_of_a_pair_does_not_count_as_the_own_driver(NodeState? remote, bool expected)
     {
         NodeReport? other = remote is { } state ? Standby with { State = state } : null;
-        Assert.Equal(expected, FleetNodeMapper.Map(Standby, isFresh: true, isDrained: false, other).HasOwnDriver);
+        Assert.Equal(expected, FleetNodeMapper.Map(Standby, isFresh: true, isDrained: false, other, []).HasOwnDriver);
     }
 
     [Theory]

@@ -5,10 +5,10 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Simulation.WholeService;
 
-/// <summary>An operator who runs the plan's commands through the node routes, and repeats each until it is acknowledged.</summary>
+/// <summary>Runs the plan's commands through the node routes, and repeats each until it is acknowledged.</summary>
 internal sealed class FleetOperator(ServiceWorld world)
 {
-    /// <summary>In maintenance, the seconds between the command and the stop, and between the start and the last command.</summary>
+    /// <summary>In maintenance, the seconds from the first command to the stop, and from the start to the last one.</summary>
     private const int StopDelay = 15, ReturnDelay = 30;
 
     private const int ScriptSeconds = 20;
@@ -48,7 +48,7 @@ internal sealed class FleetOperator(ServiceWorld world)
             bool? pauses = world.FindActive(ServiceEventKind.Maintenance, replica.Index) is { } work ? work.Size % 2 == 0 : null;
             pause.Apply(replica.Has(ServiceEventKind.Pause) || pauses == true, process, on => PauseAsync(process, replica, on));
             drain.Apply(replica.Has(ServiceEventKind.Drain) || pauses == false, process, on => NodeEndpoints.SetDrainedAsync(
-                replica.Name, on, process.Grains, process.Get<NodeStatusCache>()));
+                replica.Name, on, process.Grains, process.Get<NodeStatusCache>(), process.Get<GrainReportReader>()));
         }
 
         _restart ??= world.FindActive(ServiceEventKind.RollingRestart);

@@ -51,7 +51,8 @@ internal sealed class Oracles(ServiceWorld world)
     {
         bool wasServing = replica.Responds && IsCurrent(replica)
             && world.Operator.IsDrained(replica) == false && world.Now - _lastUnavailableAt.GetValueOrDefault(replica) > 15;
-        int others = world.Replicas.Count(r => r != replica && world.Now - _lastAvailableAt.GetValueOrDefault(r) <= 3 + PollDelay);
+        int others = world.Replicas.Count(
+            r => r != replica && world.Now - _lastAvailableAt.GetValueOrDefault(r) <= 3 + PollDelay);
         if (wasServing && others < minAvailable)
             Fail("G6", $"{replica.Name} was restarted while {others} of {minAvailable} other replicas were available");
     }
@@ -101,10 +102,12 @@ internal sealed class Oracles(ServiceWorld world)
         bool passesNone = world.Views.Values.All(static view => view.FailOpenCheck is { Passes: false });
         foreach (Replica replica in world.Replicas)
         {
-            bool isAmongBest = passesNone && _bestHeadTimes.Max() - world.Chain.TimeOf(replica.Model.Head) <= AllowedLag;
-            Require("G5", replica, 15, isAmongBest && CanServe(replica) && IsVisible(replica), "can serve, but no replica passes");
+            bool isAmongBest = passesNone && CanServe(replica)
+                && _bestHeadTimes.Max() - world.Chain.TimeOf(replica.Model.Head) <= AllowedLag;
+            Require("G5", replica, 15, isAmongBest && IsVisible(replica), "can serve, but no replica passes");
 
-            bool passesOnOldBranch = world.Views[replica].FailOpenCheck is { Status: ServingStatus.FailOpen }
+            bool passesOnOldBranch = !world.Chain.IsCanonical(replica.Model.Head)
+                && world.Views[replica].FailOpenCheck is { Status: ServingStatus.FailOpen }
                 && world.Views[replica].PlainCheck is { Status: ServingStatus.ExcludedBranch };
             bool hasCanonical = world.Replicas.Any(r => CanServe(r) && IsVisible(r) && world.Chain.IsCanonical(r.Model.Head));
             Require("G5", replica, 15, passesOnOldBranch && hasCanonical, "passes on an excluded branch beside a canonical one");

@@ -63,6 +63,7 @@ internal sealed class Replica
         JwtSecret = Plan.HasOnlyRpc ? null : Nodes.Fleet.Secret,
         Rpc = Plan.HasRpc ? UrlOf(RpcPort) : null,
         IsConfigured = true,
+        TakesNoTraffic = Index is null,
     }.WithDriver(Plan.Driver);
 
     private bool IsOpNodeRunning => IsUp && Plan.Driver != NodeSetup.SoleDriver && !Has(ServiceEventKind.DeadOpNode);

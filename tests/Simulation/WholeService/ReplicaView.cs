@@ -29,7 +29,8 @@ internal sealed class ReplicaView
         process.Run(async () =>
         {
             IReadOnlyList<NodeReport> nodes = await process.Get<GrainReportReader>().OfNodesAsync(chainId: null);
-            foreach ((Replica replica, ReplicaView view) in views) view.Status = nodes.FirstOrDefault(n => n.Name == replica.Name);
+            foreach ((Replica replica, ReplicaView view) in views)
+                view.Status = nodes.FirstOrDefault(n => n.Name == replica.Name);
         });
     }
 

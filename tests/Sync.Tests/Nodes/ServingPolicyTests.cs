@@ -6,27 +6,93 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Tests which replicas pass their health check.</summary>
 public sealed class ServingPolicyTests
 {
+    private static readonly Dictionary<string, ReplicaObservation> Samples = new()
+    {
+        ["current"] = Aged(1),
+        ["late"] = Aged(60),
+        ["later"] = Aged(80),
+        ["stale"] = Aged(660),
+        ["drained"] = Aged(1) with { IsDrained = true },
+        ["dead"] = Aged(1) with { IsUnreachable = true, Rpc = RpcPortStatus.Closed },
+        ["source"] = Aged(1) with { TakesNoTraffic = true },
+        ["op-node"] = Aged(1) with { IsOpNode = true },
+        ["stale-op-node"] = Aged(660) with { IsOpNode = true },
+        ["reorged"] = Aged(60) with { IsOnExcludedBranch = true, IsReorgedOut = true },
+        ["invalid"] = Aged(1) with { IsOnExcludedBranch = true },
+        ["port-only"] = Aged(700) with { IsUnreachable = true, RpcHead = HeadAged(1) },
+        ["failing"] = Aged(1) with { Rpc = RpcPortStatus.Unknown, IsRpcFailing = true },
+        ["no-rpc"] = Aged(1) with { Rpc = RpcPortStatus.Unknown },
+    };
+
+    [Theory]
+    [InlineData("current late", "current")]
+    [InlineData("late later stale", "late later")]
+    [InlineData("drained dead stale", "stale")]
+    [InlineData("source op-node late", "source op-node late")]
+    [InlineData("op-node stale-op-node", "op-node")]
+    [InlineData("reorged reorged invalid", "reorged reorged")]
+    [InlineData("reorged stale", "stale")]
+    [InlineData("reorged drained", "reorged")]
+    [InlineData("port-only stale", "port-only")]
+    [InlineData("port-only current", "current")]
+    [InlineData("failing current", "current")]
+    [InlineData("failing no-rpc", "no-rpc")]
+    [InlineData("failing stale", "stale")]
+    [InlineData("failing failing source", "failing failing source")]
+    public void Fail_open_passes_the_replicas_that_serve_users_best(string fleet, string expected)
+    {
+        string[] names = fleet.Split(' ');
+
+        IEnumerable<string> passing = names.Where((name, at) => ServingPolicy.Decide(
+            Samples[name], names.Where((_, other) => other != at).Select(static n => Samples[n]), failsOpen: true).Passes);
+
+        Assert.Equal(expected, string.Join(' ', passing));
+    }
+
     [Theory]
     [InlineData(null, null, 30)]
     [InlineData(10.0, null, 10)]
     [InlineData(null, 5UL, 5)]
-    public void Fail_open_passes_the_best_usable_replicas_only_if_none_is_current(double? maxLag, ulong? maxBehind, int allowed)
+    public void Fail_open_measures_the_limits_from_the_best_replica(double? maxLag, ulong? maxBehind, int allowed)
     {
         ServingLimits limits = new(maxLag, maxBehind);
-        Random random = new(1);
-        for (int round = 0; round < 2_000; round++)
-        {
-            ReplicaObservation[] fleet = [.. Enumerable.Range(0, random.Next(1, 6)).Select(_ => Create(random))];
-            ReplicaObservation[] usable = [.. fleet.Where(static r => r is
-            {
-                IsDrained: false, IsUnreachable: false, IsOnExcludedBranch: false, Rpc: not RpcPortStatus.Closed,
-            })];
-            double? best = usable.Min(static r => r.Head!.LagSeconds);
-            double? limit = best <= allowed ? allowed : best + allowed;
-            Assert.Equal(
-                usable.Where(r => r.Head!.LagSeconds <= limit),
-                fleet.Where(r => ServingPolicy.EvaluateFailOpen(r, fleet, limits).Passes));
-        }
+
+        Assert.True(ServingPolicy.Decide(Aged(100 + allowed), [Aged(100)], limits, failsOpen: true).Passes);
+        Assert.False(ServingPolicy.Decide(Aged(101 + allowed), [Aged(100)], limits, failsOpen: true).Passes);
+        Assert.False(ServingPolicy.Decide(Aged(1 + allowed), [Aged(allowed)], limits, failsOpen: true).Passes);
+    }
+
+    [Theory]
+    [InlineData(NodeStatusCode.Failed, true)]
+    [InlineData(NodeStatusCode.Timeout, true)]
+    [InlineData(NodeStatusCode.Forbidden, false)]
+    public void Port_is_failing_after_lasting_errors_until_it_responds(NodeStatusCode error, bool expected)
+    {
+        RpcPortTracker port = new(RpcPortHistory.Responded);
+
+        for (int poll = 0; poll < 3; poll++) port.OnPolled(new NodeRpcResponse(error));
+        Assert.False(port.IsFailing);
+
+        for (int poll = 0; poll < 15; poll++) port.OnPolled(new NodeRpcResponse(error));
+        Assert.Equal(expected, port.IsFailing);
+
+        port.OnPolled(error: null);
+        Assert.False(port.IsFailing);
+    }
+
+    [Fact]
+    public void Mismatch_ends_only_after_minutes_of_verified_agreement()
+    {
+        RpcPortTracker port = new(RpcPortHistory.Contradicted);
+
+        for (int poll = 0; poll < 200; poll++) port.OnPolled(error: null);
+        port.OnContradiction();
+        for (int poll = 0; poll < 200; poll++) port.OnPolled(error: null);
+        for (int poll = 0; poll < 600; poll++) port.OnUnverified();
+        Assert.Equal(RpcPortStatus.Mismatch, port.Status);
+
+        for (int poll = 0; poll < 200; poll++) port.OnPolled(error: null);
+        Assert.Equal(RpcPortStatus.Responding, port.Status);
     }
 
     [Theory]
@@ -58,14 +124,5 @@ public sealed class ServingPolicyTests
 
     private static ReplicaHead HeadAged(int seconds) => new((ulong)(1_000 - seconds), seconds, seconds, (ulong)seconds);
 
-    /// <summary>The RPC port always shows a current head, as that of another client would.</summary>
-    private static ReplicaObservation Create(Random random) => new()
-    {
-        IsDrained = random.Next(8) == 0,
-        IsUnreachable = random.Next(8) == 0,
-        IsOnExcludedBranch = random.Next(8) == 0,
-        Head = HeadAged(random.Next(90)),
-        Rpc = (RpcPortStatus)random.Next(4),
-        RpcHead = HeadAged(0),
-    };
+    private static ReplicaObservation Aged(int seconds) => new() { Head = HeadAged(seconds), Rpc = RpcPortStatus.Responding };
 }
