@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using OpSync.Cli.Config;
 using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Init;
-using OpSync.Cli.Nodes;
 using OpSync.Hosting.Configuration;
 using OpSync.TestKit;
 using Xunit;

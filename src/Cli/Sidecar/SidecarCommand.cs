@@ -64,6 +64,7 @@ internal sealed class SidecarCommand
             Gateways = [.. gateways.Select(g => ReadUrl(_gateways, g.TrimEnd('/') + "/"))],
             Nodes = [.. (parsed.GetValue(_nodes) ?? []).DefaultIfEmpty(Environment.MachineName).Select(ReadName)],
             Token = RemoteOptions.FindToken(parsed.GetValue(_token)),
+            TokenFile = parsed.GetValue(_token),
             MaxLagSeconds = maxLag?.TotalSeconds,
             Listen = ReadEndPoint(parsed, _listen) ?? new IPEndPoint(IPAddress.Any, DefaultPort),
             OpNodeListen = ReadEndPoint(parsed, _opNodeListen),

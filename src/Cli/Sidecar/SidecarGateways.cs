@@ -2,8 +2,10 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
+using OpSync.Cli.Remote;
 using OpSync.Codec.Json;
 using OpSync.Gateway.Endpoints;
+using OpSync.Hosting;
 using OpSync.Silo.Http;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
@@ -22,6 +24,7 @@ internal sealed class SidecarGateways
     private readonly HttpClient _http;
     private readonly SidecarLog _log;
     private readonly TimeProvider _time;
+    private volatile string? _token;
 
     public SidecarGateways(SidecarSettings settings, JsonRpcClient rpc, HttpClient http, SidecarLog log, TimeProvider time)
     {
@@ -32,15 +35,15 @@ internal sealed class SidecarGateways
         _http = http;
         _http.Timeout = Timeout;
         _http.MaxResponseContentBufferSize = HealthBytesMax;
-        if (settings.Token is { } token)
-            _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
+        _token = settings.Token;
     }
 
     /// <summary>Returns the node's health; null if no gateway responds.</summary>
     public async Task<GatewayObservation?> ReadHealthAsync(CancellationToken cancellationToken)
     {
         GatewayObservation?[] all = await Task.WhenAll(_settings.Gateways.Select(g => ReadHealthAsync(g, cancellationToken)));
-        return all.OfType<GatewayObservation>().MinBy(static o => o.Status == ServingStatus.Unknown);
+        if (all.Any(static o => o is { IsDenied: true })) RereadToken();
+        return all.OfType<GatewayObservation>().MinBy(static o => (o.Status == ServingStatus.Unknown, o.IsDenied));
     }
 
     /// <summary>True only if OpSync requests a restart. A proxy in front of a stopped gateway also returns 503.</summary>
@@ -55,7 +58,7 @@ internal sealed class SidecarGateways
     public async Task<JsonElement?> CallAsync(ulong chain, string method, string parameters, CancellationToken cancellationToken)
     {
         RequestBody body = RequestBody.Of(JsonRpcClient.Write(method, parameters));
-        (string, string)[] headers = _settings.Token is { } token ? [("Authorization", $"Bearer {token}")] : [];
+        (string, string)[] headers = _token is { } token ? [("Authorization", $"Bearer {token}")] : [];
         var all = await Task.WhenAll(
             from gateway in _settings.Gateways
             let endpoint = new SourceEndpoint(new Uri(gateway, $"rpc/{chain}"), Kind: null, headers)
@@ -74,6 +77,8 @@ internal sealed class SidecarGateways
         {
             HttpStatusCode.OK or HttpStatusCode.ServiceUnavailable => ParseHealth(text),
             HttpStatusCode.NotFound or HttpStatusCode.BadRequest => new GatewayObservation(ServingStatus.Unknown),
+            HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden =>
+                new GatewayObservation(ServingStatus.Unknown) { IsDenied = true },
             _ => null,
         };
         _log.Report($"Gateway {gateway.Authority}", status switch
@@ -87,6 +92,19 @@ internal sealed class SidecarGateways
             _ => health is null ? $"unexpected response with HTTP status {(int)status}" : "connected",
         });
         return health;
+    }
+
+    /// <summary>The token may have been rotated. A file that cannot be read leaves the previous token in use.</summary>
+    private void RereadToken()
+    {
+        try
+        {
+            if (_settings.TokenFile is { } file) _token = RemoteOptions.FindToken(file) ?? _token;
+        }
+        catch (UsageException e)
+        {
+            _log.Report("Token", e.Message);
+        }
     }
 
     private GatewayObservation? ParseHealth(string text)
@@ -122,8 +140,9 @@ internal sealed class SidecarGateways
         {
             foreach (string node in _settings.Nodes)
             {
-                using HttpResponseMessage response =
-                    await _http.GetAsync(new Uri(gateway, $"v1/nodes/{node}/{route}"), cancellationToken);
+                using HttpRequestMessage request = new(HttpMethod.Get, new Uri(gateway, $"v1/nodes/{node}/{route}"));
+                if (_token is { } token) request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
+                using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
                 if (response.StatusCode == HttpStatusCode.NotFound) continue;
                 byte[] body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
                 return (response.StatusCode, Encoding.UTF8.GetString(body));

@@ -12,7 +12,11 @@ internal sealed class SidecarSettings
     /// <summary>The names that the node may have, in order of preference.</summary>
     public required IReadOnlyList<string> Nodes { get; init; }
 
+    /// <summary>The token at startup, or null.</summary>
     public string? Token { get; init; }
+
+    /// <summary>The file from which the token was read, or null.</summary>
+    public string? TokenFile { get; init; }
 
     public double? MaxLagSeconds { get; init; }
 

@@ -9,7 +9,11 @@ public readonly record struct TimedHead(ulong Number, DateTimeOffset Time);
 /// <param name="ChainHead">The chain's latest block; null if it was not requested or is unavailable.</param>
 /// <param name="BestHead">The highest head of the chain's replicas; null unless the gateway has compared all of them.</param>
 public sealed record GatewayObservation(
-    ServingStatus Status, bool IsKeptBehind = false, TimedHead? ChainHead = null, TimedHead? BestHead = null);
+    ServingStatus Status, bool IsKeptBehind = false, TimedHead? ChainHead = null, TimedHead? BestHead = null)
+{
+    /// <summary>True if the gateway rejected the sidecar's token. Unlike an outage, that does not end by itself.</summary>
+    public bool IsDenied { get; init; }
+}
 
 /// <summary>Applies <see cref="ServingPolicy"/> to the head of a sidecar's client, with or without a gateway.</summary>
 /// <param name="maxLag">Maximum age of the head in seconds; null for the policy's default.</param>
@@ -69,6 +73,7 @@ public sealed class SidecarReadiness(double? maxLag)
         string reason = decided is null
             ? "No gateway reports the node's status, so its readiness is unchanged."
             : ServingPolicy.Verdict(_last).Reason;
+        if (_gateway is { IsDenied: true }) reason += " The gateway rejects the sidecar's token, so drains are ignored.";
         return new ServingVerdict(_last, reason);
     }
 
@@ -96,6 +101,8 @@ public sealed class SidecarReadiness(double? maxLag)
             case null:
             case ServingStatus.Unknown when _isKeptBehind || (_isInGracePeriod && ServingPolicy.Passes(_last)):
                 return null;
+            case ServingStatus.Unknown when _gateway.IsDenied:
+                return local;
             case ServingStatus.Behind:
             case ServingStatus.FailOpen when _gateway.BestHead is not null || ServingPolicy.Passes(_last):
             case ServingStatus.Serving

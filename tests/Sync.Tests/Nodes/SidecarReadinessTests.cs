@@ -86,6 +86,16 @@ public sealed class SidecarReadinessTests
         Assert.False(_readiness.OnRateLimited().Passes);
     }
 
+    [Fact]
+    public void Sidecar_with_a_rejected_token_judges_by_its_own_head_and_reports_the_rejection()
+    {
+        GatewayObservation denied = new(ServingStatus.Unknown) { IsDenied = true };
+
+        Assert.True(Poll(100, 100, denied));
+        Assert.False(Poll(120, 100, denied));
+        Assert.Contains("token", _readiness.OnHead(Block(120), Block(120).Time).Reason, StringComparison.Ordinal);
+    }
+
     private static TimedHead Block(int number) => new((ulong)number, DateTimeOffset.FromUnixTimeSeconds(number));
 
     private bool Poll(int now, int head, GatewayObservation? gateway = null)

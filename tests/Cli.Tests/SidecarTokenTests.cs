@@ -1,0 +1,48 @@
+using System.Net;
+using OpSync.Cli.Sidecar;
+using OpSync.Model;
+using OpSync.Sync.Nodes;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+public sealed class SidecarTokenTests
+{
+    [Fact]
+    public async Task Rejected_token_is_read_again_from_its_file()
+    {
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        using TempDirectory temp = new();
+        using StubGateway gateway = new();
+        using HttpClient http = new(gateway);
+        SidecarSettings settings = new()
+        {
+            Rpc = new Uri("http://client.invalid"),
+            Gateways = [new Uri("http://gateway.invalid")],
+            Nodes = ["a"],
+            Listen = new IPEndPoint(IPAddress.Loopback, 0),
+            Token = "old",
+            TokenFile = temp["token"],
+        };
+        SidecarGateways gateways = new(settings, null!, http, new SidecarLog(TimeProvider.System), TimeProvider.System);
+
+        GatewayObservation? withoutFile = await gateways.ReadHealthAsync(stop);
+        await File.WriteAllTextAsync(temp["token"], "new\n", stop);
+        await gateways.ReadHealthAsync(stop);
+
+        Assert.True(withoutFile?.IsDenied);
+        Assert.Equal(ServingStatus.Drained, (await gateways.ReadHealthAsync(stop))?.Status);
+    }
+
+    private sealed class StubGateway : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            Task.FromResult(request.Headers.Authorization?.Parameter == "new"
+                ? new HttpResponseMessage(HttpStatusCode.ServiceUnavailable)
+                {
+                    Content = new StringContent("""{"status":"drained"}"""),
+                }
+                : new HttpResponseMessage(HttpStatusCode.Unauthorized));
+    }
+}
