@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using OpSync.Codec.Receipts;
 using OpSync.Gateway.Heads;
-using OpSync.Gateway.Problems;
 using OpSync.Gateway.Rpc.Filters;
 using OpSync.Gateway.Rpc.Logs;
 using OpSync.Gateway.Rpc.Methods;
