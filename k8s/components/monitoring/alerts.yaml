@@ -115,7 +115,7 @@ spec:
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeRpcClosed"}[1m]))
           labels: { code: nodeRpcClosed }
           annotations:
-            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A client's RPC port refuses connections, although its Engine API responds."
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A client's RPC port is closed or failing, although its Engine API responds."
             description: "Check the client's HTTP flags. If the port has moved, correct nodes[].rpc."
             runbook_url: docs/runbooks/replica-down.md
         - alert: OpSyncNodeDiverged

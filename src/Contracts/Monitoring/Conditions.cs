@@ -35,7 +35,7 @@ public static class Conditions
         "Check OpSync's log, and the database or data directory."));
 
     public static readonly Condition NodeRpcClosed = Add(new(
-        "nodeRpcClosed", Critical, "A client's RPC port refuses connections, although its Engine API responds.",
+        "nodeRpcClosed", Critical, "A client's RPC port is closed or failing, although its Engine API responds.",
         "Check the client's HTTP flags. If the port has moved, correct nodes[].rpc."));
 
     public static readonly Condition NodeDiverged = Add(new(
