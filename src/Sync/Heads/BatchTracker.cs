@@ -1,4 +1,3 @@
-using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads.ForkChoice;
 

@@ -40,11 +40,16 @@ internal sealed class SourceClaimTracker
         foreach (ulong confirmed in _batches.TakeConfirmed(heads))
             _candidates.FindLast(c => c.Height == confirmed || (c.Height < confirmed && c.HasBatchAbove))?.IsConfirmed = true;
 
+        return heads with { ConfirmedClaim = FindClaim(current, heads, chain)?.Block.Id };
+    }
+
+    /// <summary>Returns the source's finalized block if that is confirmed; otherwise the highest earlier one that is.</summary>
+    private Candidate? FindClaim(Candidate current, SourceHeads heads, ChainSpec chain)
+    {
         bool isEarly = heads.Finalized is null || heads.IsFinalizedAheadOfL1(chain);
-        Candidate? claim = current.IsConfirmed && !isEarly
-            ? current
-            : _candidates.FindLast(c => c.IsConfirmed && c.Height < height && c.Block.Timestamp <= heads.L1FinalizedTime);
-        return heads with { ConfirmedClaim = claim?.Block.Id };
+        if (current.IsConfirmed && !isEarly) return current;
+        return _candidates.FindLast(
+            c => c.IsConfirmed && c.Height < current.Height && c.Block.Timestamp <= heads.L1FinalizedTime);
     }
 
     /// <summary>True if finalized L1 has reached the last L1 block that could include or void the block's batch.</summary>

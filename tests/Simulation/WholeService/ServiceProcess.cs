@@ -14,7 +14,6 @@ using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
-using Orleans;
 
 namespace OpSync.Simulation.WholeService;
 
