@@ -42,6 +42,12 @@ export function chain(now, given) {
   };
 }
 
+function servingOf(state, lag) {
+  if (state === 'unreachable') return 'unreachable';
+  if (lag === null) return 'noHead';
+  return lag > 60 ? 'behind' : 'serving';
+}
+
 export function node(now, given) {
   const { number = 1_000, lag = 2, ...rest } = given;
   return {
@@ -49,7 +55,7 @@ export function node(now, given) {
     state: 'atTip', note: null, since: ago(now, 3 * day), head: number === null ? null : block(number),
       top: block(given.top ?? number ?? 0),
     behind: number === null ? null : Math.max(0, (given.top ?? number) - number), lag, blocksPerSecond: 0.5, checksHeads: false,
-    version: 'op-reth 2.3.0', headAt: lag === null ? null : ago(now, lag), ...rest,
+    version: 'op-reth 2.3.0', headAt: lag === null ? null : ago(now, lag), serving: servingOf(rest.state, lag), ...rest,
     ...(given.top === undefined ? {} : { top: block(given.top) }),
   };
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeFolded, describeRollout, driverOf, filterRows, fleetRows,
+import { describeFolded, describeRollout, driverOf, filterRows, fleetRows, servesOf,
   sortRows } from '../../../src/Gateway/Dashboard/Assets/fleet.js';
 import { Model } from '../../../src/Gateway/Dashboard/Assets/model.js';
 import { scenes } from '../Scenes/scenes.mjs';
@@ -63,6 +63,12 @@ test('The driver follows failover and failback', () => {
   assert.equal(driverOf({ state: 'standby', drivenBy: 'otherInstance' }), 'other instance');
   assert.equal(driverOf({ state: 'atTip', drivenBy: 'thisInstance', failover: { fromPair: true } }), 'this instance');
   assert.equal(driverOf({ state: 'paused' }), '');
+});
+
+test('The Serves column follows the health check, and shows no verdict for a node that takes no traffic', () => {
+  const nodes = [{ serving: 'serving' }, { serving: 'behind' }, { serving: 'drained' }, { serving: 'unknown' }, {},
+    { serving: 'serving', takesNoTraffic: true }];
+  assert.deepEqual(nodes.map(servesOf), ['yes', 'no', 'no', 'unknown', 'unknown', '–']);
 });
 
 test('A node at the tip that fails its health check shows the reason, and is not folded away as healthy', () => {

@@ -29,6 +29,7 @@ public sealed class FleetMonitoringTests
         ["Nodes B"] = ("0..10", "0..10", "10..1e4"),
         ["Nodes C"] = ("0..10", "0..10", "10..1e4"),
         ["Nodes D"] = ("0", "0", Positive),
+        ["Nodes E"] = ("1", "1", "0"),
         ["Node state"] = ("9", "2", "5"),
         ["Node lag"] = ("0..10", "0..10", "10..1e4"),
         ["Failed node calls"] = ("0", "0", Positive),

@@ -20,6 +20,12 @@ export function healthCheckOf(node) {
   return node.serving === 'serving' ? 'passes' : 'fails';
 }
 
+/** Returns whether a replica serves its users, or a dash for a node that takes no traffic. */
+export function servesOf(node) {
+  if (node.takesNoTraffic) return '–';
+  return { passes: 'yes', fails: 'no' }[healthCheckOf(node)] ?? 'unknown';
+}
+
 const pairDrivers = { thisInstance: 'this instance', otherInstance: 'other instance', opNode: 'its op-node' };
 
 /** Returns the program that advances the node now, or an empty string if that is unknown. */

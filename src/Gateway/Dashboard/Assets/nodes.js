@@ -2,14 +2,14 @@
 
 import { steadyLag } from './curve.js';
 import { attribute, make, text } from './dom.js';
-import { driverOf, healthCheckOf } from './fleet.js';
+import { driverOf, healthCheckOf, servesOf } from './fleet.js';
 import { about, count, moment, rate } from './format.js';
 import { latestOf, describeIncident, formatIncidentTime } from './incidents.js';
 import { lagAxisBottom, lagAxisTop, lagChart } from './charts.js';
 import { chip, tableRow } from './row.js';
 import { describeFacts, levelTone, nodeState } from './labels.js';
 
-const columns = ['Node', 'State', 'Lag', 'Head', 'Version', 'Driver', 'Lag history', 'Last incident'];
+const columns = ['Node', 'State', 'Serves', 'Lag', 'Head', 'Version', 'Driver', 'Lag history', 'Last incident'];
 const syncModes = {
   'consensus-layer': 'OpSync sends every block (consensus-layer)',
   'execution-layer': 'the client syncs from its own peers (execution-layer)',
@@ -20,8 +20,8 @@ export function nodeView(act, model) {
   let node = null;
   const toggle = make('button.small', { type: 'button' });
   const remove = make('button.small', { type: 'button' }, 'Remove');
-  const row = tableRow(columns, [2, 3], [toggle, remove], describe);
-  const [, state, lag, head, version, driver, day, last] = row.cells;
+  const row = tableRow(columns, [3, 4], [toggle, remove], describe);
+  const [, state, serves, lag, head, version, driver, day, last] = row.cells;
   const word = chip();
   const stateMore = make('span.sub');
   const lagMain = make('b');
@@ -97,6 +97,7 @@ export function nodeView(act, model) {
       word.show(tone, label);
       const speed = node.state === 'syncing' && node.blocksPerSecond > 0 ? `${rate(node.blocksPerSecond)} blocks/s` : '';
       text(stateMore, item.detail || speed);
+      text(serves, servesOf(node));
       text(versionText, node.version ?? '–');
       attribute(versionText, 'title', node.version);
       text(driverText, item.driver || '–');
