@@ -32,14 +32,14 @@ internal sealed class BatchTracker
         foreach (SafeHead reached in _unfinalized.Where(s => s.Block.Number <= safe.Number)) reached.LastSeenAt = now;
     }
 
-    /// <summary>Judges the safe heads up to a block that the source reports as finalized for the first time.</summary>
+    /// <summary>Evaluates the safe heads up to a block that the source reports as finalized for the first time.</summary>
     public void OnFinalized(SourceHeads heads, BlockId finalized, Instant now)
     {
         // This block may be a mark, and may have been mistaken for a batch while it was only safe.
         if (!(heads.Safe?.Id.Number > finalized.Number)) _awaited.RemoveAll(static c => c.IsProvisional);
         foreach (SafeHead safe in _unfinalized.Where(s => s.Block.Number <= finalized.Number))
         {
-            if (Judge(safe, heads, finalized, now) is { } confirmation) Append(_awaited, confirmation);
+            if (Evaluate(safe, heads, finalized, now) is { } confirmation) Append(_awaited, confirmation);
         }
 
         _unfinalized.RemoveAll(s => s.Block.Number <= finalized.Number);
@@ -59,7 +59,7 @@ internal sealed class BatchTracker
     }
 
     /// <summary>Returns what a safe head confirms once the source has finalized it; null if it may be a mark.</summary>
-    private static Confirmation? Judge(SafeHead safe, SourceHeads heads, BlockId finalized, Instant now)
+    private static Confirmation? Evaluate(SafeHead safe, SourceHeads heads, BlockId finalized, Instant now)
     {
         ulong height = safe.Block.Number;
         bool hasBatchAbove = heads.Safe?.Id.Number > finalized.Number;

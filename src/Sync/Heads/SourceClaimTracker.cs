@@ -33,7 +33,7 @@ internal sealed class SourceClaimTracker
             _candidates.FindLast(c => c.HasBatchAbove && c.Height <= height && HasWindowEnded(c.Block, heads, chain))
                 ?.IsConfirmed = true;
 
-            // A block is judged only once, because other nodes behind the URL may later derive a mark.
+            // A block is evaluated only once, because other nodes behind the URL may later derive a mark.
             if (Find(safe) is null) _batches.OnSafe(heads, safe, now);
         }
 
