@@ -55,12 +55,15 @@ internal sealed class ClientHeads
     /// <summary>Relation of the client's head to the stored chain at the last poll.</summary>
     public HeadRelation Relation { get; private set; }
 
+    /// <summary>The traits of the implementation that the last poll found.</summary>
+    public ClientTraits Traits { get; private set; } = ClientTraits.Of(null);
+
     /// <summary>True if the last poll found the client on a branch that was reorged out.</summary>
     public bool IsReorgedOut => Relation is HeadRelation.Left or HeadRelation.Replaced;
 
     /// <summary>True if the client stores zero hashes and may have a tag that no poll has returned yet.</summary>
     public bool MayLoseTags =>
-        Known?.Client == ClientName.Nethermind && !_wereTagsKnown && (_tags.Safe is null || _tags.Finalized is null);
+        Traits.ZeroHash == ZeroHashEffect.Stored && !_wereTagsKnown && (_tags.Safe is null || _tags.Finalized is null);
 
     /// <summary>The head of the last forkchoice update.</summary>
     public BlockId PendingHead => _pending!.Head;
@@ -113,7 +116,7 @@ internal sealed class ClientHeads
     {
         bool isTakingOver = now - _takenOverAt < TakeoverHold;
         bool mayHaveHigherTags = (isTakingOver || target.IsSafeHeld) && !_wereTagsKnown;
-        if (mayHaveHigherTags && Known!.Client != ClientName.Nethermind) return default;
+        if (mayHaveHigherTags && Traits.ZeroHash != ZeroHashEffect.Stored) return default;
 
         tags = ApplyFinalizedFloor(tags);
         if (Known!.Safe is not { } own || tags.Safe is not { } safe) return tags;
@@ -146,7 +149,7 @@ internal sealed class ClientHeads
     /// </summary>
     public NodeStep.UpdateForkchoice SetPending(NodeStep.UpdateForkchoice heads)
     {
-        bool sendsZeroHashes = Known?.Client is ClientName.Geth or ClientName.Reth || _tags == _rejectedTags;
+        bool sendsZeroHashes = Traits.ZeroHash == ZeroHashEffect.Ignored || _tags == _rejectedTags;
         BlockId? ownSafe = heads.Safe is null ? Keep(_tags.Safe) : null;
         BlockId? ownFinalized = heads.Finalized is null ? Keep(_tags.Finalized) : null;
         _pending = sendsZeroHashes ? heads : heads with { Own = (ownSafe, ownFinalized) };
@@ -170,6 +173,7 @@ internal sealed class ClientHeads
         BlockId? before = _seen;
         _seen = heads.Unsafe;
         Relation = relation;
+        Traits = ClientTraits.Of(heads.Client);
         if (heads.Unsafe == expected)
         {
             Known = heads;

@@ -9,14 +9,11 @@ namespace OpSync.Sync.Nodes;
 /// </remarks>
 internal sealed class DatabaseFaultDetector
 {
-    /// <summary>A pruned op-reth keeps the state of at least this many blocks.</summary>
-    public const ulong StatesMin = 64;
-
     private (ulong Height, string Text)? _cached;
 
     /// <summary>Returns the cause and the advice; null if the response is not a fault of the database.</summary>
     /// <param name="at">The block concerned, or null.</param>
-    /// <param name="mayLackState">True if the client is op-reth, and may have pruned the state of the block's parent.</param>
+    /// <param name="mayLackState">True if the client may have pruned the state of the block's parent.</param>
     public string? Explain(NodeRpcResponse response, BlockId? at, bool mayLackState)
     {
         if (!IsCachedRejection(response))

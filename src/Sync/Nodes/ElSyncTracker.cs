@@ -32,7 +32,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     private bool _isDue;
     private bool _isStaged;
     private bool _isMissing;
-    private bool _isReth;
+    private ClientTraits _traits = ClientTraits.Of(null);
     private bool _isReorgedOut;
     private BlockId? _pushing;
     private BlockId? _target;
@@ -59,7 +59,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         _seen = (heads.Unsafe, heads.Progress);
         _pollAt = now + PollInterval;
         _isDue = true;
-        _isReth = heads.Client == ClientName.Reth;
+        _traits = ClientTraits.Of(heads.Client);
         _isReorgedOut = relation is HeadRelation.Replaced or HeadRelation.Left;
         bool wasStaged = _isStaged;
         _isStaged = heads.Progress is not null;
@@ -83,7 +83,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     {
         if (options.Mode != NodeSyncMode.ExecutionLayer || IsOn || heads.Unsafe.Number >= top.Number) return false;
         bool isNew = heads.AreTagsKnown && !(heads.Finalized?.Number > options.Genesis);
-        bool isFar = top.Number - heads.Unsafe.Number > options.SelfSyncMin && (isNew || heads.Client != ClientName.Geth);
+        bool isFar = top.Number - heads.Unsafe.Number > options.SelfSyncMin && (isNew || !_traits.ElSyncsOnlyIfNew);
         return (isFar || (isNew && !_hasBegun)) && TryBegin(now);
     }
 
@@ -129,7 +129,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         {
             _offerAt = now + ResendInterval;
             _notBefore = now + RetryDelay;
-            return _isMissing && _isReth && !_isReorgedOut
+            return _isMissing && _traits.ConfirmsOwnHeadIfIdle && !_isReorgedOut
                 ? new NodeStep.UpdateForkchoice(_seen.Head, null, null) : new NodeStep.Push(next, next, _seen.Head.Hash);
         }
 

@@ -287,7 +287,7 @@ public sealed class EngineDriver : NodeDriver
         {
             BlockId rewindTo = _blocks.IsFork ? _blocks.CommonAncestor!.Value : heads.Unsafe;
             string problem = $"The client returns VALID for new blocks, but its head stays at block {heads.Unsafe.Number}.";
-            RetryStatus retry = _recovery.AwaitRewind(rewindTo.Number, problem, Client, now);
+            RetryStatus retry = _recovery.AwaitRewind(rewindTo.Number, problem, _heads.Traits, now);
             BackOff(retry.State, retry.Text, now, retry.Delay);
         }
 
@@ -408,7 +408,7 @@ public sealed class EngineDriver : NodeDriver
         {
             string status = response.Status.ToString().ToUpperInvariant();
             string problem = $"The client returns {status} for block {at?.Number} although it has the parent.";
-            Restart(_recovery.Escalate(problem, Client, now), now);
+            Restart(_recovery.Escalate(problem, _heads.Traits, now), now);
         }
     }
 
@@ -435,7 +435,7 @@ public sealed class EngineDriver : NodeDriver
         else
         {
             string problem = $"The client no longer has block {head.Number}, which it had accepted.";
-            Restart(_recovery.Escalate(problem, Client, now), now);
+            Restart(_recovery.Escalate(problem, _heads.Traits, now), now);
         }
     }
 
@@ -479,7 +479,7 @@ public sealed class EngineDriver : NodeDriver
         else if (response.Status == NodeStatusCode.TooDeep && _blocks.CommonAncestor is { } ancestor)
         {
             const string Problem = "The client refuses the reorg because it is too deep.";
-            Restart(_recovery.AwaitRewind(ancestor.Number, Problem, Client, now), now);
+            Restart(_recovery.AwaitRewind(ancestor.Number, Problem, _heads.Traits, now), now);
         }
         else
         {
@@ -494,7 +494,7 @@ public sealed class EngineDriver : NodeDriver
         // A known rejection holds finality, so only its actual cause can clear it.
         if (at == Refused && DatabaseFaultDetector.IsCachedRejection(response)) return null;
         ulong? depth = _blocks.IsReorging ? Head?.Number - _blocks.CommonAncestor?.Number : null;
-        return _databaseFaults.Explain(response, at, Client == ClientName.Reth && depth >= DatabaseFaultDetector.StatesMin);
+        return _databaseFaults.Explain(response, at, mayLackState: depth >= _heads.Traits.StatesMin);
     }
 
     private void OnInvalid(BlockId rejected, string reason, Instant now)

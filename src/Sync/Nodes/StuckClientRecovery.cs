@@ -49,23 +49,23 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
 
     /// <summary>Records another unexpected SYNCING response.</summary>
     /// <returns>Null to retry immediately.</returns>
-    public RetryStatus? Escalate(string problem, string? client, Instant now)
+    public RetryStatus? Escalate(string problem, ClientTraits client, Instant now)
     {
         _syncingResponses++;
         if (_syncingResponses <= ImmediateRetries) return null;
         if (blocks.IsFork) return AwaitRewind(blocks.CommonAncestor!.Value.Number, problem, client, now);
-        string advice = blocks.Delivered?.Number == genesis && client == ClientName.Geth
-            ? "op-geth does this with an empty database unless it runs with --syncmode=full."
+        string advice = blocks.Delivered?.Number == genesis && client.EmptyDatabaseAdvice is { } known
+            ? known
             : "It may be in execution-layer sync. If this persists, restart it.";
         return new RetryStatus(NodeState.Refusing, $"{problem} {advice}");
     }
 
     /// <summary>Returns the status of a client that cannot continue from a height. After a delay, it advises a rewind.</summary>
-    public RetryStatus AwaitRewind(ulong to, string problem, string? client, Instant now)
+    public RetryStatus AwaitRewind(ulong to, string problem, ClientTraits client, Instant now)
     {
         if (_pendingRewind?.To != to) _pendingRewind = (to, now);
         return now - _pendingRewind.Value.Since < RewindAdviceDelay
             ? new RetryStatus(NodeState.Waiting, $"{problem} Retrying.", RetryStatus.UsualDelay)
-            : new RetryStatus(NodeState.Stopped, $"{problem} {RewindAdvice.Describe(client, to)}", RetryStatus.RepairDelay);
+            : new RetryStatus(NodeState.Stopped, $"{problem} {client.DescribeRewind(to)}", RetryStatus.RepairDelay);
     }
 }
