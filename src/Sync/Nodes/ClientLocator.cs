@@ -2,73 +2,44 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Finds the stored block from which delivery to an execution client starts, or the reason that there is none.</summary>
-internal sealed class ClientLocator(EngineDriverOptions options, ClientHeads heads, PayloadDeliveryCursor blocks)
+/// <summary>Decides whether delivery to an execution client may start at the result of a search, or why it may not.</summary>
+internal sealed class ClientLocator(EngineDriverOptions options, ClientHeads heads)
 {
-    private CommonAncestorSearch? _search;
     private bool _isCheckedAgainstL1;
-    private bool _hasTrustedHeads;   // a trusted source supplies the safe or finalized head
     private bool _isAheadSuspected;   // the client is ahead, or its blocks were just reorged out
 
-    /// <summary>True while a search for the common ancestor is running.</summary>
-    public bool IsSearching => _search is not null;
+    /// <summary>True if the client's heads must be checked against L1 before the search.</summary>
+    public bool NeedsL1Check(NodeSyncTarget target) => options.ChecksHeads && !_isCheckedAgainstL1 && !HasTrustedHeads(target);
 
-    /// <summary>The highest block that the last search needed and that the client has pruned, or null.</summary>
-    public ulong? UnavailableHeight { get; private set; }
+    /// <summary>Records that L1 was consulted, or that the client has synced to a canonical block.</summary>
+    public void EndL1Check() => _isCheckedAgainstL1 = true;
 
-    /// <summary>True if delivery can start at a head that the tip path accepts, without any query.</summary>
-    public bool CanSkip(NodeSyncTarget target) => !IsSearching && !NeedsL1Check(target);
+    /// <summary>Returns a search from one of the client's blocks downward.</summary>
+    public CommonAncestorSearch SearchFrom(BlockId block) => new(block, options.Genesis);
 
-    /// <summary>Returns the next step: the check against L1 if it is needed, then comparisons.</summary>
-    public NodeStep Next(NodeSyncTarget target)
+    /// <summary>Returns the reason that delivery cannot start after a finished search; null if it can.</summary>
+    public RetryStatus? FindObstacle(CommonAncestorSearch search, NodeSyncTarget target, NodeStatus status)
     {
-        _hasTrustedHeads = target.Safe is not null || target.Finalized is not null;
-        if (NeedsL1Check(target)) return new NodeStep.FindHeads(heads.Known!);
-        _search ??= new CommonAncestorSearch(heads.Known!.Unsafe, options.Genesis);
-        return _search.Next(target.Top.Number);
-    }
-
-    /// <summary>Records the highest block of the client that L1 supports.</summary>
-    public void OnCheckedAgainstL1(BlockId supported)
-    {
-        _isCheckedAgainstL1 = true;
-        if (supported != heads.Known!.Unsafe) _search = new CommonAncestorSearch(supported, options.Genesis);
-    }
-
-    /// <summary>Skips the check against L1, because the client has synced to a canonical block.</summary>
-    public void SkipL1Check() => _isCheckedAgainstL1 = true;
-
-    public void OnCompared(NodeStepResult.Compared compared) => _search!.OnCompared(compared.Theirs, compared.Ours);
-
-    public void OnUnavailable(NodeStepResult.BlockUnavailable unavailable) => _search!.OnUnavailable(unavailable.Number);
-
-    /// <summary>If the search is over, starts delivery at the common ancestor.</summary>
-    /// <returns>The reason that delivery cannot start; null if it has started or the search is unfinished.</returns>
-    public RetryStatus? Conclude(NodeStatus status)
-    {
-        if (_search is not { IsOver: true } search) return null;
-        _search = null;
-        UnavailableHeight = search.UnavailableHeight;
-        if (UnavailableHeight is { } pruned) return DescribePruned(search, pruned, status);
-        if (search.Found is not { } ancestor) return DescribeFailure(search);
+        if (search.Result is AncestorSearchResult.Pruned pruned) return DescribePruned(search, pruned.Height, status);
+        if (search.Result is not AncestorSearchResult.Found { Block: var ancestor }) return DescribeFailure(search);
         if (search.IsAhead && heads.Relation != HeadRelation.Left) return DescribeAhead(ancestor.Number, status);
         _isAheadSuspected = false;
-        blocks.Begin(search, heads.Known!.Unsafe.Number);
-        return blocks.IsFork && !_hasTrustedHeads ? ProtectFinalized(ancestor) : null;
+        bool needsReorg = search.IsFork || search.IsAhead;
+        return needsReorg && !HasTrustedHeads(target) ? ProtectFinalized(ancestor) : null;
     }
 
-    /// <summary>Abandons the search.</summary>
-    public void Reset() => _search = null;
+    private static bool HasTrustedHeads(NodeSyncTarget target) => target.Safe is not null || target.Finalized is not null;
 
     private static RetryStatus DescribeFailure(CommonAncestorSearch search)
     {
-        if (search.HasLost) return new RetryStatus(NodeState.Starting, "The client has just lost blocks.");
+        if (search.Result is AncestorSearchResult.BlocksLost)
+        {
+            return new RetryStatus(NodeState.Starting, "The client has just lost blocks.");
+        }
+
         const string Text = "The client shares no block with this chain. Check whether it has another genesis.";
         return new RetryStatus(NodeState.Stopped, Text, NodeDriver.BackoffMax);
     }
-
-    private bool NeedsL1Check(NodeSyncTarget target) =>
-        options.ChecksHeads && !_isCheckedAgainstL1 && target is { Safe: null, Finalized: null };
 
     private RetryStatus DescribePruned(CommonAncestorSearch search, ulong height, NodeStatus status)
     {

@@ -15,34 +15,20 @@ namespace OpSync.Sync.Nodes;
 /// <param name="genesis">Height of the first block of the chain.</param>
 internal sealed class CommonAncestorSearch(BlockId newest, ulong genesis)
 {
-    private ulong? _low;          // the common ancestor is searched from this height up
-    private BlockId? _shared;     // the block at that height; null if it was unavailable
-    private BlockId? _diverged;   // the node's lowest block that is known to differ
+    private ulong? _low;                           // the common ancestor is searched from this height up
+    private AncestorSearchResult.Found? _shared;   // the block at that height; null if it was unavailable
+    private BlockId? _diverged;                    // the node's lowest block that is known to differ
     private ulong? _nextHeight;
     private ulong _step = 1;
 
-    /// <summary>True once the search has finished.</summary>
-    public bool IsOver { get; private set; }
-
-    /// <summary>
-    /// The common ancestor; null until found, or if the genesis differs, the node lost blocks, or it cannot report its blocks.
-    /// </summary>
-    public BlockId? Found { get; private set; }
-
-    /// <summary>True if the node no longer has a block at a height that it had before, which means it was rewound.</summary>
-    public bool HasLost { get; private set; }
-
-    /// <summary>The height at which the search ended because the node's block is unavailable; null if it did not.</summary>
-    public ulong? UnavailableHeight { get; private set; }
+    /// <summary>Null until the search has finished.</summary>
+    public AncestorSearchResult? Result { get; private set; }
 
     /// <summary>True if the node is ahead of the stored chain on the same branch.</summary>
-    public bool IsAhead => Found is { } found && !IsFork && found.Number < newest.Number;
+    public bool IsAhead => Result is AncestorSearchResult.Found found && !IsFork && found.Block.Number < newest.Number;
 
     /// <summary>True if the node diverges from the stored chain above the common ancestor.</summary>
     public bool IsFork => _diverged is not null;
-
-    /// <summary>True if the result is not stored here, and therefore unverified.</summary>
-    public bool IsAssumed { get; private set; }
 
     /// <summary>Returns the next comparison.</summary>
     /// <param name="top">Height of the highest stored block.</param>
@@ -57,13 +43,11 @@ internal sealed class CommonAncestorSearch(BlockId newest, ulong genesis)
     {
         if (theirs is not { } block)
         {
-            HasLost = true;
-            IsOver = true;
+            Result = new AncestorSearchResult.BlocksLost();
         }
         else if (ours is null || ours == block)
         {
-            IsAssumed = ours is null;
-            _shared = block;
+            _shared = new AncestorSearchResult.Found(block, IsAssumed: ours is null);
             Bisect(block.Number);
         }
         else
@@ -82,8 +66,7 @@ internal sealed class CommonAncestorSearch(BlockId newest, ulong genesis)
             return;
         }
 
-        UnavailableHeight = height;
-        IsOver = true;
+        Result = new AncestorSearchResult.Pruned(height);
     }
 
     private void OnMismatch(BlockId block)
@@ -97,7 +80,7 @@ internal sealed class CommonAncestorSearch(BlockId newest, ulong genesis)
         }
 
         _low = null;
-        IsOver = at <= genesis;
+        if (at <= genesis) Result = new AncestorSearchResult.NoSharedBlock();
         _nextHeight = at - Math.Min(_step, at - Math.Min(at, genesis));
         _step *= 2;
     }
@@ -109,7 +92,6 @@ internal sealed class CommonAncestorSearch(BlockId newest, ulong genesis)
 
         // At a distance of 1, an unavailable height is compared again: its child may be stored, and then names it as its parent.
         _nextHeight = low + (distance / 2);
-        Found = distance == 1 ? _shared : null;
-        IsOver = Found is not null;
+        if (distance == 1) Result = _shared;
     }
 }

@@ -41,6 +41,8 @@ public sealed class EngineDriver : NodeDriver
     private readonly StuckClientRecovery _recovery;
     private readonly ClientLocator _locator;
     private readonly TipFollower _tip;
+    private DriverState _state = new DriverState.Unknown();
+    private NodeSyncTarget _target;   // for which the last step was selected
     private bool _isFarBehind;   // the client lacks at least a full batch of blocks
     private bool _isAboveStore;   // the block being delivered is not stored, so EL sync would have no target
 
@@ -51,7 +53,7 @@ public sealed class EngineDriver : NodeDriver
         _polls = new HeadPollSchedule(options, _failover, _blocks);
         _elSync = new ElSyncTracker(options);
         _recovery = new StuckClientRecovery(_blocks, options.Genesis);
-        _locator = new ClientLocator(options, _heads, _blocks);
+        _locator = new ClientLocator(options, _heads);
         _tip = new TipFollower(options.Tip, _heads, _blocks);
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
@@ -119,6 +121,7 @@ public sealed class EngineDriver : NodeDriver
             return Postpone("Queries for the client's safe and finalized blocks fail. An update would erase them.", now);
         }
 
+        _target = target;
         NodeStep step = Drive(heads, target, now);
         if (step is NodeStep.UpdateForkchoice update) _failover.OnForkchoiceSent(update, now);
         return step;
@@ -139,8 +142,15 @@ public sealed class EngineDriver : NodeDriver
         // Without a finalized block, a client at the tip would count as new after each move to another silo.
         if (_blocks.Delivered is null && !_tip.MayExtend(heads.Unsafe)) _elSync.TryBegin(heads, target.Top, now);
         if (_elSync.IsOn) return ContinueElSync(target.Top, now);
-        if (_blocks.Delivered is null && _locator.CanSkip(target) && _tip.MayExtend(heads.Unsafe)) _blocks.Begin(heads.Unsafe);
-        return _blocks.Delivered is { } delivered ? Deliver(delivered, target, now) : _locator.Next(target);
+        if (_blocks.Delivered is null && _locator.NeedsL1Check(target)) return new NodeStep.FindHeads(heads);
+        if (_blocks.Delivered is null && _state is DriverState.Unknown)
+        {
+            if (_tip.MayExtend(heads.Unsafe)) _blocks.Begin(heads.Unsafe);
+            else _state = new DriverState.Locating(_locator.SearchFrom(heads.Unsafe));
+        }
+
+        if (_blocks.Delivered is { } delivered) return Deliver(delivered, target, now);
+        return ((DriverState.Locating)_state).Search.Next(target.Top.Number);
     }
 
     private NodeStep Deliver(BlockId delivered, NodeSyncTarget target, Instant now)
@@ -227,14 +237,14 @@ public sealed class EngineDriver : NodeDriver
         switch (reply)
         {
             case NodeStepResult.HeadsReported reported: OnHeadsReported(reported, now); break;
-            case NodeStepResult.Found found: _locator.OnCheckedAgainstL1(found.Heads.Unsafe); break;
-            case NodeStepResult.Compared compared when _locator.IsSearching:
-                _locator.OnCompared(compared);
-                OnSearchAdvanced(now);
+            case NodeStepResult.Found found: OnCheckedAgainstL1(found.Heads.Unsafe); break;
+            case NodeStepResult.Compared compared when _state is DriverState.Locating locating:
+                locating.Search.OnCompared(compared.Theirs, compared.Ours);
+                ConcludeSearch(locating.Search, now);
                 break;
-            case NodeStepResult.BlockUnavailable unavailable when _locator.IsSearching:
-                _locator.OnUnavailable(unavailable);
-                OnSearchAdvanced(now);
+            case NodeStepResult.BlockUnavailable unavailable when _state is DriverState.Locating locating:
+                locating.Search.OnUnavailable(unavailable.Number);
+                ConcludeSearch(locating.Search, now);
                 break;
             case NodeStepResult.Compared compared: OnRejectionRechecked(compared.Ours); break;
             case NodeStepResult.BlockUnavailable unavailable: OnRejectionRechecked(unavailable.Ours); break;
@@ -291,18 +301,33 @@ public sealed class EngineDriver : NodeDriver
             BackOff(retry.State, retry.Text, now, retry.Delay);
         }
 
-        _locator.Reset();
+        _state = new DriverState.Unknown();
         _blocks.Reset();
     }
 
-    private void OnSearchAdvanced(Instant now)
+    /// <param name="supported">The highest block of the client that L1 supports.</param>
+    private void OnCheckedAgainstL1(BlockId supported)
     {
-        UnavailableInfo = _locator.UnavailableHeight is { } height ? $"The client's blocks at and below height {height}." : null;
-        if (_locator.Conclude(Status) is { } obstacle)
+        _locator.EndL1Check();
+        if (supported != _heads.Known!.Unsafe) _state = new DriverState.Locating(_locator.SearchFrom(supported));
+    }
+
+    /// <summary>If the search is over, starts delivery at the common ancestor, or reports why that is impossible.</summary>
+    private void ConcludeSearch(CommonAncestorSearch search, Instant now)
+    {
+        if (search.Result is null) return;
+        UnavailableInfo = search.Result is AncestorSearchResult.Pruned pruned
+            ? $"The client's blocks at and below height {pruned.Height}."
+            : null;
+        if (_locator.FindObstacle(search, _target, Status) is { } obstacle)
         {
             Restart(obstacle, now);
+            return;
         }
-        else if (_blocks is { IsFork: true, CommonAncestor: { } ancestor })
+
+        _state = new DriverState.Unknown();
+        _blocks.Begin(search, _heads.Known!.Unsafe.Number);
+        if (_blocks is { IsFork: true, CommonAncestor: { } ancestor })
         {
             SetStatus(NodeState.Syncing, $"Reorging the client from block {ancestor.Number + 1}.", now);
         }
@@ -443,7 +468,7 @@ public sealed class EngineDriver : NodeDriver
     {
         if (_elSync.IsOn)
         {
-            _locator.SkipL1Check();
+            _locator.EndL1Check();
             _blocks.Begin(head);
             _elSync.End();
         }
@@ -520,7 +545,7 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Forgets the client's heads and position, so that the next step is a poll.</summary>
     private void Reset()
     {
-        _locator.Reset();
+        _state = new DriverState.Unknown();
         _blocks.Reset();
         _heads.Reset();
     }

@@ -50,11 +50,12 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
         }
 
         // The common ancestor was reorged out too.
-        if (_common.Found?.Number > top.Number) _common = new CommonAncestorSearch(orphaned, genesis);
-        if (!_common.IsOver) return _common.Next(top.Number);
+        AncestorSearchResult.Found? found = _common.Result as AncestorSearchResult.Found;
+        if (found?.Block.Number > top.Number) _common = new CommonAncestorSearch(orphaned, genesis);
+        if (_common.Result is null) return _common.Next(top.Number);
 
         // If the node cannot report its blocks, assume that its safe block is shared.
-        BlockId? shared = _common.IsAssumed ? Safe ?? _common.Found : _common.Found ?? Safe;
+        BlockId? shared = found is { IsAssumed: false } ? found.Block : Safe ?? found?.Block;
         if (shared is not { } fork || fork.Number > top.Number) return Wait(now);
         if (fork.Number == top.Number) return null;   // the new branch is not stored yet
         _sentAt = now;

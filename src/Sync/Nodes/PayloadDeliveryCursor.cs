@@ -51,11 +51,10 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <param name="newest">Height of the client's latest block.</param>
     public void Begin(CommonAncestorSearch common, ulong newest)
     {
-        BlockId found = common.Found!.Value;
+        (BlockId found, _isAssumed) = (AncestorSearchResult.Found)common.Result!;
         Delivered = found;
         CommonAncestor = found;
         IsFork = common.IsFork || common.IsAhead;
-        _isAssumed = common.IsAssumed;
         _known = IsFork ? found.Number : newest;
         _isOnStoredBranch = false;
     }
