@@ -7,9 +7,12 @@ internal abstract record DriverState
     {
     }
 
-    /// <summary>No search is running.</summary>
+    /// <summary>Neither a search nor EL sync is running.</summary>
     public sealed record Unknown : DriverState;
 
     /// <summary>The driver compares the client's blocks with the stored chain.</summary>
     public sealed record Locating(CommonAncestorSearch Search) : DriverState;
+
+    /// <summary>The client downloads blocks from its own peers.</summary>
+    public sealed record ElSync(ElSyncTracker Tracker) : DriverState;
 }

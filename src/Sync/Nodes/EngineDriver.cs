@@ -34,10 +34,12 @@ public sealed class EngineDriver : NodeDriver
     private readonly ClientHeads _heads = new();
     private readonly RejectedBlockRetry _rejection = new();
     private readonly DatabaseFaultDetector _databaseFaults = new();
+    private readonly SyncProgress _progress = new();
+    private readonly EngineDriverOptions _options;
     private readonly PayloadDeliveryCursor _blocks;
     private readonly DriverFailover _failover;
     private readonly HeadPollSchedule _polls;
-    private readonly ElSyncTracker _elSync;
+    private readonly ElSyncPolicy _elSync;
     private readonly StuckClientRecovery _recovery;
     private readonly ClientLocator _locator;
     private readonly TipFollower _tip;
@@ -48,10 +50,11 @@ public sealed class EngineDriver : NodeDriver
 
     public EngineDriver(EngineDriverOptions options, Instant now) : base(now)
     {
+        _options = options;
         _blocks = new PayloadDeliveryCursor(options);
         _failover = new DriverFailover(options);
         _polls = new HeadPollSchedule(options, _failover, _blocks);
-        _elSync = new ElSyncTracker(options);
+        _elSync = new ElSyncPolicy(options);
         _recovery = new StuckClientRecovery(_blocks, options.Genesis);
         _locator = new ClientLocator(options, _heads);
         _tip = new TipFollower(options.Tip, _heads, _blocks);
@@ -85,7 +88,7 @@ public sealed class EngineDriver : NodeDriver
         _heads.Known is { } heads ? (heads.Safe, heads.Finalized) : base.SafeAndFinalized;
 
     /// <summary>True while the client reports progress in execution-layer sync.</summary>
-    public bool IsElSyncAdvancing(Instant now) => _elSync.IsAdvancing(now);
+    public bool IsElSyncAdvancing(Instant now) => _progress.IsAdvancing(now);
 
     /// <inheritdoc cref="DriverFailover.OnOpNodeAtTip"/>
     public void OnOpNodeAtTip(Instant now) => _failover.OnOpNodeAtTip(now);
@@ -133,15 +136,16 @@ public sealed class EngineDriver : NodeDriver
         if (stored is { } target) return MayBeReplaced ? new NodeSyncTarget(target.Top) : target;
 
         // The tip path continues while fork choice restarts and has no target.
-        bool canExtend = _blocks.Delivered is null ? !_elSync.IsOn && _tip.MayExtend(head) : _tip.IsFollowing;
+        bool canExtend = _blocks.Delivered is null ? _state is not DriverState.ElSync && _tip.MayExtend(head) : _tip.IsFollowing;
         return canExtend ? new NodeSyncTarget(head) : null;
     }
 
     private NodeStep Drive(NodeHeads heads, NodeSyncTarget target, Instant now)
     {
         // Without a finalized block, a client at the tip would count as new after each move to another silo.
-        if (_blocks.Delivered is null && !_tip.MayExtend(heads.Unsafe)) _elSync.TryBegin(heads, target.Top, now);
-        if (_elSync.IsOn) return ContinueElSync(target.Top, now);
+        bool mayBeginElSync = _blocks.Delivered is null && _state is not DriverState.ElSync && !_tip.MayExtend(heads.Unsafe);
+        if (mayBeginElSync && _elSync.IsPreferred(heads, _heads.Traits, target.Top, now)) BeginElSync(now);
+        if (_state is DriverState.ElSync elSync) return ContinueElSync(elSync.Tracker, target.Top, now);
         if (_blocks.Delivered is null && _locator.NeedsL1Check(target)) return new NodeStep.FindHeads(heads);
         if (_blocks.Delivered is null && _state is DriverState.Unknown)
         {
@@ -192,17 +196,31 @@ public sealed class EngineDriver : NodeDriver
         };
         if (!_failover.IsActive) _heads.OnStandby();
         if (_failover.IsStandby) SetStatus(NodeState.Standby, standbyText, now);
-        else if (heads.Progress is not null) SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
+        else if (heads.Progress is not null) SetStatus(NodeState.Syncing, DescribeSync(now), now);
         else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
         return _polls.PollEvery(_failover.PollInterval, wakesOnUpdate: false, now);
     }
 
-    private NodeStep ContinueElSync(BlockId top, Instant now)
+    private void BeginElSync(Instant now)
     {
-        SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
-        NodeStep step = _elSync.Next(top, now);
+        _elSync.OnBegun();
+        _progress.Restart(now);
+        _state = new DriverState.ElSync(new ElSyncTracker(_options, _heads, _progress));
+    }
+
+    private NodeStep ContinueElSync(ElSyncTracker tracker, BlockId top, Instant now)
+    {
+        SetStatus(NodeState.Syncing, DescribeSync(now), now);
+        if (_polls.HasElapsed(ElSyncTracker.PollInterval, now) || tracker.Next(top, now) is not { } step)
+        {
+            return _polls.PollEvery(ElSyncTracker.PollInterval, wakesOnUpdate: false, now);
+        }
+
+        if (tracker.IsTesting) _elSync.OnStalled(now);
         return step is NodeStep.UpdateForkchoice update ? _heads.SetPending(update) : step;
     }
+
+    private string DescribeSync(Instant now) => _progress.Describe(isElSync: _state is DriverState.ElSync, now);
 
     /// <summary>Waits for a chain update, the next poll, or the retry of a rejected block.</summary>
     private NodeStep Idle(BlockId delivered, BlockId top, Instant now)
@@ -270,8 +288,8 @@ public sealed class EngineDriver : NodeDriver
         NodeHeads heads = polled.Heads;
         polled = polled with { Relation = _tip.Relate(heads.Unsafe, polled.Relation) };
         _polls.OnPolled(now);
-        _elSync.OnHeads(heads, polled.Relation, now);
-        _failover.OnHeads(heads, isBusy: _elSync.IsOn || heads.Progress is not null, now);
+        RecordProgress(heads, now);
+        _failover.OnHeads(heads, isBusy: _state is DriverState.ElSync || heads.Progress is not null, now);
 
         // On standby no payload is sent, so only the client's head shows that it was upgraded.
         bool hasPassedRejected = polled.Relation == HeadRelation.Canonical && heads.Unsafe.Number >= Refused?.Number;
@@ -301,8 +319,19 @@ public sealed class EngineDriver : NodeDriver
             BackOff(retry.State, retry.Text, now, retry.Delay);
         }
 
-        _state = new DriverState.Unknown();
+        if (_state is not DriverState.ElSync) _state = new DriverState.Unknown();
         _blocks.Reset();
+    }
+
+    /// <summary>Records the polled head and sync stages, and ends an EL sync that makes no progress.</summary>
+    private void RecordProgress(NodeHeads heads, Instant now)
+    {
+        ElSyncTracker? tracker = (_state as DriverState.ElSync)?.Tracker;
+        tracker?.OnHeads(heads, now);
+        _progress.OnHeads(heads, now);
+        if (tracker?.IsStuck(now) != true) return;
+        _elSync.OnStalled(now);
+        _state = new DriverState.Unknown();
     }
 
     /// <param name="supported">The highest block of the client that L1 supports.</param>
@@ -347,8 +376,9 @@ public sealed class EngineDriver : NodeDriver
 
     private void OnOutdated(Instant now)
     {
-        if (_elSync.IsOffering) _elSync.End();   // its head is not stored: backfill what it needs
-        else _elSync.OnFailed();
+        // The head with which the client was tested is not stored, so it needs a backfill.
+        if (_state is DriverState.ElSync { Tracker.IsTesting: true }) _state = new DriverState.Unknown();
+        else ForgetSyncTarget();
         Restart(RetryStatus.ForChain(Status.State, Status.Text, RetryStatus.ShortDelay), now);
     }
 
@@ -362,7 +392,7 @@ public sealed class EngineDriver : NodeDriver
             return;
         }
 
-        _elSync.OnFailed();
+        ForgetSyncTarget();
         Restart(RetryStatus.ForChain(NodeState.Waiting, text, RetryStatus.UsualDelay), now);
     }
 
@@ -370,9 +400,9 @@ public sealed class EngineDriver : NodeDriver
     {
         if (pushed.Last?.Number >= Refused?.Number) Refused = null;
         if (pushed.Last is { } accepted) _databaseFaults.OnAccepted(accepted);
-        if (_elSync.IsOn)
+        if (_state is DriverState.ElSync elSync)
         {
-            OnPushedInElSync(pushed, now);
+            OnPushedInElSync(elSync.Tracker, pushed, now);
             return;
         }
 
@@ -391,24 +421,20 @@ public sealed class EngineDriver : NodeDriver
         }
     }
 
-    private void OnPushedInElSync(NodeStepResult.Pushed pushed, Instant now)
+    private void OnPushedInElSync(ElSyncTracker tracker, NodeStepResult.Pushed pushed, Instant now)
     {
-        if (pushed.End == PushStopReason.Refused && !ElSyncTracker.Accepts(pushed.Response!))
+        if (pushed.End == PushStopReason.Refused && !LacksParent(pushed.Response!))
         {
             Fail(pushed.Response!, pushed.At, now);
             return;
         }
 
-        if (!_elSync.IsOffering)
-        {
-            _elSync.OnPushed();
-            return;
-        }
+        if (!tracker.IsTesting) return;
 
         // EL sync has stalled, and the client was sent the block after its head.
-        if (pushed.End == PushStopReason.Missing) _elSync.OnMissing();
+        if (pushed.End == PushStopReason.Missing) tracker.OnTestBlockMissing();
         if (pushed.Last is null && pushed.End != PushStopReason.Detached) return;
-        _elSync.End();
+        _state = new DriverState.Unknown();
         if (pushed.Last is { } accepted) _blocks.Begin(accepted);
         else Reset();   // its head was reorged out
     }
@@ -416,7 +442,7 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Handles a payload response other than VALID.</summary>
     private void OnPayloadRefused(NodeRpcResponse response, BlockId? at, Instant now)
     {
-        if (!ElSyncTracker.Accepts(response))
+        if (!LacksParent(response))
         {
             Fail(response, at, now);
         }
@@ -444,14 +470,14 @@ public sealed class EngineDriver : NodeDriver
         {
             OnForkchoiceAccepted(head);
         }
-        else if (!ElSyncTracker.Accepts(response))
+        else if (!LacksParent(response))
         {
             if (response.Status == NodeStatusCode.BadHeads) _heads.Refuse(now);
             Fail(response, head, now);
         }
-        else if (_elSync.IsOn)
+        else if (_state is DriverState.ElSync elSync)
         {
-            _elSync.OnForkchoiceUpdated();
+            elSync.Tracker.OnForkchoiceUpdated();
         }
         else if (TryDeferToElSync(now))
         {
@@ -466,11 +492,11 @@ public sealed class EngineDriver : NodeDriver
 
     private void OnForkchoiceAccepted(BlockId head)
     {
-        if (_elSync.IsOn)
+        if (_state is DriverState.ElSync)
         {
             _locator.EndL1Check();
             _blocks.Begin(head);
-            _elSync.End();
+            _state = new DriverState.Unknown();
         }
 
         if (!_recovery.IsAwaitingRewind) Head = head;
@@ -483,9 +509,14 @@ public sealed class EngineDriver : NodeDriver
     /// </summary>
     private bool TryDeferToElSync(Instant now)
     {
-        if (!_isAboveStore && _elSync.TryBegin(now)) return true;
+        if (!_isAboveStore && _elSync.IsAllowed(now))
+        {
+            BeginElSync(now);
+            return true;
+        }
+
         if (_heads.Known?.Progress is null) return false;
-        BackOff(NodeState.Syncing, _elSync.Describe(now), now, ElSyncTracker.ResendInterval);
+        BackOff(NodeState.Syncing, DescribeSync(now), now, ElSyncTracker.ResendInterval);
         return true;
     }
 
@@ -495,6 +526,7 @@ public sealed class EngineDriver : NodeDriver
         {
             if (at == Refused) Refused = null;
             _elSync.OnRejected(now + RetryStatus.RepairDelay);
+            _state = new DriverState.Unknown();
             Restart(new RetryStatus(NodeState.Stopped, cause, RetryStatus.RepairDelay), now);
         }
         else if (response.Status == NodeStatusCode.Invalid && at is { } rejected)
@@ -508,7 +540,7 @@ public sealed class EngineDriver : NodeDriver
         }
         else
         {
-            _elSync.OnFailed();
+            ForgetSyncTarget();
             (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.Engine, response, at);
             Restart(new RetryStatus(state, text, response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null), now);
         }
@@ -531,8 +563,21 @@ public sealed class EngineDriver : NodeDriver
         _rejection.Postpone(now);
         _blocks.NeedsForkchoice = true;   // op-reth continues after a forkchoice update below the block
         _polls.Require();   // a rejection does not prove that it still has that head
-        if (_elSync.IsOn || rejected == _blocks.Delivered) Reset();
         _elSync.OnRejected(_rejection.ResendAt);
+        if (_state is not DriverState.ElSync && rejected != _blocks.Delivered) return;
+        _state = new DriverState.Unknown();
+        Reset();
+    }
+
+    /// <summary>True for the expected responses to a block whose parent the client lacks.</summary>
+    private static bool LacksParent(NodeRpcResponse response) =>
+        response.Status is NodeStatusCode.Syncing or NodeStatusCode.Accepted;
+
+    /// <summary>After a failure, a client in EL sync gets a new target, and its stall timer starts again.</summary>
+    private void ForgetSyncTarget()
+    {
+        _progress.OnFailed();
+        if (_state is DriverState.ElSync elSync) elSync.Tracker.OnFailed();
     }
 
     /// <summary>Returns to the Polling state, after the delay of a retry if there is one.</summary>
@@ -545,7 +590,7 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Forgets the client's heads and position, so that the next step is a poll.</summary>
     private void Reset()
     {
-        _state = new DriverState.Unknown();
+        if (_state is not DriverState.ElSync) _state = new DriverState.Unknown();
         _blocks.Reset();
         _heads.Reset();
     }

@@ -47,6 +47,9 @@ internal sealed class HeadPollSchedule(EngineDriverOptions options, DriverFailov
         return now - _polledAt >= failover.PollInterval && failover.PollDeferral > TimeSpan.Zero && !blocks.IsReorging;
     }
 
+    /// <summary>True if the interval has elapsed since the last poll.</summary>
+    public bool HasElapsed(TimeSpan interval, Instant now) => now - _polledAt >= interval;
+
     /// <summary>Returns a poll if the interval has elapsed since the last one; otherwise a wait for the rest of it.</summary>
     public NodeStep PollEvery(TimeSpan interval, bool wakesOnUpdate, Instant now)
     {
