@@ -69,25 +69,25 @@ internal sealed class ClientHeads
     public BlockId PendingHead => _pending!.Head;
 
     /// <summary>Returns a forkchoice update or the query that must precede it; null if the client is up to date.</summary>
-    /// <param name="blocks">The blocks delivered so far.</param>
-    public NodeStep? Next(PayloadDeliveryCursor blocks, NodeSyncTarget target, Instant now)
+    public NodeStep? Next(DriverState.Delivering state, NodeSyncTarget target, Instant now)
     {
-        BlockId head = blocks.Delivered!.Value;
+        PayloadDeliveryCursor blocks = state.Blocks;
+        BlockId head = blocks.Delivered;
         NodeHeads heads = Known!;
         bool isBatch = blocks.SinceForkchoice > 0;
         bool isCurrent = !isBatch && heads.Unsafe == head;
         if (target is { Safe: not null, IsSafeHeld: false }) _takenOverAt ??= now;
 
         // op-reth ignores the tags of an update to an ancestor of its head.
-        bool mayCarryTags = isBatch || (isCurrent && !blocks.IsReorging);
-        HeadTags tags = Limit(_safeFinalized.TakeConfirmed(target), blocks, target, now);
+        bool mayCarryTags = isBatch || (isCurrent && state is DriverState.Following);
+        HeadTags tags = Limit(_safeFinalized.TakeConfirmed(target), state, target, now);
         if (!mayCarryTags || !tags.Changes(heads)) tags = default;
         if (mayCarryTags && tags == default)
         {
-            HeadTags wanted = Limit(HeadTags.UpTo(head, target), blocks, target, now);
+            HeadTags wanted = Limit(HeadTags.UpTo(head, target), state, target, now);
             if (wanted.Changes(heads) && _safeFinalized.TryBeginConfirmation(head, wanted, isBatch, now))
             {
-                return new NodeStep.Confirm(head, target) { ClientHead = blocks.IsReorging ? null : heads.Unsafe };
+                return new NodeStep.Confirm(head, target) { ClientHead = state is DriverState.Reorging ? null : heads.Unsafe };
             }
         }
 
@@ -112,7 +112,7 @@ internal sealed class ClientHeads
     }
 
     /// <summary>Drops the tags that would lower one that the client must keep.</summary>
-    private HeadTags Limit(HeadTags tags, PayloadDeliveryCursor blocks, NodeSyncTarget target, Instant now)
+    private HeadTags Limit(HeadTags tags, DriverState state, NodeSyncTarget target, Instant now)
     {
         bool isTakingOver = now - _takenOverAt < TakeoverHold;
         bool mayHaveHigherTags = (isTakingOver || target.IsSafeHeld) && !_wereTagsKnown;
@@ -120,7 +120,7 @@ internal sealed class ClientHeads
 
         tags = ApplyFinalizedFloor(tags);
         if (Known!.Safe is not { } own || tags.Safe is not { } safe) return tags;
-        if (safe.Number >= own.Number || IsOffChain(own, blocks)) return tags;
+        if (safe.Number >= own.Number || IsOffChain(own, state)) return tags;
 
         // Only the chain's safe head can lower a canonical one. A substitute for it, such as the finalized block, cannot.
         bool isHeld = target.IsSafeHeld || (isTakingOver && own != _acceptedSafe);
@@ -137,9 +137,9 @@ internal sealed class ClientHeads
     }
 
     /// <summary>True if the client's safe block was reorged out, or the next update replaces it.</summary>
-    private bool IsOffChain(BlockId safe, PayloadDeliveryCursor blocks)
+    private bool IsOffChain(BlockId safe, DriverState state)
     {
-        bool isReplaced = blocks.IsReorging && safe.Number > blocks.CommonAncestor?.Number;
+        bool isReplaced = state is DriverState.Reorging reorg && safe.Number > reorg.Blocks.ForkPoint?.Number;
         return isReplaced || safe == _deadSafe || safe.Number > Known!.Unsafe.Number;
     }
 
@@ -162,14 +162,14 @@ internal sealed class ClientHeads
     public void OnConfirmed(HeadTags tags) => _safeFinalized.OnConfirmed(tags);
 
     /// <summary>Records the result of a poll.</summary>
-    /// <param name="blocks">The blocks delivered so far.</param>
-    public HeadsComparison OnHeads(NodeStepResult.HeadsReported polled, PayloadDeliveryCursor blocks)
+    /// <param name="blocks">The blocks delivered so far; null if delivery has not started.</param>
+    public HeadsComparison OnHeads(NodeStepResult.HeadsReported polled, PayloadDeliveryCursor? blocks)
     {
         (NodeHeads heads, HeadRelation relation) = polled;
         _deadSafe = polled.IsSafeReorgedOut ? heads.Safe : null;
         if (polled.IsFinalizedReorgedOut) _deadFinalized = heads.Finalized;
         heads = RecordTags(heads);
-        BlockId? expected = blocks.Delivered is null ? null : Known?.Unsafe;
+        BlockId? expected = blocks is null ? null : Known?.Unsafe;
         BlockId? before = _seen;
         _seen = heads.Unsafe;
         Relation = relation;
@@ -181,7 +181,7 @@ internal sealed class ClientHeads
             return HeadsComparison.AsSent;
         }
 
-        if (blocks.IsFork && expected == blocks.CommonAncestor && IsReorgedOut)
+        if (blocks?.ForkPoint is { } fork && expected == fork && IsReorgedOut)
         {
             _acceptedHead = null;
             return HeadsComparison.Kept;

@@ -14,9 +14,6 @@ internal sealed class ClientLocator(EngineDriverOptions options, ClientHeads hea
     /// <summary>Records that L1 was consulted, or that the client has synced to a canonical block.</summary>
     public void EndL1Check() => _isCheckedAgainstL1 = true;
 
-    /// <summary>Returns a search from one of the client's blocks downward.</summary>
-    public CommonAncestorSearch SearchFrom(BlockId block) => new(block, options.Genesis);
-
     /// <summary>Returns the reason that delivery cannot start after a finished search; null if it can.</summary>
     public RetryStatus? FindObstacle(CommonAncestorSearch search, NodeSyncTarget target, NodeStatus status)
     {
@@ -24,8 +21,7 @@ internal sealed class ClientLocator(EngineDriverOptions options, ClientHeads hea
         if (search.Result is not AncestorSearchResult.Found { Block: var ancestor }) return DescribeFailure(search);
         if (search.IsAhead && heads.Relation != HeadRelation.Left) return DescribeAhead(ancestor.Number, status);
         _isAheadSuspected = false;
-        bool needsReorg = search.IsFork || search.IsAhead;
-        return needsReorg && !HasTrustedHeads(target) ? ProtectFinalized(ancestor) : null;
+        return search.NeedsReorg && !HasTrustedHeads(target) ? ProtectFinalized(ancestor) : null;
     }
 
     private static bool HasTrustedHeads(NodeSyncTarget target) => target.Safe is not null || target.Finalized is not null;

@@ -30,6 +30,9 @@ internal sealed class CommonAncestorSearch(BlockId newest, ulong genesis)
     /// <summary>True if the node diverges from the stored chain above the common ancestor.</summary>
     public bool IsFork => _diverged is not null;
 
+    /// <summary>True if the node has blocks above the common ancestor that the stored chain does not have.</summary>
+    public bool NeedsReorg => IsFork || IsAhead;
+
     /// <summary>Returns the next comparison.</summary>
     /// <param name="top">Height of the highest stored block.</param>
     public NodeStep.Compare Next(ulong top)

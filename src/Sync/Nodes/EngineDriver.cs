@@ -4,27 +4,9 @@ namespace OpSync.Sync.Nodes;
 
 /// <summary>Drives an execution client through the Engine API: selects the next call, and handles its response.</summary>
 /// <remarks>
-/// <code>
-///    ┌───────────────── a failure, a reorg, or a head other than the one sent ────────────────┐
-///    ▼                                                                                        │
-/// Polling ──► Observing ── no other driver ──► Locating ── common ancestor ──► Delivering ◄──► Idle
-///                                 │                                                ▲            ▲
-///                                 ├── new or far behind ──► EL sync ───────────────┘            │
-///                                 └── its head or a child is in memory ──────► Extending ◄──────┘
-///
-/// State       Applies while                   Sends                                    Decided by
-/// Polling     the client's heads are unknown  GetHeads                                 HeadPollSchedule
-/// Observing   another driver may be active    GetHeads, at least every second          DriverFailover
-/// EL sync     the client uses its own peers   the tip: Push, UpdateForkchoice          ElSyncTracker
-/// Extending   a signed child is in memory     Push of 1, UpdateForkchoice; no store    TipFollower
-/// Locating    its position is unknown         FindHeads, Compare                       ClientLocator
-/// Delivering  it lacks stored blocks          Push of up to 32, then as below          PayloadDeliveryCursor
-///             it lacks a head or a tag        Confirm for new tags, UpdateForkchoice   ClientHeads
-/// Idle        nothing can be sent             GetHeads, about every 10 s               HeadPollSchedule
-/// </code>
-/// The state is not stored: <see cref="SelectStep"/> uses the first row that applies. An INVALID response is handled by <see
-/// cref="RejectedBlockRetry"/> or <see cref="DatabaseFaultDetector"/>, and an unexpected SYNCING by <see
-/// cref="StuckClientRecovery"/>.
+/// <see cref="DriverState"/> has the states and their transitions. In every state, a poll comes first if the client's heads are
+/// unknown, and nothing but polls is sent while <see cref="DriverFailover"/> suspects another driver. The other fields are the
+/// memory that outlives a state, such as the client's tags, a rejected block, and the escalation of a recovery.
 /// </remarks>
 public sealed class EngineDriver : NodeDriver
 {
@@ -32,32 +14,34 @@ public sealed class EngineDriver : NodeDriver
     private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);
 
     private readonly ClientHeads _heads = new();
+    private readonly SyncProgress _progress = new();
     private readonly RejectedBlockRetry _rejection = new();
     private readonly DatabaseFaultDetector _databaseFaults = new();
-    private readonly SyncProgress _progress = new();
     private readonly EngineDriverOptions _options;
-    private readonly PayloadDeliveryCursor _blocks;
     private readonly DriverFailover _failover;
     private readonly HeadPollSchedule _polls;
     private readonly ElSyncPolicy _elSync;
     private readonly StuckClientRecovery _recovery;
+    private readonly DetachedBlockRecovery _detached;
     private readonly ClientLocator _locator;
     private readonly TipFollower _tip;
     private DriverState _state = new DriverState.Unknown();
-    private NodeSyncTarget _target;   // for which the last step was selected
-    private bool _isFarBehind;   // the client lacks at least a full batch of blocks
+
+    // The situation in which the last step was selected.
+    private NodeSyncTarget _target;
+    private ulong _lag;           // number of blocks that the client lacks
     private bool _isAboveStore;   // the block being delivered is not stored, so EL sync would have no target
 
     public EngineDriver(EngineDriverOptions options, Instant now) : base(now)
     {
         _options = options;
-        _blocks = new PayloadDeliveryCursor(options);
         _failover = new DriverFailover(options);
-        _polls = new HeadPollSchedule(options, _failover, _blocks);
+        _polls = new HeadPollSchedule(options, _failover);
         _elSync = new ElSyncPolicy(options);
-        _recovery = new StuckClientRecovery(_blocks, options.Genesis);
+        _recovery = new StuckClientRecovery(options.Genesis);
+        _detached = new DetachedBlockRecovery(options.Genesis);
         _locator = new ClientLocator(options, _heads);
-        _tip = new TipFollower(options.Tip, _heads, _blocks);
+        _tip = new TipFollower(options.Tip, _heads);
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
     }
@@ -65,7 +49,7 @@ public sealed class EngineDriver : NodeDriver
     public override bool IsSoleDriver => _failover.IsAlone;
 
     /// <summary>True between an accepted payload and its forkchoice update, unless the client has rejected a block.</summary>
-    public bool IsForkchoicePending => _blocks.SinceForkchoice > 0 && Refused is null;
+    public bool IsForkchoicePending => Blocks?.SinceForkchoice > 0 && Refused is null;
 
     /// <inheritdoc cref="DriverFailover.IsActive"/>
     public bool IsActive => _failover.IsActive;
@@ -79,13 +63,19 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>True on standby, unless the driver is the other instance of the HA pair.</summary>
     public bool HasOwnDriver => IsStandby && IsPairDriving != true;
 
-    public override bool IsReorging => _blocks.IsReorging;
+    public override bool IsReorging => _state is DriverState.Reorging;
 
     /// <inheritdoc cref="DriverFailover.Latest"/>
     public Failover? LatestFailover => _failover.Latest;
 
     public override (BlockId? Safe, BlockId? Finalized) SafeAndFinalized =>
         _heads.Known is { } heads ? (heads.Safe, heads.Finalized) : base.SafeAndFinalized;
+
+    /// <summary>The blocks delivered so far; null in the states that deliver none.</summary>
+    private PayloadDeliveryCursor? Blocks => (_state as DriverState.Delivering)?.Blocks;
+
+    /// <summary>True if the client lacks at least a full batch of blocks.</summary>
+    private bool IsFarBehind => _lag >= EngineDriverOptions.ForkchoiceInterval;
 
     /// <summary>True while the client reports progress in execution-layer sync.</summary>
     public bool IsElSyncAdvancing(Instant now) => _progress.IsAdvancing(now);
@@ -102,14 +92,18 @@ public sealed class EngineDriver : NodeDriver
         if (_failover.SetPairRole(role, openFailover, now)) _polls.Require();
     }
 
-    protected override NodeStep Decide(NodeSyncTarget? tip, Instant now) => _tip.LimitStoreAccess(SelectStep(tip, now), Head);
+    protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
+    {
+        NodeStep step = SelectStep(tip, now);
+        return _tip.LimitStoreAccess(step, _state, Head);
+    }
 
     protected override bool HasNewTipBlock(Instant now) => _tip.TryAnnounceChild(Head, WithheldSiblings(now));
 
     private NodeStep SelectStep(NodeSyncTarget? tip, Instant now)
     {
         if (_failover.SetMayBeReplaced(MayBeReplaced, now)) _polls.Require();
-        if (_heads.Known is not { } heads || _polls.IsRequired(now)) return new NodeStep.GetHeads();
+        if (_heads.Known is not { } heads || _polls.IsRequired(_state, now)) return new NodeStep.GetHeads();
         if (Refused is { } rejected && _rejection.NeedsResend(rejected, heads.Unsafe, tip, now))
         {
             return _tip.Resend(rejected);
@@ -136,42 +130,70 @@ public sealed class EngineDriver : NodeDriver
         if (stored is { } target) return MayBeReplaced ? new NodeSyncTarget(target.Top) : target;
 
         // The tip path continues while fork choice restarts and has no target.
-        bool canExtend = _blocks.Delivered is null ? _state is not DriverState.ElSync && _tip.MayExtend(head) : _tip.IsFollowing;
+        bool canExtend = _state is DriverState.Unknown or DriverState.Locating ? _tip.MayExtend(head) : _tip.IsOnTipPath(_state);
         return canExtend ? new NodeSyncTarget(head) : null;
     }
 
     private NodeStep Drive(NodeHeads heads, NodeSyncTarget target, Instant now)
     {
-        // Without a finalized block, a client at the tip would count as new after each move to another silo.
-        bool mayBeginElSync = _blocks.Delivered is null && _state is not DriverState.ElSync && !_tip.MayExtend(heads.Unsafe);
-        if (mayBeginElSync && _elSync.IsPreferred(heads, _heads.Traits, target.Top, now)) BeginElSync(now);
-        if (_state is DriverState.ElSync elSync) return ContinueElSync(elSync.Tracker, target.Top, now);
-        if (_blocks.Delivered is null && _locator.NeedsL1Check(target)) return new NodeStep.FindHeads(heads);
-        if (_blocks.Delivered is null && _state is DriverState.Unknown)
+        if (_state is DriverState.Unknown or DriverState.Locating) ChooseCatchUp(heads, target, now);
+        return _state switch
         {
-            if (_tip.MayExtend(heads.Unsafe)) _blocks.Begin(heads.Unsafe);
-            else _state = new DriverState.Locating(_locator.SearchFrom(heads.Unsafe));
-        }
-
-        if (_blocks.Delivered is { } delivered) return Deliver(delivered, target, now);
-        return ((DriverState.Locating)_state).Search.Next(target.Top.Number);
+            DriverState.Delivering delivering => Deliver(delivering, target, now),
+            DriverState.ElSync elSync => ContinueElSync(elSync.Tracker, target.Top, now),
+            DriverState.Locating locating when !_locator.NeedsL1Check(target) => locating.Search.Next(target.Top.Number),
+            _ => new NodeStep.FindHeads(heads),
+        };
     }
 
-    private NodeStep Deliver(BlockId delivered, NodeSyncTarget target, Instant now)
+    /// <summary>Selects the state of a client that has not been located. It stays Unknown until L1 has been consulted.</summary>
+    private void ChooseCatchUp(NodeHeads heads, NodeSyncTarget target, Instant now)
     {
-        bool isOnTipPath = _tip.IsFollowing;
+        // Without a finalized block, a client at the tip would count as new after each move to another silo.
+        bool mayExtend = _tip.MayExtend(heads.Unsafe);
+        if (!mayExtend && _elSync.IsPreferred(heads, _heads.Traits, target.Top, now))
+        {
+            BeginElSync(now);
+        }
+        else if (_state is DriverState.Unknown && !_locator.NeedsL1Check(target))
+        {
+            if (mayExtend) FollowFrom(heads.Unsafe);
+            else LocateFrom(heads.Unsafe);
+        }
+    }
+
+    private NodeStep Deliver(DriverState.Delivering state, NodeSyncTarget target, Instant now)
+    {
+        BlockId delivered = state.Blocks.Delivered;
+        bool isOnTipPath = _tip.IsOnTipPath(state);
         bool hasChainReorged = !isOnTipPath && delivered.Number >= target.Top.Number && delivered != target.Top;
         if (hasChainReorged) Reset();
-        if (hasChainReorged || _polls.IsDue(now)) return new NodeStep.GetHeads();
+        if (hasChainReorged || _polls.IsDue(state, now)) return new NodeStep.GetHeads();
 
-        _isFarBehind = _tip.Newest(target.Top).Number >= delivered.Number + EngineDriverOptions.ForkchoiceInterval;
+        ulong newest = _tip.Newest(target.Top).Number;
+        _lag = newest - Math.Min(newest, delivered.Number);
         _isAboveStore = isOnTipPath && delivered.Number >= target.Top.Number;
-        NodeStep? fromMemory = isOnTipPath ? _tip.NextOverdueTagUpdate(target, now) ?? _tip.Next(WithheldSiblings(now)) : null;
+        NodeStep? fromMemory =
+            isOnTipPath ? _tip.NextOverdueTagUpdate(state, target, now) ?? _tip.Next(state, WithheldSiblings(now)) : null;
         if (fromMemory is not null) return fromMemory;
-        if (_blocks.Next(target.Top, Withheld(now)?.Number) is { } storedBlocks) return storedBlocks;
-        NodeStep? update = isOnTipPath ? _tip.NextTagUpdate(target, now) : _heads.Next(_blocks, target, now);
+        if (state.Blocks.Next(target.Top, state.BatchRoom, Withheld(now)?.Number) is { } storedBlocks) return storedBlocks;
+        NodeStep? update = isOnTipPath ? _tip.NextTagUpdate(state, target, now) : _heads.Next(state, target, now);
         return update ?? Idle(delivered, target.Top, now);
     }
+
+    private NodeStep ContinueElSync(ElSyncTracker tracker, BlockId top, Instant now)
+    {
+        SetStatus(NodeState.Syncing, DescribeSync(now), now);
+        if (_polls.HasElapsed(ElSyncTracker.PollInterval, now) || tracker.Next(top, now) is not { } step)
+        {
+            return _polls.PollEvery(ElSyncTracker.PollInterval, wakesOnUpdate: false, now);
+        }
+
+        if (tracker.IsTesting) _elSync.OnStalled(now);
+        return step is NodeStep.UpdateForkchoice update ? _heads.SetPending(update) : step;
+    }
+
+    private string DescribeSync(Instant now) => _progress.Describe(isElSync: _state is DriverState.ElSync, now);
 
     /// <summary>Returns the block that the client rejected, until it is due to be sent again.</summary>
     private BlockId? Withheld(Instant now) => now < _rejection.ResendAt ? Refused : null;
@@ -201,27 +223,6 @@ public sealed class EngineDriver : NodeDriver
         return _polls.PollEvery(_failover.PollInterval, wakesOnUpdate: false, now);
     }
 
-    private void BeginElSync(Instant now)
-    {
-        _elSync.OnBegun();
-        _progress.Restart(now);
-        _state = new DriverState.ElSync(new ElSyncTracker(_options, _heads, _progress));
-    }
-
-    private NodeStep ContinueElSync(ElSyncTracker tracker, BlockId top, Instant now)
-    {
-        SetStatus(NodeState.Syncing, DescribeSync(now), now);
-        if (_polls.HasElapsed(ElSyncTracker.PollInterval, now) || tracker.Next(top, now) is not { } step)
-        {
-            return _polls.PollEvery(ElSyncTracker.PollInterval, wakesOnUpdate: false, now);
-        }
-
-        if (tracker.IsTesting) _elSync.OnStalled(now);
-        return step is NodeStep.UpdateForkchoice update ? _heads.SetPending(update) : step;
-    }
-
-    private string DescribeSync(Instant now) => _progress.Describe(isElSync: _state is DriverState.ElSync, now);
-
     /// <summary>Waits for a chain update, the next poll, or the retry of a rejected block.</summary>
     private NodeStep Idle(BlockId delivered, BlockId top, Instant now)
     {
@@ -232,7 +233,7 @@ public sealed class EngineDriver : NodeDriver
         {
             SetStatus(NodeState.Stopped, RejectedBlockRetry.Describe(Refused, RefusalText), now);
         }
-        else if (_blocks.KeepsOldBranch)
+        else if (IsReorging)
         {
             string text = $"Blocks above {delivered.Number} were reorged out. The client follows with the next block.";
             SetStatus(NodeState.Waiting, text, now);
@@ -252,34 +253,20 @@ public sealed class EngineDriver : NodeDriver
 
     protected override void Handle(NodeStepResult reply, Instant now)
     {
-        switch (reply)
+        switch (_state, reply)
         {
-            case NodeStepResult.HeadsReported reported: OnHeadsReported(reported, now); break;
-            case NodeStepResult.Found found: OnCheckedAgainstL1(found.Heads.Unsafe); break;
-            case NodeStepResult.Compared compared when _state is DriverState.Locating locating:
-                locating.Search.OnCompared(compared.Theirs, compared.Ours);
-                ConcludeSearch(locating.Search, now);
-                break;
-            case NodeStepResult.BlockUnavailable unavailable when _state is DriverState.Locating locating:
-                locating.Search.OnUnavailable(unavailable.Number);
-                ConcludeSearch(locating.Search, now);
-                break;
-            case NodeStepResult.Compared compared: OnRejectionRechecked(compared.Ours); break;
-            case NodeStepResult.BlockUnavailable unavailable: OnRejectionRechecked(unavailable.Ours); break;
-            case NodeStepResult.Confirmed confirmed: _heads.OnConfirmed(confirmed.Tags); break;
-            case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
-            case NodeStepResult.Resent resent: OnResent(resent.Response, now); break;
-            case NodeStepResult.ForkchoiceUpdated updated: OnForkchoiceUpdated(updated.Response, now); break;
-            case NodeStepResult.Outdated: OnOutdated(now); break;
-            case NodeStepResult.BackfillRequested backfill:
-                if (Refused is null) _elSync.OnBackfillNeeded();
-                Restart(RetryStatus.ForChain(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
-                break;
-            case NodeStepResult.Failed { IsStoreFault: true } failed: OnStoreFault(failed.Response.Text, now); break;
-            case NodeStepResult.Failed failed:
+            case (_, NodeStepResult.HeadsReported reported): OnHeadsReported(reported, now); break;
+            case (_, NodeStepResult.Found found): OnCheckedAgainstL1(found.Heads.Unsafe); break;
+            case (_, NodeStepResult.Resent resent): OnResent(resent.Response, now); break;
+            case (_, NodeStepResult.Outdated): OnOutdated(now); break;
+            case (_, NodeStepResult.Failed { IsStoreFault: true } failed): OnStoreFault(failed.Response.Text, now); break;
+            case (_, NodeStepResult.Failed failed):
                 _failover.OnUnreachable();
                 Fail(failed.Response, null, now);
                 break;
+            case (DriverState.Locating locating, _): HandleWhileLocating(locating.Search, reply, now); break;
+            case (DriverState.ElSync elSync, _): HandleInElSync(elSync.Tracker, reply, now); break;
+            case (DriverState.Delivering delivering, _): HandleWhileDelivering(delivering.Blocks, reply, now); break;
         }
     }
 
@@ -295,32 +282,28 @@ public sealed class EngineDriver : NodeDriver
         bool hasPassedRejected = polled.Relation == HeadRelation.Canonical && heads.Unsafe.Number >= Refused?.Number;
         if (_failover.IsStandby && hasPassedRejected) Refused = null;
 
-        HeadsComparison comparison = _heads.OnHeads(polled, _blocks);
         Head = heads.Unsafe;
-        if (comparison == HeadsComparison.AsSent)
+        switch (_heads.OnHeads(polled, Blocks))
         {
-            // Without an accepted forkchoice update, the head merely has not changed.
-            if (_heads.HasAccepted && _recovery.OnHeadConfirmed(heads.Unsafe)) ResetBackoff();
-            return;
+            case HeadsComparison.AsSent:
+                // Without an accepted forkchoice update, the head merely has not changed.
+                if (_heads.HasAccepted && _recovery.OnHeadConfirmed(heads.Unsafe, Blocks!)) ResetBackoff();
+                break;
+            case HeadsComparison.Kept:
+                _recovery.CancelRewind();
+                if (_state is DriverState.Following following) Enter(new DriverState.Reorging(following.Blocks));
+                break;
+            case HeadsComparison.Unmoved:
+                string problem = $"The client returns VALID for new blocks, but its head stays at block {heads.Unsafe.Number}.";
+                BlockId rewindTo = Blocks?.ForkPoint ?? heads.Unsafe;
+                RetryStatus retry = _recovery.AwaitRewind(rewindTo.Number, problem, _heads.Traits, now);
+                BackOff(retry.State, retry.Text, now, retry.Delay);
+                ForgetPosition();
+                break;
+            case HeadsComparison.Changed:
+                ForgetPosition();
+                break;
         }
-
-        if (comparison == HeadsComparison.Kept)
-        {
-            _recovery.CancelRewind();
-            _blocks.OnBranchKept();
-            return;
-        }
-
-        if (comparison == HeadsComparison.Unmoved)
-        {
-            BlockId rewindTo = _blocks.IsFork ? _blocks.CommonAncestor!.Value : heads.Unsafe;
-            string problem = $"The client returns VALID for new blocks, but its head stays at block {heads.Unsafe.Number}.";
-            RetryStatus retry = _recovery.AwaitRewind(rewindTo.Number, problem, _heads.Traits, now);
-            BackOff(retry.State, retry.Text, now, retry.Delay);
-        }
-
-        if (_state is not DriverState.ElSync) _state = new DriverState.Unknown();
-        _blocks.Reset();
     }
 
     /// <summary>Records the polled head and sync stages, and ends an EL sync that makes no progress.</summary>
@@ -331,41 +314,14 @@ public sealed class EngineDriver : NodeDriver
         _progress.OnHeads(heads, now);
         if (tracker?.IsStuck(now) != true) return;
         _elSync.OnStalled(now);
-        _state = new DriverState.Unknown();
+        EndElSync();
     }
 
     /// <param name="supported">The highest block of the client that L1 supports.</param>
     private void OnCheckedAgainstL1(BlockId supported)
     {
         _locator.EndL1Check();
-        if (supported != _heads.Known!.Unsafe) _state = new DriverState.Locating(_locator.SearchFrom(supported));
-    }
-
-    /// <summary>If the search is over, starts delivery at the common ancestor, or reports why that is impossible.</summary>
-    private void ConcludeSearch(CommonAncestorSearch search, Instant now)
-    {
-        if (search.Result is null) return;
-        UnavailableInfo = search.Result is AncestorSearchResult.Pruned pruned
-            ? $"The client's blocks at and below height {pruned.Height}."
-            : null;
-        if (_locator.FindObstacle(search, _target, Status) is { } obstacle)
-        {
-            Restart(obstacle, now);
-            return;
-        }
-
-        _state = new DriverState.Unknown();
-        _blocks.Begin(search, _heads.Known!.Unsafe.Number);
-        if (_blocks is { IsFork: true, CommonAncestor: { } ancestor })
-        {
-            SetStatus(NodeState.Syncing, $"Reorging the client from block {ancestor.Number + 1}.", now);
-        }
-    }
-
-    /// <summary>Clears the rejection if the chain now has a different block at that height.</summary>
-    private void OnRejectionRechecked(BlockId? canonical)
-    {
-        if (canonical is not null && canonical != Refused) Refused = null;
+        if (supported != _heads.Known!.Unsafe) LocateFrom(supported);
     }
 
     private void OnResent(NodeRpcResponse? response, Instant now)
@@ -377,7 +333,7 @@ public sealed class EngineDriver : NodeDriver
     private void OnOutdated(Instant now)
     {
         // The head with which the client was tested is not stored, so it needs a backfill.
-        if (_state is DriverState.ElSync { Tracker.IsTesting: true }) _state = new DriverState.Unknown();
+        if (_state is DriverState.ElSync { Tracker.IsTesting: true }) EndElSync();
         else ForgetSyncTarget();
         Restart(RetryStatus.ForChain(Status.State, Status.Text, RetryStatus.ShortDelay), now);
     }
@@ -386,7 +342,7 @@ public sealed class EngineDriver : NodeDriver
     {
         _failover.OnStepAbandoned();
         if (Refused is not null && Withheld(now) is null) _rejection.Postpone(now);
-        if (_tip.IsFollowing && !_isFarBehind)
+        if (_tip.IsOnTipPath(_state) && !IsFarBehind)
         {
             BackOff(Status.State, Status.Text, now, RetryStatus.UsualDelay, yieldsToTip: true);
             return;
@@ -396,53 +352,119 @@ public sealed class EngineDriver : NodeDriver
         Restart(RetryStatus.ForChain(NodeState.Waiting, text, RetryStatus.UsualDelay), now);
     }
 
-    private void OnPushed(NodeStepResult.Pushed pushed, Instant now)
+    /// <summary>Advances the search. At its end, starts delivery at the common ancestor, or reports why it cannot.</summary>
+    private void HandleWhileLocating(CommonAncestorSearch search, NodeStepResult reply, Instant now)
     {
-        if (pushed.Last?.Number >= Refused?.Number) Refused = null;
-        if (pushed.Last is { } accepted) _databaseFaults.OnAccepted(accepted);
-        if (_state is DriverState.ElSync elSync)
+        if (reply is NodeStepResult.Compared compared) search.OnCompared(compared.Theirs, compared.Ours);
+        if (reply is NodeStepResult.BlockUnavailable unavailable) search.OnUnavailable(unavailable.Number);
+        if (search.Result is null) return;
+
+        UnavailableInfo = search.Result is AncestorSearchResult.Pruned pruned
+            ? $"The client's blocks at and below height {pruned.Height}."
+            : null;
+        if (_locator.FindObstacle(search, _target, Status) is { } obstacle)
         {
-            OnPushedInElSync(elSync.Tracker, pushed, now);
+            Restart(obstacle, now);
             return;
         }
 
-        if (pushed.Count > 0) _polls.OnDelivered(now);
-        bool isCatchingUp = _blocks.OnPushed(pushed) && (Status.State != NodeState.AtTip || _isFarBehind);
-        if (isCatchingUp && !_blocks.IsReorging && !_recovery.IsAwaitingRewind) SetStatus(NodeState.Syncing, "", now);
+        PayloadDeliveryCursor blocks = new(search, _heads.Known!.Unsafe);
+        Enter(search.NeedsReorg ? new DriverState.Reorging(blocks) : new DriverState.Following(blocks));
+        if (IsReorging) SetStatus(NodeState.Syncing, $"Reorging the client from block {blocks.Delivered.Number + 1}.", now);
+    }
 
-        if (pushed.End == PushStopReason.Refused)
+    private void HandleInElSync(ElSyncTracker tracker, NodeStepResult reply, Instant now)
+    {
+        switch (reply)
         {
-            OnPayloadRefused(pushed.Response!, pushed.At, now);
-        }
-        else if (pushed.End == PushStopReason.Detached && !_blocks.TryLower(isFirst: pushed.Count == 0))
-        {
-            string text = $"The client's block {_blocks.Delivered!.Value.Number} is not on the stored branch.";
-            Restart(_blocks.Detached > 1 ? new RetryStatus(NodeState.Waiting, text) : null, now);
+            case NodeStepResult.Pushed pushed:
+                OnPushedInElSync(tracker, pushed, now);
+                break;
+            case NodeStepResult.ForkchoiceUpdated { Response.Status: NodeStatusCode.Valid }:
+                _locator.EndL1Check();
+                FollowFrom(_heads.PendingHead);
+                OnForkchoiceAccepted(Blocks!);
+                break;
+            case NodeStepResult.ForkchoiceUpdated updated:
+                if (LacksBlock(updated.Response)) tracker.OnForkchoiceUpdated();
+                else OnForkchoiceFailed(updated.Response, now);
+                break;
         }
     }
 
     private void OnPushedInElSync(ElSyncTracker tracker, NodeStepResult.Pushed pushed, Instant now)
     {
-        if (pushed.End == PushStopReason.Refused && !LacksParent(pushed.Response!))
+        ClearRejections(pushed.Last);
+        if (pushed.End == PushStopReason.Refused && !LacksBlock(pushed.Response!))
         {
             Fail(pushed.Response!, pushed.At, now);
             return;
         }
 
         if (!tracker.IsTesting) return;
+        if (pushed.Last is { } accepted)
+        {
+            FollowFrom(accepted);
+        }
+        else if (pushed.End == PushStopReason.Missing)
+        {
+            tracker.OnTestBlockMissing();
+        }
+        else if (pushed.End == PushStopReason.Detached)
+        {
+            EndElSync();   // its head was reorged out
+            Reset();
+        }
+    }
 
-        // EL sync has stalled, and the client was sent the block after its head.
-        if (pushed.End == PushStopReason.Missing) tracker.OnTestBlockMissing();
-        if (pushed.Last is null && pushed.End != PushStopReason.Detached) return;
-        _state = new DriverState.Unknown();
-        if (pushed.Last is { } accepted) _blocks.Begin(accepted);
-        else Reset();   // its head was reorged out
+    private void HandleWhileDelivering(PayloadDeliveryCursor blocks, NodeStepResult reply, Instant now)
+    {
+        switch (reply)
+        {
+            case NodeStepResult.Pushed pushed: OnPushed(blocks, pushed, now); break;
+            case NodeStepResult.Confirmed confirmed: _heads.OnConfirmed(confirmed.Tags); break;
+            case NodeStepResult.ForkchoiceUpdated updated: OnForkchoiceUpdated(blocks, updated.Response, now); break;
+            case NodeStepResult.Compared compared: OnRejectionRechecked(compared.Ours); break;
+            case NodeStepResult.BlockUnavailable unavailable: OnRejectionRechecked(unavailable.Ours); break;
+            case NodeStepResult.BackfillRequested backfill:
+                if (Refused is null) _elSync.OnBackfillNeeded();
+                Restart(RetryStatus.ForChain(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
+                break;
+        }
+    }
+
+    private void OnPushed(PayloadDeliveryCursor blocks, NodeStepResult.Pushed pushed, Instant now)
+    {
+        ClearRejections(pushed.Last);
+        if (pushed.Last is not null)
+        {
+            _polls.OnDelivered(now);
+            _detached.OnAccepted();
+        }
+
+        bool isCatchingUp = blocks.OnPushed(pushed) && (Status.State != NodeState.AtTip || IsFarBehind);
+        if (isCatchingUp && !IsReorging && !_recovery.IsAwaitingRewind) SetStatus(NodeState.Syncing, "", now);
+        if (pushed.End == PushStopReason.Refused) OnPayloadRefused(blocks, pushed.Response!, pushed.At, now);
+        if (pushed.End == PushStopReason.Detached) OnDetached(blocks, isFirst: pushed.Count == 0, now);
+    }
+
+    /// <summary>Handles a stored block whose parent is not the client's block.</summary>
+    private void OnDetached(PayloadDeliveryCursor blocks, bool isFirst, Instant now)
+    {
+        if (_detached.OnDetached(blocks, isFirst) is { } first)
+        {
+            blocks.RequireBackfill(first);
+            return;
+        }
+
+        string text = $"The client's block {blocks.Delivered.Number} is not on the stored branch.";
+        Restart(_detached.Count > 1 ? new RetryStatus(NodeState.Waiting, text) : null, now);
     }
 
     /// <summary>Handles a payload response other than VALID.</summary>
-    private void OnPayloadRefused(NodeRpcResponse response, BlockId? at, Instant now)
+    private void OnPayloadRefused(PayloadDeliveryCursor blocks, NodeRpcResponse response, BlockId? at, Instant now)
     {
-        if (!LacksParent(response))
+        if (!LacksBlock(response))
         {
             Fail(response, at, now);
         }
@@ -450,34 +472,29 @@ public sealed class EngineDriver : NodeDriver
         {
             Reset();
         }
-        else if (_recovery.TryForkchoiceFirst())
+        else if (_recovery.TryForkchoiceFirst(blocks))
         {
             _polls.Require();
-            _blocks.NeedsForkchoice = true;
+            blocks.RequireForkchoice();
         }
         else
         {
             string status = response.Status.ToString().ToUpperInvariant();
             string problem = $"The client returns {status} for block {at?.Number} although it has the parent.";
-            Restart(_recovery.Escalate(problem, _heads.Traits, now), now);
+            Restart(_recovery.Escalate(problem, blocks, _heads.Traits, now), now);
         }
     }
 
-    private void OnForkchoiceUpdated(NodeRpcResponse response, Instant now)
+    private void OnForkchoiceUpdated(PayloadDeliveryCursor blocks, NodeRpcResponse response, Instant now)
     {
-        BlockId head = _heads.PendingHead;
         if (response.Status == NodeStatusCode.Valid)
         {
-            OnForkchoiceAccepted(head);
+            if (IsReorging) Enter(new DriverState.Following(blocks));
+            OnForkchoiceAccepted(blocks);
         }
-        else if (!LacksParent(response))
+        else if (!LacksBlock(response))
         {
-            if (response.Status == NodeStatusCode.BadHeads) _heads.Refuse(now);
-            Fail(response, head, now);
-        }
-        else if (_state is DriverState.ElSync elSync)
-        {
-            elSync.Tracker.OnForkchoiceUpdated();
+            OnForkchoiceFailed(response, now);
         }
         else if (TryDeferToElSync(now))
         {
@@ -485,24 +502,27 @@ public sealed class EngineDriver : NodeDriver
         }
         else
         {
-            string problem = $"The client no longer has block {head.Number}, which it had accepted.";
-            Restart(_recovery.Escalate(problem, _heads.Traits, now), now);
+            string problem = $"The client no longer has block {blocks.Delivered.Number}, which it had accepted.";
+            Restart(_recovery.Escalate(problem, blocks, _heads.Traits, now), now);
         }
     }
 
-    private void OnForkchoiceAccepted(BlockId head)
+    private void OnForkchoiceAccepted(PayloadDeliveryCursor blocks)
     {
-        if (_state is DriverState.ElSync)
-        {
-            _locator.EndL1Check();
-            _blocks.Begin(head);
-            _state = new DriverState.Unknown();
-        }
-
-        if (!_recovery.IsAwaitingRewind) Head = head;
+        if (!_recovery.IsAwaitingRewind) Head = blocks.Delivered;
         if (_heads.Accept()) _polls.Require();
-        _blocks.OnForkchoiceAccepted();
+        blocks.OnForkchoiceAccepted();
     }
+
+    private void OnForkchoiceFailed(NodeRpcResponse response, Instant now)
+    {
+        if (response.Status == NodeStatusCode.BadHeads) _heads.Refuse(now);
+        Fail(response, _heads.PendingHead, now);
+    }
+
+    /// <summary>True for the responses to a block that the client lacks, or whose parent it lacks.</summary>
+    private static bool LacksBlock(NodeRpcResponse response) =>
+        response.Status is NodeStatusCode.Syncing or NodeStatusCode.Accepted;
 
     /// <summary>
     /// Returns true if a client that responds SYNCING is in EL sync. It is retried soon, because it may only be reporting so.
@@ -520,23 +540,38 @@ public sealed class EngineDriver : NodeDriver
         return true;
     }
 
+    /// <summary>Clears the rejections that an accepted block disproves.</summary>
+    private void ClearRejections(BlockId? accepted)
+    {
+        if (accepted is not { } block) return;
+        if (block.Number >= Refused?.Number) Refused = null;
+        _databaseFaults.OnAccepted(block);
+    }
+
+    /// <summary>Clears the rejection if the chain now has a different block at that height.</summary>
+    private void OnRejectionRechecked(BlockId? canonical)
+    {
+        if (canonical is not null && canonical != Refused) Refused = null;
+    }
+
+    /// <summary>Handles an error or an INVALID response. A client that restarts shows as an error: it is unreachable.</summary>
     private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
     {
         if (ExplainDatabaseFault(response, at) is { } cause)
         {
             if (at == Refused) Refused = null;
             _elSync.OnRejected(now + RetryStatus.RepairDelay);
-            _state = new DriverState.Unknown();
+            EndElSync();
             Restart(new RetryStatus(NodeState.Stopped, cause, RetryStatus.RepairDelay), now);
         }
         else if (response.Status == NodeStatusCode.Invalid && at is { } rejected)
         {
             OnInvalid(rejected, response.Text, now);
         }
-        else if (response.Status == NodeStatusCode.TooDeep && _blocks.CommonAncestor is { } ancestor)
+        else if (response.Status == NodeStatusCode.TooDeep && Blocks?.CommonAncestor is { } ancestor)
         {
             const string Problem = "The client refuses the reorg because it is too deep.";
-            Restart(_recovery.AwaitRewind(ancestor.Number, Problem, _heads.Traits, now), now);
+            Restart(_recovery.AwaitRewind(ancestor.Block.Number, Problem, _heads.Traits, now), now);
         }
         else
         {
@@ -550,7 +585,7 @@ public sealed class EngineDriver : NodeDriver
     {
         // A known rejection holds finality, so only its actual cause can clear it.
         if (at == Refused && DatabaseFaultDetector.IsCachedRejection(response)) return null;
-        ulong? depth = _blocks.IsReorging ? Head?.Number - _blocks.CommonAncestor?.Number : null;
+        ulong? depth = _state is DriverState.Reorging reorg ? Head?.Number - reorg.Blocks.ForkPoint?.Number : null;
         return _databaseFaults.Explain(response, at, mayLackState: depth >= _heads.Traits.StatesMin);
     }
 
@@ -561,17 +596,17 @@ public sealed class EngineDriver : NodeDriver
         _rejection.OnRejected(rejected, Refused);
         Refused = rejected;
         _rejection.Postpone(now);
-        _blocks.NeedsForkchoice = true;   // op-reth continues after a forkchoice update below the block
-        _polls.Require();   // a rejection does not prove that it still has that head
         _elSync.OnRejected(_rejection.ResendAt);
-        if (_state is not DriverState.ElSync && rejected != _blocks.Delivered) return;
-        _state = new DriverState.Unknown();
+        _polls.Require();   // a rejection does not prove that it still has that head
+        if (Blocks is { } blocks && blocks.Delivered != rejected)
+        {
+            blocks.RequireForkchoice();   // op-reth continues after a forkchoice update below the block
+            return;
+        }
+
+        EndElSync();
         Reset();
     }
-
-    /// <summary>True for the expected responses to a block whose parent the client lacks.</summary>
-    private static bool LacksParent(NodeRpcResponse response) =>
-        response.Status is NodeStatusCode.Syncing or NodeStatusCode.Accepted;
 
     /// <summary>After a failure, a client in EL sync gets a new target, and its stall timer starts again.</summary>
     private void ForgetSyncTarget()
@@ -580,7 +615,7 @@ public sealed class EngineDriver : NodeDriver
         if (_state is DriverState.ElSync elSync) elSync.Tracker.OnFailed();
     }
 
-    /// <summary>Returns to the Polling state, after the delay of a retry if there is one.</summary>
+    /// <summary>Like <see cref="Reset"/>, and delays the poll if there is a retry status.</summary>
     private void Restart(RetryStatus? retry, Instant now)
     {
         Reset();
@@ -590,8 +625,39 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Forgets the client's heads and position, so that the next step is a poll.</summary>
     private void Reset()
     {
-        if (_state is not DriverState.ElSync) _state = new DriverState.Unknown();
-        _blocks.Reset();
         _heads.Reset();
+        ForgetPosition();
+    }
+
+    /// <summary>Returns to Unknown. Only EL sync continues, because it depends on no position and can take days.</summary>
+    private void ForgetPosition()
+    {
+        if (_state is not DriverState.ElSync) Enter(new DriverState.Unknown());
+    }
+
+    private void LocateFrom(BlockId block) => Enter(new DriverState.Locating(new CommonAncestorSearch(block, _options.Genesis)));
+
+    private void FollowFrom(BlockId head) => Enter(new DriverState.Following(new PayloadDeliveryCursor(head)));
+
+    private void BeginElSync(Instant now)
+    {
+        _elSync.OnBegun();
+        _progress.Restart(now);
+        Enter(new DriverState.ElSync(new ElSyncTracker(_options, _heads, _progress)));
+    }
+
+    private void EndElSync()
+    {
+        if (_state is DriverState.ElSync) Enter(new DriverState.Unknown());
+    }
+
+    private void Enter(DriverState next)
+    {
+        if (!_state.MayBecome(next))
+        {
+            throw new InvalidOperationException($"The driver cannot go from {_state.GetType().Name} to {next.GetType().Name}.");
+        }
+
+        _state = next;
     }
 }

@@ -1,7 +1,7 @@
 namespace OpSync.Sync.Nodes;
 
 /// <summary>Decides when an execution client's heads are polled.</summary>
-internal sealed class HeadPollSchedule(EngineDriverOptions options, DriverFailover failover, PayloadDeliveryCursor blocks)
+internal sealed class HeadPollSchedule(EngineDriverOptions options, DriverFailover failover)
 {
     /// <summary>A block is overdue if it is this much later than the block time.</summary>
     private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(3);
@@ -13,7 +13,8 @@ internal sealed class HeadPollSchedule(EngineDriverOptions options, DriverFailov
     private bool _isRequired;
 
     /// <summary>True if a poll must precede any other call.</summary>
-    public bool IsRequired(Instant now) => _isRequired || (failover.IsContactStale(now) && !blocks.IsReorging);
+    public bool IsRequired(DriverState state, Instant now) =>
+        _isRequired || (failover.IsContactStale(now) && state is not DriverState.Reorging);
 
     /// <summary>Makes a poll the next call.</summary>
     public void Require() => _isRequired = true;
@@ -41,10 +42,10 @@ internal sealed class HeadPollSchedule(EngineDriverOptions options, DriverFailov
     }
 
     /// <summary>True if the periodic poll of a driven client is due. See <see cref="DriverFailover.PollDeferral"/>.</summary>
-    public bool IsDue(Instant now)
+    public bool IsDue(DriverState.Delivering state, Instant now)
     {
-        if (blocks.SinceForkchoice == 0) return Remaining(now) <= TimeSpan.Zero;
-        return now - _polledAt >= failover.PollInterval && failover.PollDeferral > TimeSpan.Zero && !blocks.IsReorging;
+        if (state.Blocks.SinceForkchoice == 0) return Remaining(now) <= TimeSpan.Zero;
+        return state is DriverState.Following && HasElapsed(failover.PollInterval, now) && failover.PollDeferral > TimeSpan.Zero;
     }
 
     /// <summary>True if the interval has elapsed since the last poll.</summary>

@@ -8,7 +8,7 @@ namespace OpSync.Sync.Nodes;
 /// client, which the Engine API cannot do.
 /// </remarks>
 /// <param name="genesis">Height of the first block of the chain.</param>
-internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong genesis)
+internal sealed class StuckClientRecovery(ulong genesis)
 {
     private const int ImmediateRetries = 2;
 
@@ -24,7 +24,7 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
 
     /// <summary>Records that a poll returned the head that was sent. Accepted payloads alone are no progress.</summary>
     /// <returns>True if that head is a new block, which ends the escalation.</returns>
-    public bool OnHeadConfirmed(BlockId head)
+    public bool OnHeadConfirmed(BlockId head, PayloadDeliveryCursor blocks)
     {
         CancelRewind();
         if (!blocks.HasNewBlocks || head == _confirmedHead) return false;
@@ -40,7 +40,7 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
     /// Returns true for the first SYNCING response, and for one that follows accepted blocks. op-geth may then only need a
     /// forkchoice update.
     /// </summary>
-    public bool TryForkchoiceFirst()
+    public bool TryForkchoiceFirst(PayloadDeliveryCursor blocks)
     {
         if (_syncingResponses > 0) return blocks.SinceForkchoice > 0;
         _syncingResponses = 1;
@@ -49,12 +49,12 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
 
     /// <summary>Records another unexpected SYNCING response.</summary>
     /// <returns>Null to retry immediately.</returns>
-    public RetryStatus? Escalate(string problem, ClientTraits client, Instant now)
+    public RetryStatus? Escalate(string problem, PayloadDeliveryCursor blocks, ClientTraits client, Instant now)
     {
         _syncingResponses++;
         if (_syncingResponses <= ImmediateRetries) return null;
-        if (blocks.IsFork) return AwaitRewind(blocks.CommonAncestor!.Value.Number, problem, client, now);
-        string advice = blocks.Delivered?.Number == genesis && client.EmptyDatabaseAdvice is { } known
+        if (blocks.ForkPoint is { } fork) return AwaitRewind(fork.Number, problem, client, now);
+        string advice = blocks.Delivered.Number == genesis && client.EmptyDatabaseAdvice is { } known
             ? known
             : "It may be in execution-layer sync. If this persists, restart it.";
         return new RetryStatus(NodeState.Refusing, $"{problem} {advice}");

@@ -5,15 +5,15 @@ namespace OpSync.Sync.Nodes;
 /// <summary>The tip path of one execution client: makes a buffered child of its head the new head.</summary>
 /// <remarks>It only extends. It never reorgs the client, and never changes its safe or finalized block.</remarks>
 /// <param name="buffer">Null if the client does not follow the newest block.</param>
-internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, PayloadDeliveryCursor blocks)
+internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads)
 {
     private BlockId? _announcedChild;
 
     public bool IsEnabled => buffer is not null;
 
     /// <summary>True if the blocks delivered so far end on a branch that the tip path may extend.</summary>
-    public bool IsFollowing =>
-        blocks is { Delivered: { } delivered, IsReorging: false } && delivered.Number >= heads.Known?.Unsafe.Number
+    public bool IsOnTipPath(DriverState state) =>
+        state is DriverState.Following { Blocks.Delivered: var delivered } && delivered.Number >= heads.Known?.Unsafe.Number
             && MayExtend(delivered);
 
     /// <summary>True if a block of the client is signed, and neither fork choice nor the store contradicts it.</summary>
@@ -24,35 +24,32 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, PayloadD
 
     /// <summary>Returns the next payload or its forkchoice update; null if there is no new block.</summary>
     /// <param name="withheld">Blocks that the client rejected recently.</param>
-    public NodeStep? Next(IReadOnlyList<BlockId> withheld)
+    public NodeStep? Next(DriverState.Delivering state, IReadOnlyList<BlockId> withheld)
     {
-        BlockId delivered = blocks.Delivered!.Value;
+        BlockId delivered = state.Blocks.Delivered;
 
         // A backlog shares its forkchoice updates, like stored blocks. One per block would double the calls of a late client.
-        if (!blocks.IsForkchoiceDue && buffer!.FindChild(delivered, except: withheld) is { } child)
+        if (state.BatchRoom > 0 && buffer!.FindChild(delivered, except: withheld) is { } child)
         {
             return new NodeStep.Push(child.Number, child.Number, delivered.Hash) { Buffered = child, Store = StoreAccess.None };
         }
 
-        if (delivered == heads.Known!.Unsafe && !blocks.NeedsForkchoice) return null;
+        if (IsBetweenBlocks(state)) return null;
         return heads.SetPending(new NodeStep.UpdateForkchoice(delivered, null, null) { Store = StoreAccess.None });
     }
 
     /// <summary>Returns the next step toward the safe and finalized heads if new blocks have delayed it too long.</summary>
     /// <remarks>A client that stays a few blocks behind always has a next block, so it is never idle.</remarks>
-    public NodeStep? NextOverdueTagUpdate(NodeSyncTarget target, Instant now)
-    {
-        bool isBetweenBlocks = blocks.Delivered == heads.Known!.Unsafe && !blocks.NeedsForkchoice;
-        return heads.AreTagsOverdue(now) && isBetweenBlocks ? NextTagUpdate(target, now) : null;
-    }
+    public NodeStep? NextOverdueTagUpdate(DriverState.Delivering state, NodeSyncTarget target, Instant now) =>
+        heads.AreTagsOverdue(now) && IsBetweenBlocks(state) ? NextTagUpdate(state, target, now) : null;
 
     /// <summary>Returns the next step toward the safe and finalized heads, for a head that may not be stored yet.</summary>
-    public NodeStep? NextTagUpdate(NodeSyncTarget target, Instant now)
+    public NodeStep? NextTagUpdate(DriverState.Delivering state, NodeSyncTarget target, Instant now)
     {
-        BlockId head = blocks.Delivered!.Value;
+        BlockId head = state.Blocks.Delivered;
         bool isAboveStore = head.Number > target.Top.Number;
         if (isAboveStore && Relate(head) != TipRelation.Linked) return null;   // its ancestry is unknown
-        NodeStep? step = heads.Next(blocks, target, now);
+        NodeStep? step = heads.Next(state, target, now);
         return isAboveStore && step is NodeStep.UpdateForkchoice update ? update with { KeepsHead = true } : step;
     }
 
@@ -73,13 +70,18 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, PayloadD
 
     /// <summary>Limits the time for which a step of the control path can delay the tip path.</summary>
     /// <param name="head">The client's last known head, or null.</param>
-    public NodeStep LimitStoreAccess(NodeStep step, BlockId? head)
+    public NodeStep LimitStoreAccess(NodeStep step, DriverState state, BlockId? head)
     {
         if (buffer is null || step is NodeStep.Wait || step.Store == StoreAccess.None) return step;
-        if (step is NodeStep.GetHeads && blocks.SinceForkchoice > 0 && IsFollowing) return step with { Store = StoreAccess.None };
+        bool delaysNewBlock = state is DriverState.Following { Blocks.SinceForkchoice: > 0 } && IsOnTipPath(state);
+        if (step is NodeStep.GetHeads && delaysNewBlock) return step with { Store = StoreAccess.None };
         bool isNearTip = head is { } known ? buffer.Covers(known.Number) : buffer.Newest is not null;
-        return isNearTip && !blocks.IsReorging && !heads.IsReorgedOut ? step with { Store = StoreAccess.Brief } : step;
+        bool needsStore = state is DriverState.Reorging || heads.IsReorgedOut;
+        return isNearTip && !needsStore ? step with { Store = StoreAccess.Brief } : step;
     }
+
+    private bool IsBetweenBlocks(DriverState.Delivering state) =>
+        state.Blocks.Delivered == heads.Known!.Unsafe && !state.Blocks.NeedsForkchoice;
 
     private TipRelation Relate(BlockId block) => buffer?.Relate(block) ?? TipRelation.Barred;
 }
