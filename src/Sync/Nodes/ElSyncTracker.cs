@@ -58,7 +58,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options, ClientHeads hea
             return new NodeStep.Push(top.Number, top.Number, Parent: null);
         }
 
-        return _phase == Phase.Announcing ? new NodeStep.UpdateForkchoice(top, null, null) : null;
+        return _phase == Phase.Announcing ? new NodeStep.ProposeForkchoice(top) : null;
     }
 
     /// <summary>Records a poll, before <see cref="SyncProgress"/> does.</summary>
@@ -94,7 +94,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options, ClientHeads hea
     {
         _testAt = now + ResendInterval;
         bool usesOwnHead = _isTestBlockMissing && heads.Traits.ConfirmsOwnHeadIfIdle && !heads.IsReorgedOut;
-        if (usesOwnHead) return new NodeStep.UpdateForkchoice(head, null, null);
+        if (usesOwnHead) return new NodeStep.ProposeForkchoice(head);
 
         // After a reorg to a shorter branch, the test block does not link to the client's head, which ends EL sync.
         ulong next = Math.Min(head.Number + 1, top.Number);

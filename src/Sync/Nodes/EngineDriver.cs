@@ -24,6 +24,8 @@ public sealed class EngineDriver : NodeDriver
     private readonly StuckClientRecovery _recovery;
     private readonly DetachedBlockRecovery _detached;
     private readonly ClientLocator _locator;
+    private readonly ForkchoicePlanner _planner;
+    private readonly ForkchoiceGate _gate;
     private readonly TipFollower _tip;
     private DriverState _state = new DriverState.Unknown();
 
@@ -41,7 +43,9 @@ public sealed class EngineDriver : NodeDriver
         _recovery = new StuckClientRecovery(options.Genesis);
         _detached = new DetachedBlockRecovery(options.Genesis);
         _locator = new ClientLocator(options, _heads);
-        _tip = new TipFollower(options.Tip, _heads);
+        _planner = new ForkchoicePlanner(_heads);
+        _gate = new ForkchoiceGate(_heads, options.OnViolation);
+        _tip = new TipFollower(options.Tip, _heads, _planner);
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
     }
@@ -120,8 +124,21 @@ public sealed class EngineDriver : NodeDriver
 
         _target = target;
         NodeStep step = Drive(heads, target, now);
-        if (step is NodeStep.UpdateForkchoice update) _failover.OnForkchoiceSent(update, now);
-        return step;
+        return step is NodeStep.ProposeForkchoice proposal ? PassGate(proposal, now) : step;
+    }
+
+    private NodeStep PassGate(NodeStep.ProposeForkchoice proposal, Instant now)
+    {
+        if (_gate.Build(proposal, _state, _target) is { } update)
+        {
+            _failover.OnForkchoiceSent(update, now);
+            return update;
+        }
+
+        const string Text = "OpSync withheld an inconsistent forkchoice update, and locates the client again. See its log.";
+        EndElSync();
+        Restart(new RetryStatus(NodeState.Waiting, Text, RetryStatus.UsualDelay), now);
+        return new NodeStep.Wait(RetryStatus.UsualDelay, WakesOnUpdate: false);
     }
 
     private NodeSyncTarget? SelectTarget(NodeSyncTarget? stored, BlockId head)
@@ -177,7 +194,7 @@ public sealed class EngineDriver : NodeDriver
             isOnTipPath ? _tip.NextOverdueTagUpdate(state, target, now) ?? _tip.Next(state, WithheldSiblings(now)) : null;
         if (fromMemory is not null) return fromMemory;
         if (state.Blocks.Next(target.Top, state.BatchRoom, Withheld(now)?.Number) is { } storedBlocks) return storedBlocks;
-        NodeStep? update = isOnTipPath ? _tip.NextTagUpdate(state, target, now) : _heads.Next(state, target, now);
+        NodeStep? update = isOnTipPath ? _tip.NextTagUpdate(state, target, now) : _planner.Next(state, target, now);
         return update ?? Idle(delivered, target.Top, now);
     }
 
@@ -190,7 +207,7 @@ public sealed class EngineDriver : NodeDriver
         }
 
         if (tracker.IsTesting) _elSync.OnStalled(now);
-        return step is NodeStep.UpdateForkchoice update ? _heads.SetPending(update) : step;
+        return step;
     }
 
     private string DescribeSync(Instant now) => _progress.Describe(isElSync: _state is DriverState.ElSync, now);
@@ -216,7 +233,7 @@ public sealed class EngineDriver : NodeDriver
             false => "The client's own op-node drives it. OpSync takes over if its head stalls.",
             null => "Another driver, usually its op-node, advances this client. OpSync takes over if its head stalls.",
         };
-        if (!_failover.IsActive) _heads.OnStandby();
+        if (!_failover.IsActive) _planner.OnStandby();
         if (_failover.IsStandby) SetStatus(NodeState.Standby, standbyText, now);
         else if (heads.Progress is not null) SetStatus(NodeState.Syncing, DescribeSync(now), now);
         else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
@@ -382,7 +399,7 @@ public sealed class EngineDriver : NodeDriver
                 break;
             case NodeStepResult.ForkchoiceUpdated { Response.Status: NodeStatusCode.Valid }:
                 _locator.EndL1Check();
-                FollowFrom(_heads.PendingHead);
+                FollowFrom(_gate.Last.Head);
                 OnForkchoiceAccepted(Blocks!);
                 break;
             case NodeStepResult.ForkchoiceUpdated updated:
@@ -422,7 +439,7 @@ public sealed class EngineDriver : NodeDriver
         switch (reply)
         {
             case NodeStepResult.Pushed pushed: OnPushed(blocks, pushed, now); break;
-            case NodeStepResult.Confirmed confirmed: _heads.OnConfirmed(confirmed.Tags); break;
+            case NodeStepResult.Confirmed confirmed: _planner.OnConfirmed(confirmed.Tags); break;
             case NodeStepResult.ForkchoiceUpdated updated: OnForkchoiceUpdated(blocks, updated.Response, now); break;
             case NodeStepResult.Compared compared: OnRejectionRechecked(compared.Ours); break;
             case NodeStepResult.BlockUnavailable unavailable: OnRejectionRechecked(unavailable.Ours); break;
@@ -510,14 +527,21 @@ public sealed class EngineDriver : NodeDriver
     private void OnForkchoiceAccepted(PayloadDeliveryCursor blocks)
     {
         if (!_recovery.IsAwaitingRewind) Head = blocks.Delivered;
-        if (_heads.Accept()) _polls.Require();
+        if (!_heads.HasAccepted) _polls.Require();   // only a poll shows that its head has really moved
+        _heads.OnAccepted(_gate.Last);
+        _planner.OnAccepted(_gate.Last);
         blocks.OnForkchoiceAccepted();
     }
 
     private void OnForkchoiceFailed(NodeRpcResponse response, Instant now)
     {
-        if (response.Status == NodeStatusCode.BadHeads) _heads.Refuse(now);
-        Fail(response, _heads.PendingHead, now);
+        if (response.Status == NodeStatusCode.BadHeads)
+        {
+            _planner.OnRejected(_gate.Last, now);
+            _gate.OnRejected();
+        }
+
+        Fail(response, _gate.Last.Head, now);
     }
 
     /// <summary>True for the responses to a block that the client lacks, or whose parent it lacks.</summary>
@@ -632,6 +656,7 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Returns to Unknown. Only EL sync continues, because it depends on no position and can take days.</summary>
     private void ForgetPosition()
     {
+        _planner.OnPositionLost();
         if (_state is not DriverState.ElSync) Enter(new DriverState.Unknown());
     }
 

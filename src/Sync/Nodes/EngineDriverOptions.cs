@@ -43,6 +43,9 @@ public sealed record EngineDriverOptions
     /// <summary>A failover that had no failback before this driver started, or null.</summary>
     public Failover? OpenFailover { get; init; }
 
+    /// <summary>Receives each violation that <see cref="ForkchoiceGate"/> prevents. The default fails a test.</summary>
+    public Action<string> OnViolation { get; init; } = static violation => throw new InvalidOperationException(violation);
+
     /// <summary>
     /// Blocks between forkchoice updates. After 128 without one, op-geth has dropped the state that it needs and returns SYNCING.
     /// </summary>

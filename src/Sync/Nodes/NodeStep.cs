@@ -62,6 +62,13 @@ public abstract record NodeStep
             : (Safe ?? new[] { Own.Safe, Finalized ?? Own.Finalized }.MaxBy(static b => b?.Number), Finalized ?? Own.Finalized);
     }
 
+    /// <summary>A forkchoice update that <see cref="ForkchoiceGate"/> has yet to check. It never leaves the driver.</summary>
+    internal sealed record ProposeForkchoice(BlockId Head, HeadTags Tags = default) : NodeStep
+    {
+        /// <inheritdoc cref="UpdateForkchoice.KeepsHead"/>
+        public bool KeepsHead { get; init; }
+    }
+
     /// <summary>Send a block that the client rejected again, even though it is no longer canonical.</summary>
     public sealed record Resend(BlockId Block) : NodeStep
     {

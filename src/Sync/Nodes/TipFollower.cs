@@ -5,7 +5,7 @@ namespace OpSync.Sync.Nodes;
 /// <summary>The tip path of one execution client: makes a buffered child of its head the new head.</summary>
 /// <remarks>It only extends. It never reorgs the client, and never changes its safe or finalized block.</remarks>
 /// <param name="buffer">Null if the client does not follow the newest block.</param>
-internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads)
+internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, ForkchoicePlanner planner)
 {
     private BlockId? _announcedChild;
 
@@ -34,14 +34,13 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads)
             return new NodeStep.Push(child.Number, child.Number, delivered.Hash) { Buffered = child, Store = StoreAccess.None };
         }
 
-        if (IsBetweenBlocks(state)) return null;
-        return heads.SetPending(new NodeStep.UpdateForkchoice(delivered, null, null) { Store = StoreAccess.None });
+        return IsBetweenBlocks(state) ? null : new NodeStep.ProposeForkchoice(delivered) { Store = StoreAccess.None };
     }
 
     /// <summary>Returns the next step toward the safe and finalized heads if new blocks have delayed it too long.</summary>
     /// <remarks>A client that stays a few blocks behind always has a next block, so it is never idle.</remarks>
     public NodeStep? NextOverdueTagUpdate(DriverState.Delivering state, NodeSyncTarget target, Instant now) =>
-        heads.AreTagsOverdue(now) && IsBetweenBlocks(state) ? NextTagUpdate(state, target, now) : null;
+        planner.AreTagsOverdue(now) && IsBetweenBlocks(state) ? NextTagUpdate(state, target, now) : null;
 
     /// <summary>Returns the next step toward the safe and finalized heads, for a head that may not be stored yet.</summary>
     public NodeStep? NextTagUpdate(DriverState.Delivering state, NodeSyncTarget target, Instant now)
@@ -49,8 +48,8 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads)
         BlockId head = state.Blocks.Delivered;
         bool isAboveStore = head.Number > target.Top.Number;
         if (isAboveStore && Relate(head) != TipRelation.Linked) return null;   // its ancestry is unknown
-        NodeStep? step = heads.Next(state, target, now);
-        return isAboveStore && step is NodeStep.UpdateForkchoice update ? update with { KeepsHead = true } : step;
+        NodeStep? step = planner.Next(state, target, now);
+        return isAboveStore && step is NodeStep.ProposeForkchoice update ? update with { KeepsHead = true } : step;
     }
 
     /// <summary>Returns the step that sends a rejected block again, from memory if possible.</summary>
