@@ -51,17 +51,14 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private Stage _stage = InitialStage(options);
     private double _jitter = options.Spread;
     private (BlockId, string?)? _seen;                          // head and sync progress at the last poll
-    private bool _isComparable;                                 // changes since that poll can be attributed to a driver
     private (ulong Head, ulong Safe, ulong Finalized) _known;   // as polled, or as sent since
+    private Baseline _baseline;
     private Instant _movedAt;                                   // when the head last changed
     private Instant? _newerAt;                                  // since when the client is missing blocks
     private Instant? _contactAt;                                // the last poll or forkchoice update
-    private bool _areTagsUncertain;                             // a recorded update may not have been sent
-    private bool _mayBeReplaced;
-    private bool _wasActive;                                    // before its silo may have been replaced
-    private bool _hasEvidence;
-    private bool _hasUnexpectedHeads;
-    private bool _hadOtherDriver = options.OpenFailover is not null || options.WasStandby;
+    private Stage? _stageBeforeIsolation;                       // null unless its silo may have been replaced
+    private OtherDriver _otherDriver = InitialOtherDriver(options);
+    private Evidence _evidence;
     private Instant _activatedAt;
     private Instant _evidenceAt;
     private Instant _probeNotBefore;
@@ -77,6 +74,37 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         Standby,
     }
 
+    /// <summary>The known heads whose change at the next poll can be attributed to a driver.</summary>
+    private enum Baseline
+    {
+        None,
+
+        /// <summary>A recorded forkchoice update may not have been sent.</summary>
+        HeadOnly,
+
+        HeadAndTags,
+    }
+
+    /// <summary>What probes and polls have ever shown about another driver.</summary>
+    private enum OtherDriver
+    {
+        Unknown,
+        Absent,
+        Seen,
+    }
+
+    /// <summary>The strongest sign of another driver since OpSync became active.</summary>
+    private enum Evidence
+    {
+        None,
+
+        /// <summary>An op-node on the client's host is at the tip, or the pair's other instance claims the client.</summary>
+        Indirect,
+
+        /// <summary>The client has heads that OpSync did not send.</summary>
+        UnexpectedHeads,
+    }
+
     /// <summary>True while OpSync is the client's driver.</summary>
     public bool IsActive => _stage is Stage.Active or Stage.Probing;
 
@@ -87,7 +115,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     public bool? IsPairDriving => _pair.IsPairDriving;
 
     /// <summary>True if a probe found no other driver and none was ever seen. Persisted, it shortens the next start.</summary>
-    public bool IsAlone { get; private set; } = options.IsAlone;
+    public bool IsAlone => _otherDriver == OtherDriver.Absent;
 
     /// <summary>The latest failover, or null.</summary>
     public Failover? Latest { get; private set; } = options.IsSoleDriver ? null : options.OpenFailover;
@@ -107,12 +135,15 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     public TimeSpan PollDeferral =>
         _stage == Stage.Active && (!IsExclusive || _secondDriver.IsCheckDue) ? options.BlockTime * 1.25 : TimeSpan.Zero;
 
+    private bool MayBeReplaced => _stageBeforeIsolation is not null;
+
     /// <summary>True if no other driver can exist.</summary>
-    private bool IsExclusive => options.IsSoleDriver && !_mayBeReplaced;
+    private bool IsExclusive => options.IsSoleDriver && !MayBeReplaced;
 
     /// <summary>Without this, a single change of the head may be a late response or an operator's action.</summary>
     private bool IsOtherDriverSuspected =>
-        _stage == Stage.Probing || _hasUnexpectedHeads || (_stage == Stage.Starting && _pair.Role == PairRole.Driving);
+        _stage == Stage.Probing || _evidence == Evidence.UnexpectedHeads
+            || (_stage == Stage.Starting && _pair.Role == PairRole.Driving);
 
     /// <summary>True if another driver has had time to take over since the last contact, so a poll must come first.</summary>
     public bool IsContactStale(Instant now) => IsActive && !IsExclusive && now - _contactAt > _stallThreshold;
@@ -128,13 +159,13 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         if (_pair.Update(role, openFailover))
         {
             Latest = _pair.OpenFailover ?? Latest;
-            _isComparable = false;   // its last block is no evidence of another driver
+            _baseline = Baseline.None;   // its last block is no evidence of another driver
             return Activate(now);
         }
 
         if (!IsActive) return false;
         if (role != PairRole.Driving) _pair.OnActive();
-        else if (now - _activatedAt > PairDriverTracker.ReportDelay) AddEvidence(now);
+        else if (now - _activatedAt > PairDriverTracker.ReportDelay) AddEvidence(Evidence.Indirect, now);
         return false;
     }
 
@@ -142,18 +173,17 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <returns>True if that has changed.</returns>
     public bool SetMayBeReplaced(bool mayBeReplaced, Instant now)
     {
-        if (mayBeReplaced == _mayBeReplaced) return false;
-        _mayBeReplaced = mayBeReplaced;
+        if (mayBeReplaced == MayBeReplaced) return false;
         if (mayBeReplaced)
         {
-            _wasActive = IsActive;
+            _stageBeforeIsolation = _stage;
             if (IsActive) StepDown(now);
-        }
-        else if (IsExclusive || (_wasActive && _stage == Stage.Starting && !_hasUnexpectedHeads))
-        {
-            Activate(now);
+            return true;
         }
 
+        bool wasActive = _stageBeforeIsolation is Stage.Active or Stage.Probing;
+        _stageBeforeIsolation = null;
+        if (IsExclusive || (wasActive && _stage == Stage.Starting && _evidence != Evidence.UnexpectedHeads)) Activate(now);
         return true;
     }
 
@@ -168,7 +198,10 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     }
 
     /// <summary>Records that a step sent nothing, so the next safe and finalized blocks are no evidence.</summary>
-    public void OnStepAbandoned() => _areTagsUncertain = true;
+    public void OnStepAbandoned()
+    {
+        if (_baseline == Baseline.HeadAndTags) _baseline = Baseline.HeadOnly;
+    }
 
     /// <summary>Records the polled heads of the client.</summary>
     /// <param name="isBusy">True during EL sync, when the client's heads move without any driver.</param>
@@ -177,8 +210,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         if (_contactAt is null && IsActive && !IsExclusive) Activate(now);   // schedules the probes after a handover
         if (!isBusy && WasTakenOver(heads.Unsafe, now)) StepDown(now);
         _contactAt = now;
-        bool expectsNoChange = IsExclusive && _isComparable && !isBusy;
-        if (IsStandby && _isComparable && heads.Unsafe.Number > _known.Head) _pair.OnAdvancedOnStandby(now);
+        bool isComparable = _baseline != Baseline.None;
+        bool expectsNoChange = IsExclusive && isComparable && !isBusy;
+        if (IsStandby && isComparable && heads.Unsafe.Number > _known.Head) _pair.OnAdvancedOnStandby(now);
         CompareHeads(heads, isBusy, now);
         _secondDriver.OnPolled(_known, expectsNoChange, now);
     }
@@ -199,18 +233,18 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>Searches the polled heads for changes that OpSync did not make.</summary>
     private void CompareHeads(NodeHeads heads, bool isBusy, Instant now)
     {
-        bool isCompared = _isComparable && !isBusy && !IsExclusive;
+        bool isCompared = _baseline != Baseline.None && !isBusy && !IsExclusive;
         (ulong Head, ulong Safe, ulong Finalized) polled =
             (heads.Unsafe.Number, heads.Safe?.Number ?? _known.Safe, heads.Finalized?.Number ?? _known.Finalized);
         bool hasRisen = isCompared && polled.Head > _known.Head;
 
         // A lower safe head counts too: a restarted op-node resets it and derives upward again.
-        bool haveTagsChanged = !_areTagsUncertain && (polled.Safe, polled.Finalized) != (_known.Safe, _known.Finalized);
+        bool haveTagsChanged =
+            _baseline == Baseline.HeadAndTags && (polled.Safe, polled.Finalized) != (_known.Safe, _known.Finalized);
         bool isUnexpected = hasRisen || (isCompared && haveTagsChanged);
-        _areTagsUncertain = false;
         if (_seen != (heads.Unsafe, heads.Progress)) _movedAt = now;
         _seen = (heads.Unsafe, heads.Progress);
-        _isComparable = !isBusy;
+        _baseline = isBusy ? Baseline.None : Baseline.HeadAndTags;
         _known = polled;
         if (!isUnexpected || IsStandby) return;
 
@@ -220,22 +254,21 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             return;
         }
 
-        _hasUnexpectedHeads = true;
-        IsAlone = false;
-        AddEvidence(now);
+        if (IsAlone) _otherDriver = OtherDriver.Unknown;
+        AddEvidence(Evidence.UnexpectedHeads, now);
     }
 
     /// <summary>An op-node on the client's host has advanced to the tip, so it may be driving this client.</summary>
     public void OnOpNodeAtTip(Instant now)
     {
-        if (_stage == Stage.Active && Latest is { FailbackAt: null }) AddEvidence(now);
+        if (_stage == Stage.Active && Latest is { FailbackAt: null }) AddEvidence(Evidence.Indirect, now);
     }
 
     /// <summary>The client did not respond, so its next heads cannot be attributed to a driver.</summary>
     public void OnUnreachable()
     {
         _seen = null;
-        _isComparable = false;
+        _baseline = Baseline.None;
     }
 
     /// <summary>Returns whether OpSync may send payloads and forkchoice updates now.</summary>
@@ -278,6 +311,12 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         return options.WasStandby ? Stage.Standby : Stage.Starting;
     }
 
+    private static OtherDriver InitialOtherDriver(EngineDriverOptions options)
+    {
+        if (options.IsAlone) return OtherDriver.Absent;
+        return options.OpenFailover is not null || options.WasStandby ? OtherDriver.Seen : OtherDriver.Unknown;
+    }
+
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
@@ -289,19 +328,20 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private Failover BeginFailover(Instant now) =>
         _pair.OpenFailover ?? new Failover((Latest?.Count ?? 0) + 1, now, _known.Head) { IsFromPair = _pair.IsPairDriving };
 
-    private bool IsProbeDue(Instant now) => (_hasEvidence && now >= _probeNotBefore) || _routineProbeAt <= now;
+    private bool IsProbeDue(Instant now) => (_evidence != Evidence.None && now >= _probeNotBefore) || _routineProbeAt <= now;
 
     private void OnProbeFoundNothing(Instant now)
     {
         _probeNotBefore = now + _probeBackoff;
         _probeBackoff = Min(2 * _probeBackoff, RoutineProbeInterval);
-        IsAlone = !_hadOtherDriver && !_hasEvidence;
+        if (_otherDriver == OtherDriver.Seen) return;
+        _otherDriver = _evidence == Evidence.None ? OtherDriver.Absent : OtherDriver.Unknown;
     }
 
-    private void AddEvidence(Instant now)
+    private void AddEvidence(Evidence evidence, Instant now)
     {
         if (now - _evidenceAt >= RoutineProbeInterval) _probeBackoff = ProbeBackoffMin;
-        _hasEvidence = true;
+        if (evidence > _evidence) _evidence = evidence;
         _evidenceAt = now;
     }
 
@@ -311,10 +351,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         _stage = Stage.Active;
         _activatedAt = now;
         _pair.OnActive();
-        _hasEvidence = false;
-        _hasUnexpectedHeads = false;
+        _evidence = Evidence.None;
         _routineProbeAt = IsAlone || IsExclusive ? null : now + (RoutineProbeInterval * (1 + _jitter));
-        if (_mayBeReplaced) _routineProbeAt = now + ReplacedProbeInterval;
+        if (MayBeReplaced) _routineProbeAt = now + ReplacedProbeInterval;
         return true;
     }
 
@@ -329,8 +368,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         }
 
         _stage = Stage.Standby;
-        _hadOtherDriver = true;
-        IsAlone = false;
+        _otherDriver = OtherDriver.Seen;
     }
 
     /// <summary>Grows while the other driver flaps. Jittered, so that one of two OpSyncs takes over first.</summary>

@@ -23,8 +23,7 @@ public abstract class NodeDriver(Instant now)
     private BlockId? _reported;
     private BlockId? _unconfirmed;
     private BlockId? _calledInvalid;   // rejected in a response to this driver, by the running version
-    private (BlockId?, BlockId?) _safeAndFinalized;
-    private bool _reportsExecuted;
+    private NodeHeads? _polled;        // the last successful poll
     private bool _isUnavailable;
     private TimeSpan _backoff;
     private Instant _backoffUntil;
@@ -39,19 +38,19 @@ public abstract class NodeDriver(Instant now)
     /// <summary>
     /// The safe and finalized blocks that the node last reported or accepted; null if it has none or does not report them.
     /// </summary>
-    public virtual (BlockId? Safe, BlockId? Finalized) SafeAndFinalized => _safeAndFinalized;
+    public virtual (BlockId? Safe, BlockId? Finalized) SafeAndFinalized => (_polled?.Safe, _polled?.Finalized);
 
     /// <summary>Timestamped observations about the node.</summary>
     public NodeFacts Facts { get; private set; } = NodeFacts.None;
 
     /// <summary>The client implementation; empty if not reported, null before the first poll.</summary>
-    public string? Client { get; private set; }
+    public string? Client => _polled?.Client;
 
     /// <summary>The node's resolved address; null if unknown.</summary>
-    public ResolvedNodeEndpoint? Server { get; private set; }
+    public ResolvedNodeEndpoint? Server => _polled?.Server;
 
     /// <summary>The node's software; null before the first poll.</summary>
-    public NodeSoftwareInfo? Software { get; private set; }
+    public NodeSoftwareInfo? Software => _polled?.Software;
 
     /// <summary>The block for which the node returned INVALID, or null.</summary>
     public BlockId? Refused { get; protected set; }
@@ -142,18 +141,14 @@ public abstract class NodeDriver(Instant now)
         }
 
         if (heads.Software?.Version != Software?.Version) _calledInvalid = null;
-        Client = heads.Client;
-        Server = heads.Server;
-        Software = heads.Software;
+        _polled = heads;
         _reported = heads.Reported;
-        _reportsExecuted = heads.ReportsExecuted;
-        _safeAndFinalized = (heads.Safe, heads.Finalized);
     }
 
     private void UpdateFacts(BlockId? before, Instant now)
     {
         Facts = Facts.Update(
-            _reported, _reportsExecuted ? Head : null,
+            _reported, _polled is { ReportsExecuted: true } ? Head : null,
             Refused is { } refused ? (refused, RefusalText) : null, UnavailableInfo, now);
         if (Head?.Number > before?.Number) _rate.Add(now - _start, (long)(Head.Value.Number - before.Value.Number), 0);
     }

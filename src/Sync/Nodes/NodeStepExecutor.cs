@@ -144,8 +144,8 @@ public sealed class NodeStepExecutor(INodeStore store)
     /// <summary>Replaces each tag above a head with that head, if the store has the head with the tag's rank.</summary>
     private async Task<HeadTags> LowerTagsAsync(NodeSyncTarget target, BlockId head)
     {
-        bool isAboveTags = !(target.Safe?.Number >= head.Number || target.Finalized?.Number >= head.Number);
-        NodeSyncTarget? ranked = isAboveTags ? null : await FindTipAsync(target, head.Number);
+        bool reachesHead = target.Safe?.Number >= head.Number || target.Finalized?.Number >= head.Number;
+        NodeSyncTarget? ranked = reachesHead ? await FindTipAsync(target, head.Number) : null;
         NodeSyncTarget lowered = ranked?.Top == head ? ranked.Value : target.At(head, TrustRank.None);
 
         // If the safe head is out of reach, the finalized block is the highest one that is known to be safe.
