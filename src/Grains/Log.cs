@@ -70,6 +70,9 @@ internal static partial class Log
     [LoggerMessage(3030, LogLevel.Warning, "Node {Node} ({Client}) returned INVALID for block {Block} of chain {ChainId}")]
     public static partial void ClientReportedInvalid(ILogger logger, ulong chainId, string node, string client, BlockId block);
 
+    [LoggerMessage(3090, LogLevel.Error, "Prevented an inconsistent forkchoice update of node {Node}; report this bug: {Reason}")]
+    public static partial void ForkchoiceViolation(ILogger logger, string node, string reason);
+
     [LoggerMessage(3018, LogLevel.Information, "Chain {ChainId} is {State}, stored up to block {Number}")]
     public static partial void FollowStateChanged(ILogger logger, ulong chainId, FollowState state, ulong number);
 

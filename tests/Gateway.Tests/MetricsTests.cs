@@ -71,6 +71,7 @@ public sealed class MetricsTests
         await UntilAsync(t =>
             t.Contains($"opsync_node_state{labels} {(int)NodeState.Unreachable}\n", StringComparison.Ordinal));
         await UntilAsync(t => Regex.IsMatch(t, $"opsync_node_calls_failed_total{Regex.Escape(labels)} [1-9]"));
+        await UntilAsync(t => t.Contains($"opsync_node_forkchoice_violations_total{labels} 0\n", StringComparison.Ordinal));
         await UntilAsync(static t => t.Contains("opsync_ok{} 0\n", StringComparison.Ordinal)
             && t.Contains("opsync_troubles{code=\"nodeUnreachable\",level=\"critical\"} 1\n", StringComparison.Ordinal));
         await gateway.SendAsync(HttpMethod.Delete, "/v1/nodes/n-1", null, HttpStatusCode.NoContent);

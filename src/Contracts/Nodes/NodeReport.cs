@@ -118,6 +118,9 @@ public sealed record NodeReport
     /// <summary>Number of calls that got no response or an HTTP error since this silo took over the node.</summary>
     [Id(16), JsonIgnore] public long FailedCalls { get; init; }
 
+    /// <summary>Number of inconsistent forkchoice hashes that were withheld since this silo took over the node.</summary>
+    [Id(190), JsonIgnore] public long ForkchoiceViolations { get; init; }
+
     /// <summary>The node's resolved IP address and port; null if unknown. Two names may resolve to the same node.</summary>
     [Id(17), JsonIgnore] public string? Server { get; init; }
 

@@ -59,6 +59,9 @@ internal sealed class FleetMetrics : IDisposable
         _meter.CreateObservableCounter(
             NodePrefix + "calls.failed", () => _nodes.Select(n => Of(n, n.FailedCalls)),
             "{call}", "Calls to the node that got no response or an HTTP error.");
+        _meter.CreateObservableCounter(
+            NodePrefix + "forkchoice.violations", () => _nodes.Select(n => Of(n, n.ForkchoiceViolations)),
+            "{violation}", "Inconsistent forkchoice hashes that OpSync withheld from the client. Each is a bug in OpSync.");
         _meter.CreateObservableGauge(
             "opsync.chain.nodes",
             () => _nodes.CountBy(static n => (n.ChainId, n.State)).Select(n => new Measurement<int>(

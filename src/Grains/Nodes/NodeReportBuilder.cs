@@ -49,6 +49,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             IsSilent = observed?.State == NodeState.Unreachable,
             ChecksHeads = session.ChecksHeads,
             FailedCalls = session.FailedCalls,
+            ForkchoiceViolations = session.ForkchoiceViolations,
             BlockSeconds = session.BlockSeconds,
             IsStuck = session.PendingCall is { } call && PendingCallStatus.IsStuck(call.Step, session.Now - call.Since),
             HasSlowCall = session.HasSlowCall,

@@ -75,6 +75,8 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
     public long FailedCalls { get; private set; }
 
+    public long ForkchoiceViolations { get; private set; }
+
     /// <summary>The client's recent execution time per block, in seconds; null if unknown.</summary>
     public double? BlockSeconds => _executionTime.Seconds;
 
@@ -339,8 +341,15 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 IsAlone = _progress.IsSoleDriver,
                 IsSoleDriver = Settings.IsSoleDriver && silo.Pair.Address is null,   // in an HA pair, one instance must stand by
                 Spread = Spread,
+                OnViolation = RecordViolation,
             },
             Now);
+    }
+
+    private void RecordViolation(string violation)
+    {
+        ForkchoiceViolations++;
+        Log.ForkchoiceViolation(log, name, violation);
     }
 
     /// <summary>
