@@ -15,15 +15,15 @@ public sealed class ClientProblemTests
         EngineWorld world = new(kind: kind) { Top = 200 };
         world.Engine.Bad.Add(world.Chain[200].Hash);
         world.RunFor(TimeSpan.FromMinutes(5));
-        Assert.Equal((NodeState.Stopped, 199UL), (world.Queue.Status.State, world.Engine.Head.Number));
-        Assert.Contains("invalid merkle root", world.Queue.Status.Text, StringComparison.Ordinal);
-        Assert.Contains(world.Chain[200].Hash.ToString(), world.Queue.Status.Text, StringComparison.Ordinal);
-        Assert.Equal((world.Chain[200], kind == ClientKind.Reth ? "reth" : "Geth"), (world.Queue.Refused, world.Queue.Client));
+        Assert.Equal((NodeState.Stopped, 199UL), (world.Driver.Status.State, world.Engine.Head.Number));
+        Assert.Contains("invalid merkle root", world.Driver.Status.Text, StringComparison.Ordinal);
+        Assert.Contains(world.Chain[200].Hash.ToString(), world.Driver.Status.Text, StringComparison.Ordinal);
+        Assert.Equal((world.Chain[200], kind == ClientKind.Reth ? "reth" : "Geth"), (world.Driver.Refused, world.Driver.Client));
 
         // The notification of a replacement block is enough; no timer is involved.
         world.Reorganise(200);
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromMilliseconds(20));
-        Assert.Null(world.Queue.Refused);
+        Assert.Null(world.Driver.Refused);
         world.RunUntilTip();
     }
 
@@ -65,7 +65,7 @@ public sealed class ClientProblemTests
         world.RunUntil(() => world.Steps is [NodeStep.GetHeads]);
         world.Top = 390;
         world.RunFor(TimeSpan.FromSeconds(1));
-        Assert.NotEqual(NodeState.Ahead, world.Queue.Status.State);
+        Assert.NotEqual(NodeState.Ahead, world.Driver.Status.State);
     }
 
     /// <summary>The store has adjacent blocks from two branches, as older versions can leave them.</summary>
@@ -81,10 +81,10 @@ public sealed class ClientProblemTests
         world.RunUntilTip();
         world.Engine.Restart(lost: 20, isFrozen: true);
         world.Top = 405;
-        TimeSpan took = world.RunUntil(() => world.Queue.Status.State == NodeState.Stopped);
+        TimeSpan took = world.RunUntil(() => world.Driver.Status.State == NodeState.Stopped);
         Assert.InRange(took, TimeSpan.Zero, TimeSpan.FromSeconds(30));
-        Assert.Contains("its head stays at block 380", world.Queue.Status.Text, StringComparison.Ordinal);
-        Assert.Contains("debug.setHead(\"0x17c\")", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("its head stays at block 380", world.Driver.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("debug.setHead(\"0x17c\")", world.Driver.Status.Text, StringComparison.Ordinal);
         world.Engine.SetHead(380);
         world.RunUntilTip();
     }
@@ -100,12 +100,12 @@ public sealed class ClientProblemTests
         world.Engine.Restart(lost, isFrozen: true);
         world.Top = 405;
         world.RunFor(TimeSpan.FromSeconds(30));
-        NodeStatus status = world.Queue.Status;
+        NodeStatus status = world.Driver.Status;
         Assert.Equal(NodeState.Stopped, status.State);
         Assert.Contains($"debug.setHead(\"0x{400 - lost:x}\")", status.Text, StringComparison.Ordinal);
 
         Assert.InRange(world.RunFor(TimeSpan.FromMinutes(1)), 1, 50);
-        Assert.Equal(status, world.Queue.Status);
+        Assert.Equal(status, world.Driver.Status);
         world.Engine.SetHead(world.Engine.Head.Number);
         world.RunUntilTip();
     }
@@ -140,8 +140,8 @@ public sealed class ClientProblemTests
     {
         EngineWorld world = new(kind: ClientKind.Reth);
         world.Engine.Bad.Add(world.At(200).Hash);
-        world.RunUntil(() => world.Queue.Status.State == NodeState.Stopped);
-        Assert.Matches("restart the client.*upgrade it", world.Queue.Status.Text);
+        world.RunUntil(() => world.Driver.Status.State == NodeState.Stopped);
+        Assert.Matches("restart the client.*upgrade it", world.Driver.Status.Text);
     }
 
     [Fact]
@@ -151,10 +151,10 @@ public sealed class ClientProblemTests
         world.RunUntilTip();
         world.Engine.Restart(lost: 20, isFrozen: true);
         world.Top = 405;
-        world.RunUntil(() => world.Queue.Status.State == NodeState.Stopped);
-        Assert.Contains("`debug_resetHead` with the hash of block 380", world.Queue.Status.Text, StringComparison.Ordinal);
-        Assert.Contains("then restart it", world.Queue.Status.Text, StringComparison.Ordinal);
-        Assert.DoesNotContain("op-reth", world.Queue.Status.Text, StringComparison.Ordinal);
+        world.RunUntil(() => world.Driver.Status.State == NodeState.Stopped);
+        Assert.Contains("`debug_resetHead` with the hash of block 380", world.Driver.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("then restart it", world.Driver.Status.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("op-reth", world.Driver.Status.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class ClientProblemTests
         world.Engine.OutdatedFrom = 150;
         world.RunFor(TimeSpan.FromMinutes(1));
         Assert.InRange(world.Steps.OfType<NodeStep.Push>().Count(p => p.First == world.Top), 1, 6);
-        Assert.Equal((NodeState.Stopped, world.At(150)), (world.Queue.Status.State, world.Queue.Refused));
+        Assert.Equal((NodeState.Stopped, world.At(150)), (world.Driver.Status.State, world.Driver.Refused));
     }
 
     /// <summary>op-geth has no state so far below its head.</summary>
@@ -176,7 +176,7 @@ public sealed class ClientProblemTests
         world.RunUntilTip();
         world.Reorganise(300);
         world.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Contains("debug.setHead(\"0x12b\")", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("debug.setHead(\"0x12b\")", world.Driver.Status.Text, StringComparison.Ordinal);
         world.Engine.SetHead(299);
         world.RunUntilTip();
     }
@@ -190,7 +190,8 @@ public sealed class ClientProblemTests
         world.Fault = () => world.Steps[^1] is NodeStep.UpdateForkchoice ? NodeStatusCode.TooDeep : null;
         world.RunFor(TimeSpan.FromMinutes(1));
         Assert.Contains(
-            "`op-reth stage unwind --chain CHAIN --datadir DIR to-block 299`", world.Queue.Status.Text, StringComparison.Ordinal);
+            "`op-reth stage unwind --chain CHAIN --datadir DIR to-block 299`",
+            world.Driver.Status.Text, StringComparison.Ordinal);
     }
 
     /// <summary>EL sync has no timeout, and the client keeps receiving new heads.</summary>
@@ -204,13 +205,13 @@ public sealed class ClientProblemTests
         };
         world.Engine.IsAtWork = true;   // in its first stage, which reports no progress
         world.RunFor(TimeSpan.FromMinutes(14));
-        Assert.Equal(NodeState.Syncing, world.Queue.Status.State);
-        Assert.DoesNotContain("minutes", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Equal(NodeState.Syncing, world.Driver.Status.State);
+        Assert.DoesNotContain("minutes", world.Driver.Status.Text, StringComparison.Ordinal);
         world.Top = 410;
         world.Steps.Clear();
         world.RunFor(TimeSpan.FromMinutes(2));
         Assert.Equal([410UL], world.Choices.Select(static c => c.Head.Number));
-        Assert.Contains("have not moved for 1", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("have not moved for 1", world.Driver.Status.Text, StringComparison.Ordinal);
         world.Engine.IsAtWork = false;
         world.RunUntilTip();
         Assert.Equal(0, world.Engine.Payloads);

@@ -24,7 +24,7 @@ public sealed class ClientRecoveryTests
         world.Engine.IsAtWork = true;
         world.Top = 400;
         world.RunFor(TimeSpan.FromMinutes(5));
-        Assert.Equal((NodeState.Syncing, 280UL), (world.Queue.Status.State, world.Engine.Head.Number));
+        Assert.Equal((NodeState.Syncing, 280UL), (world.Driver.Status.State, world.Engine.Head.Number));
         world.Engine.IsAtWork = false;
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(15));
     }
@@ -64,14 +64,14 @@ public sealed class ClientRecoveryTests
     public void Block_rejected_by_a_client_is_no_longer_reported_and_is_resent_after_a_reconnect()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
-        EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, Start);
-        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[299]), HeadRelation.Canonical), Start);
-        Assert.Equal((chain[300], 1), (queue.Refused, queue.Reconnects));   // it may have restarted before this driver started
-        queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), Start);
-        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[299]), HeadRelation.Canonical), Start);
-        Assert.Equal((null, 2), (queue.Report.Refused, queue.Reconnects));
+        EngineDriver driver = new(new EngineDriverOptions { Refused = chain[300] }, Start);
+        driver.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[299]), HeadRelation.Canonical), Start);
+        Assert.Equal((chain[300], 1), (driver.Refused, driver.Reconnects));   // it may have restarted before this driver started
+        driver.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), Start);
+        driver.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[299]), HeadRelation.Canonical), Start);
+        Assert.Equal((null, 2), (driver.Report.Refused, driver.Reconnects));
         Assert.Equal(
-            new NodeStep.Resend(chain[300]), queue.Next(new NodeSyncTarget(chain[299]), Start + TimeSpan.FromSeconds(1)));
+            new NodeStep.Resend(chain[300]), driver.Next(new NodeSyncTarget(chain[299]), Start + TimeSpan.FromSeconds(1)));
     }
 
     /// <summary>A rejected block is sent to no client, so repeating a stale rejection would block it forever.</summary>
@@ -80,20 +80,20 @@ public sealed class ClientRecoveryTests
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
         Instant now = Start;
-        EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, now);
+        EngineDriver driver = new(new EngineDriverOptions { Refused = chain[300] }, now);
         Look("1");
-        Assert.Equal((chain[299], null), queue.Report);
-        queue.On(
+        Assert.Equal((chain[299], null), driver.Report);
+        driver.On(
             new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, new NodeRpcResponse(NodeStatusCode.Invalid), chain[300]),
             now);
         Look("1");
-        Assert.Equal((chain[299], chain[300]), queue.Report);
+        Assert.Equal((chain[299], chain[300]), driver.Report);
         Look("2");
-        Assert.Equal((chain[299], null), queue.Report);
-        queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), now);
-        Assert.Equal((null, null), queue.Report);
+        Assert.Equal((chain[299], null), driver.Report);
+        driver.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), now);
+        Assert.Equal((null, null), driver.Report);
 
-        void Look(string version) => queue.On(
+        void Look(string version) => driver.On(
             new NodeStepResult.HeadsReported(
                 new NodeHeads(chain[299], Software: new NodeSoftwareInfo("reth", version)), HeadRelation.Canonical),
             now);
@@ -138,14 +138,14 @@ public sealed class ClientRecoveryTests
         EngineWorld world = new(kind: kind) { Top = 300 };
         world.Engine.OutdatedFrom = 250;
         world.RunFor(TimeSpan.FromHours(1));
-        Assert.Equal((NodeState.Stopped, 249UL), (world.Queue.Status.State, world.Engine.Head.Number));
-        Assert.Contains("upgrade it", world.Queue.Status.Text, StringComparison.Ordinal);
-        Assert.Equal(world.At(250), world.Queue.Facts.Refused?.Block);
-        Assert.Equal(world.At(249), world.Queue.Facts.Executed?.Block);
+        Assert.Equal((NodeState.Stopped, 249UL), (world.Driver.Status.State, world.Engine.Head.Number));
+        Assert.Contains("upgrade it", world.Driver.Status.Text, StringComparison.Ordinal);
+        Assert.Equal(world.At(250), world.Driver.Facts.Refused?.Block);
+        Assert.Equal(world.At(249), world.Driver.Facts.Executed?.Block);
         world.Engine.Restart(0);
         world.Engine.OutdatedFrom = null;
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(15));
-        Assert.Null(world.Queue.Facts.Refused);
+        Assert.Null(world.Driver.Facts.Refused);
         world.RunUntilTip();
     }
 
@@ -162,7 +162,7 @@ public sealed class ClientRecoveryTests
         {
             world.Top = times % 2 == 0 ? 361UL : 365;
             world.RunFor(TimeSpan.FromMilliseconds(900));
-            Assert.DoesNotContain("unwind", world.Queue.Status.Text, StringComparison.Ordinal);
+            Assert.DoesNotContain("unwind", world.Driver.Status.Text, StringComparison.Ordinal);
         }
 
         world.RunUntilTip();
@@ -181,7 +181,7 @@ public sealed class ClientRecoveryTests
         world.RunFor(TimeSpan.FromSeconds(5));
         Assert.Equal(
             (NodeState.Waiting, world.At(460), world.At(430)),
-            (world.Queue.Status.State, world.Queue.Facts.Reported?.Block, world.Queue.Facts.Executed?.Block));
+            (world.Driver.Status.State, world.Driver.Facts.Reported?.Block, world.Driver.Facts.Executed?.Block));
         Assert.InRange(world.RunUntilTip(), TimeSpan.Zero, TimeSpan.FromSeconds(25));
         Assert.Equal(world.At(460), world.Node.Executed);
     }

@@ -129,7 +129,7 @@ public sealed class ClientTagTests
         BlockId head = world.Engine.Head;
         world.RunFor(TimeSpan.FromMinutes(1));
         Assert.Equal(head, world.Engine.Head);
-        Assert.Contains("finalized", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("finalized", world.Driver.Status.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -138,16 +138,16 @@ public sealed class ClientTagTests
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 119 };
         world.RunUntilTip();
         (world.Engine.OutdatedFrom, world.Top) = (120, 120);
-        world.RunUntil(() => world.Queue.Report.Refused is not null);
+        world.RunUntil(() => world.Driver.Report.Refused is not null);
         (world.Top, world.Hidden) = (119, world.At(120));   // fork choice has marked the block invalid
         world.RunFor(TimeSpan.FromMinutes(1));
         BlockId block = world.At(120);
-        Assert.Equal(block, world.Queue.Report.Refused);
+        Assert.Equal(block, world.Driver.Report.Refused);
 
         world.Engine.OutdatedFrom = null;
         world.Engine.Restart(0);   // too brief for any call to fail
         world.RunFor(TimeSpan.FromSeconds(11));
-        Assert.Equal((block, null), world.Queue.Report);
+        Assert.Equal((block, null), world.Driver.Report);
         Assert.Equal(world.At(119), world.Engine.Head);
         Assert.Empty(world.Engine.Mistakes);
     }

@@ -16,7 +16,7 @@ public sealed class DriverTests
     {
         EngineWorld world = Start();
         for (int n = 0; n < 30; n++) Produce(world, isDriven: true);
-        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
+        Assert.Equal(NodeState.Standby, world.Driver.Status.State);
         Assert.DoesNotContain(world.Steps, static s => s is NodeStep.Push or NodeStep.UpdateForkchoice);
     }
 
@@ -27,8 +27,8 @@ public sealed class DriverTests
         EngineWorld world = new(options, ClientKind.Reth, isAlone: false) { Top = 300 };
         Drive(world, 300);
         for (int n = 0; n < 30; n++) Produce(world, isDriven: true);
-        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
-        Assert.Null(world.Queue.Refused);
+        Assert.Equal(NodeState.Standby, world.Driver.Status.State);
+        Assert.Null(world.Driver.Refused);
     }
 
     [Fact]
@@ -41,12 +41,12 @@ public sealed class DriverTests
             ulong stalledAt = world.Top;
             Assert.InRange(Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top), 1, 12 * (times + 1));
             for (int n = 0; n < 10; n++) Produce(world, isDriven: false);
-            Assert.Equal((NodeState.AtTip, world.Top), (world.Queue.Status.State, world.Engine.Head.Number));
-            Failover failover = world.Queue.LatestFailover!;
+            Assert.Equal((NodeState.AtTip, world.Top), (world.Driver.Status.State, world.Engine.Head.Number));
+            Failover failover = world.Driver.LatestFailover!;
             Assert.Equal((times + 1, stalledAt, null), (failover.Count, failover.Block, failover.FailbackAt));
-            world.Queue.OnOpNodeAtTip(world.Now);
-            Assert.InRange(Until(world, isDriven: true, () => world.Queue.Status.State == NodeState.Standby), 1, 10);
-            Assert.Equal(world.Top, world.Queue.LatestFailover!.FailbackBlock);
+            world.Driver.OnOpNodeAtTip(world.Now);
+            Assert.InRange(Until(world, isDriven: true, () => world.Driver.Status.State == NodeState.Standby), 1, 10);
+            Assert.Equal(world.Top, world.Driver.LatestFailover!.FailbackBlock);
             world.Steps.Clear();
             for (int n = 0; n < 5; n++) Produce(world, isDriven: true);
             Assert.DoesNotContain(world.Steps, static s => s is NodeStep.Push or NodeStep.UpdateForkchoice);
@@ -62,7 +62,7 @@ public sealed class DriverTests
         Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top);
         world.RunFor(TimeSpan.FromMinutes(10));
         for (int n = 0; n < 2; n++) Produce(world, isDriven: true);
-        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
+        Assert.Equal(NodeState.Standby, world.Driver.Status.State);
     }
 
     [Theory]
@@ -79,9 +79,9 @@ public sealed class DriverTests
             world.RunFor(TimeSpan.FromMinutes(1));
         }
 
-        Assert.Equal((options.OpenFailover, false), (world.Queue.LatestFailover, world.Queue.IsSoleDriver));
-        for (int n = 0; n < 400 && world.Queue.Status.State != NodeState.Standby; n++) Produce(world, isDriven: true);
-        Assert.NotNull(world.Queue.LatestFailover!.FailbackAt);
+        Assert.Equal((options.OpenFailover, false), (world.Driver.LatestFailover, world.Driver.IsSoleDriver));
+        for (int n = 0; n < 400 && world.Driver.Status.State != NodeState.Standby; n++) Produce(world, isDriven: true);
+        Assert.NotNull(world.Driver.LatestFailover!.FailbackAt);
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class DriverTests
         world.Fault = static () => null;
         world.Steps.Clear();
         for (int n = 0; n < 5; n++) Produce(world, isDriven: true);
-        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
+        Assert.Equal(NodeState.Standby, world.Driver.Status.State);
         Assert.All(world.Steps, static s => Assert.IsType<NodeStep.GetHeads>(s));
     }
 
@@ -121,18 +121,18 @@ public sealed class DriverTests
     {
         EngineWorld world = new(new EngineDriverOptions { IsSoleDriver = true }, ClientKind.Reth) { Top = 300 };
         world.RunUntilTip();
-        world.Queue.MayBeReplaced = true;
+        world.Driver.MayBeReplaced = true;
         world.Steps.Clear();
         for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
         Assert.All(world.Steps, static s => Assert.IsType<NodeStep.GetHeads>(s));
 
         Assert.InRange(Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top), 5, 9);
-        Assert.InRange(Until(world, isDriven: true, () => world.Queue.Status.State == NodeState.Standby), 1, 10);
+        Assert.InRange(Until(world, isDriven: true, () => world.Driver.Status.State == NodeState.Standby), 1, 10);
 
-        world.Queue.MayBeReplaced = false;
+        world.Driver.MayBeReplaced = false;
         Produce(world, isDriven: false);
         Assert.True(world.IsAtTip);
-        Assert.Null(world.Queue.LatestFailover);
+        Assert.Null(world.Driver.LatestFailover);
     }
 
     [Fact]
@@ -156,8 +156,8 @@ public sealed class DriverTests
             world.RunFor(TimeSpan.FromSeconds(8));
         }
 
-        Assert.Equal(4, world.Queue.CountRecentRestarts(world.Now));
-        Assert.Equal(0, world.Queue.CountRecentRestarts(world.Now + TimeSpan.FromMinutes(10)));
+        Assert.Equal(4, world.Driver.CountRecentRestarts(world.Now));
+        Assert.Equal(0, world.Driver.CountRecentRestarts(world.Now + TimeSpan.FromMinutes(10)));
     }
 
     /// <param name="hadDriver">True for a failover, false for a client that never had another driver.</param>
@@ -194,7 +194,7 @@ public sealed class DriverTests
             world.Top++;
         }
 
-        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
+        Assert.Equal(NodeState.Standby, world.Driver.Status.State);
         Assert.InRange(world.Choices.Count(static c => c.Head.Number > 300), 0, 10);
     }
 
@@ -230,9 +230,9 @@ public sealed class DriverTests
     {
         Failover? open = hasOpNodeFailed ? new Failover(1, default, 250) { IsFromPair = false } : null;
         EngineWorld world = StartOnStandby(PairRole.Driving, open);
-        Assert.False(world.Queue.HasOwnDriver);
+        Assert.False(world.Driver.HasOwnDriver);
         Drive(world, ++world.Top);   // not polled before the handover
-        world.Queue.SetPairRole(PairRole.Stopped, null, world.Now);
+        world.Driver.SetPairRole(PairRole.Stopped, null, world.Now);
         world.RunFor(TimeSpan.FromSeconds(1));
         for (int n = 0; n < 20; n++)
         {
@@ -242,14 +242,14 @@ public sealed class DriverTests
             world.RunFor(BlockTime);
         }
 
-        Assert.Equal(open, world.Queue.LatestFailover);
+        Assert.Equal(open, world.Driver.LatestFailover);
     }
 
     [Fact]
     public void Handover_leaves_a_client_to_its_op_node()
     {
         EngineWorld world = StartOnStandby(PairRole.Standby);
-        world.Queue.SetPairRole(PairRole.Stopped, null, world.Now);
+        world.Driver.SetPairRole(PairRole.Stopped, null, world.Now);
         for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
         Assert.All(world.Steps, static s => Assert.IsType<NodeStep.GetHeads>(s));
     }
@@ -261,9 +261,9 @@ public sealed class DriverTests
     public void Failover_is_attributed_by_the_last_known_role_of_the_other_instance(PairRole role, bool? isFromPair)
     {
         EngineWorld world = StartOnStandby(role);
-        world.Queue.SetPairRole(PairRole.Unknown, null, world.Now);
+        world.Driver.SetPairRole(PairRole.Unknown, null, world.Now);
         Until(world, isDriven: false, () => world.IsAtTip);
-        Assert.Equal(isFromPair, world.Queue.LatestFailover!.IsFromPair);
+        Assert.Equal(isFromPair, world.Driver.LatestFailover!.IsFromPair);
     }
 
     [Fact]
@@ -271,9 +271,9 @@ public sealed class DriverTests
     {
         EngineWorld world = Start(isAlone: true);
         for (int n = 0; n < 10; n++) Produce(world, isDriven: false);
-        world.Queue.SetPairRole(PairRole.Driving, null, world.Now);
+        world.Driver.SetPairRole(PairRole.Driving, null, world.Now);
         Produce(world, isDriven: true);
-        Assert.True(world.Queue.IsStandby);
+        Assert.True(world.Driver.IsStandby);
     }
 
     [Theory]
@@ -283,7 +283,7 @@ public sealed class DriverTests
     {
         EngineWorld world = new(new EngineDriverOptions { IsSoleDriver = true }, ClientKind.Reth) { Top = 150, SafeLag = 50 };
         for (int n = 0; n < 60; n++) Produce(world, isDriven: false);
-        Assert.False(world.Queue.HasSecondDriver(world.Now));
+        Assert.False(world.Driver.HasSecondDriver(world.Now));
         for (int n = 0; n < 60; n++)
         {
             world.Top++;
@@ -293,15 +293,15 @@ public sealed class DriverTests
             world.RunFor(BlockTime);
         }
 
-        Assert.True(world.Queue.HasSecondDriver(world.Now));
+        Assert.True(world.Driver.HasSecondDriver(world.Now));
         for (int n = 0; n < 60; n++) Produce(world, isDriven: false);
-        Assert.False(world.Queue.HasSecondDriver(world.Now));
+        Assert.False(world.Driver.HasSecondDriver(world.Now));
     }
 
     private static EngineWorld StartOnStandby(PairRole role, Failover? openFailover = null)
     {
         EngineWorld world = Start();
-        world.Queue.SetPairRole(role, openFailover, world.Now);
+        world.Driver.SetPairRole(role, openFailover, world.Now);
         for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
         return world;
     }

@@ -83,7 +83,7 @@ public sealed class EngineDriverTests
         world.RunUntilTip();
         world.Top = 400;
         world.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Equal((NodeState.Ahead, 460UL), (world.Queue.Status.State, world.Engine.Head.Number));
+        Assert.Equal((NodeState.Ahead, 460UL), (world.Driver.Status.State, world.Engine.Head.Number));
     }
 
     /// <summary>
@@ -99,8 +99,8 @@ public sealed class EngineDriverTests
         world.Reorganise(400);
         world.Top = 399;
         world.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Equal(NodeState.Waiting, world.Queue.Status.State);
-        Assert.Contains("reorged out", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Equal(NodeState.Waiting, world.Driver.Status.State);
+        Assert.Contains("reorged out", world.Driver.Status.Text, StringComparison.Ordinal);
         world.Top = 410;
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(11));
     }
@@ -117,8 +117,8 @@ public sealed class EngineDriverTests
     {
         EngineWorld world = new() { Fault = () => status };
         int steps = world.RunFor(TimeSpan.FromMinutes(10));
-        Assert.Equal(state, world.Queue.Status.State);
-        Assert.Contains(word, world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Equal(state, world.Driver.Status.State);
+        Assert.Contains(word, world.Driver.Status.Text, StringComparison.Ordinal);
         Assert.InRange(steps, 10, 250);   // retries back off to one every 30 s
         world.Fault = static () => null;
         world.RunUntilTip();
@@ -129,7 +129,7 @@ public sealed class EngineDriverTests
     {
         EngineWorld world = new() { Fault = static () => NodeStatusCode.Unreachable };
         Assert.InRange(world.RunFor(TimeSpan.FromMinutes(10)), 550, 601);
-        Assert.Equal(NodeState.Unreachable, world.Queue.Status.State);
+        Assert.Equal(NodeState.Unreachable, world.Driver.Status.State);
         world.Fault = static () => null;
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(4));
     }
@@ -162,7 +162,7 @@ public sealed class EngineDriverTests
         world.RunUntil(() => world.IsAtTip);
         Assert.Equal(new NodeStep.Push(401, 405, world.At(400).Hash), Assert.Single(world.Steps.OfType<NodeStep.Push>()));
         Assert.Equal(world.At(405), Assert.Single(world.Choices).Head);
-        Assert.True(Assert.IsType<NodeStep.Wait>(world.Queue.Next(world.Tip, world.Now)).WakesOnUpdate);
+        Assert.True(Assert.IsType<NodeStep.Wait>(world.Driver.Next(world.Tip, world.Now)).WakesOnUpdate);
     }
 
     [Fact]
@@ -208,11 +208,11 @@ public sealed class EngineDriverTests
             world.Fault = static () => null;
             world.Top = 460;
             world.RunFor(TimeSpan.FromMinutes(10));
-            string where = $"{Seeds.Describe(0xe7913e + seed)}: {world.Queue.Status}, head {world.Engine.Head}";
+            string where = $"{Seeds.Describe(0xe7913e + seed)}: {world.Driver.Status}, head {world.Engine.Head}";
             Assert.True(world.Engine.Mistakes.Count == 0, $"{where}; {string.Join("; ", world.Engine.Mistakes)}");
-            if (world.Queue.Status.State == NodeState.Stopped) stopped++;
+            if (world.Driver.Status.State == NodeState.Stopped) stopped++;
             else Assert.True(world.IsAtTip, where);
-            Assert.True(world.Queue.Status.State != NodeState.Stopped || world.Queue.Status.Text.Length > 20, where);
+            Assert.True(world.Driver.Status.State != NodeState.Stopped || world.Driver.Status.Text.Length > 20, where);
         }
 
         Assert.InRange(stopped, 1, 350);

@@ -14,14 +14,14 @@ internal sealed class EngineWorld : ListStore
     {
         Engine = new ClientModel(Chain[0], kind, new Random(seed)) { Clock = () => Now.TimeOfDay(TimeSpan.Zero) };
         options ??= new EngineDriverOptions();
-        Queue = new EngineDriver(options with { IsAlone = isAlone, BlockTime = TimeSpan.FromSeconds(2) }, Now);
+        Driver = new EngineDriver(options with { IsAlone = isAlone, BlockTime = TimeSpan.FromSeconds(2) }, Now);
     }
 
     public Instant Now { get; private set; } = Start;
 
     public ClientModel Engine { get; }
 
-    public EngineDriver Queue { get; }
+    public EngineDriver Driver { get; }
 
     /// <summary>True while nothing is stored.</summary>
     public bool IsEmpty { get; set; }
@@ -59,7 +59,7 @@ internal sealed class EngineWorld : ListStore
 
     public IEnumerable<NodeStep.UpdateForkchoice> Choices => Steps.OfType<NodeStep.UpdateForkchoice>();
 
-    public bool IsAtTip => Queue.Status.State == NodeState.AtTip && Engine.Head == Chain[(int)Top];
+    public bool IsAtTip => Driver.Status.State == NodeState.AtTip && Engine.Head == Chain[(int)Top];
 
     public NodeSyncTarget Tip => new(
         Chain[(int)Top], SafeAboveGap ?? (SafeLag is { } lag ? At(Top - Math.Min(Top, lag)) : null),
@@ -71,7 +71,7 @@ internal sealed class EngineWorld : ListStore
     public void RunUntilTip()
     {
         RunFor(TimeSpan.FromMinutes(5));
-        Assert.True(IsAtTip, $"{Queue.Status}, head {Engine.Head}");
+        Assert.True(IsAtTip, $"{Driver.Status}, head {Engine.Head}");
         Assert.Empty(Engine.Mistakes);
     }
 
@@ -85,7 +85,7 @@ internal sealed class EngineWorld : ListStore
     {
         Instant began = Now;
         RunUntil(Now + TimeSpan.FromHours(1), holds);
-        Assert.True(holds(), $"{Queue.Status}, head {Engine.Head}");
+        Assert.True(holds(), $"{Driver.Status}, head {Engine.Head}");
         return Now - began;
     }
 
@@ -113,7 +113,7 @@ internal sealed class EngineWorld : ListStore
         while (Now < end && !holds())
         {
             NodeSyncTarget? tip = IsEmpty ? null : Tip;
-            NodeStep step = Queue.Next(tip, Now);
+            NodeStep step = Driver.Next(tip, Now);
             Now += TimeSpan.FromMilliseconds(1);
             if (step is NodeStep.Wait wait)
             {
@@ -124,7 +124,7 @@ internal sealed class EngineWorld : ListStore
 
             steps++;
             Steps.Add(step);
-            Queue.On(Carry(step), Now);
+            Driver.On(Carry(step), Now);
         }
 
         return steps;

@@ -15,11 +15,11 @@ public sealed class OpNodeDriverTests
     public void Node_on_a_reorged_branch_is_not_at_the_tip(HeadRelation place)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
-        OpNodeDriver queue = new(Start);
-        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[400]), place), Start);
-        Assert.Equal(400UL, Assert.IsType<NodeStep.Compare>(queue.Next(new NodeSyncTarget(chain[400]), Start)).Number);
-        Assert.Equal(NodeState.Waiting, queue.Status.State);
-        Assert.Contains("block 400", queue.Status.Text, StringComparison.Ordinal);
+        OpNodeDriver driver = new(Start);
+        driver.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[400]), place), Start);
+        Assert.Equal(400UL, Assert.IsType<NodeStep.Compare>(driver.Next(new NodeSyncTarget(chain[400]), Start)).Number);
+        Assert.Equal(NodeState.Waiting, driver.Status.State);
+        Assert.Contains("block 400", driver.Status.Text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -56,12 +56,12 @@ public sealed class OpNodeDriverTests
     {
         List<BlockId> chain = DevnetBlocks.Ids;
         Instant now = Start;
-        OpNodeDriver queue = new(now);
+        OpNodeDriver driver = new(now);
         BlockId dead = new(400, chain[1].Hash);
         int resets = 0;
         for (bool isFinding = false; now < Start + TimeSpan.FromMinutes(5); now += TimeSpan.FromMilliseconds(50))
         {
-            NodeStep step = queue.Next(new NodeSyncTarget(chain[401]), now);
+            NodeStep step = driver.Next(new NodeSyncTarget(chain[401]), now);
             if (step is NodeStep.Reset) (resets, isFinding) = (resets + 1, true);
             NodeStepResult? reply = step switch
             {
@@ -73,7 +73,7 @@ public sealed class OpNodeDriverTests
                 NodeStep.Reset => new NodeStepResult.WasReset(),
                 _ => null,
             };
-            if (reply is not null) queue.On(reply, now);
+            if (reply is not null) driver.On(reply, now);
             if (step is NodeStep.GetHeads) isFinding = false;
         }
 
@@ -86,23 +86,23 @@ public sealed class OpNodeDriverTests
     public void Refused_payload_is_explained_in_the_status(NodeStatusCode status, string words)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
-        OpNodeDriver queue = new(Start);
-        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[400]), HeadRelation.Canonical), Start);
-        Assert.IsType<NodeStep.Push>(queue.Next(new NodeSyncTarget(chain[460]), Start));
-        queue.On(new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, new NodeRpcResponse(status), chain[401]), Start);
-        Assert.Equal(NodeState.Refusing, queue.Status.State);
-        Assert.Contains(words, queue.Status.Text, StringComparison.Ordinal);
+        OpNodeDriver driver = new(Start);
+        driver.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[400]), HeadRelation.Canonical), Start);
+        Assert.IsType<NodeStep.Push>(driver.Next(new NodeSyncTarget(chain[460]), Start));
+        driver.On(new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, new NodeRpcResponse(status), chain[401]), Start);
+        Assert.Equal(NodeState.Refusing, driver.Status.State);
+        Assert.Contains(words, driver.Status.Text, StringComparison.Ordinal);
     }
 
     /// <summary>proxyd's error does not name the method.</summary>
     [Fact]
     public void Query_blocked_by_a_proxy_is_not_blamed_on_the_admin_API()
     {
-        OpNodeDriver queue = new(Start);
+        OpNodeDriver driver = new(Start);
         NodeRpcResponse answer = new(NodeStatusCode.NoMethod, "rpc method is not whitelisted");
-        queue.On(new NodeStepResult.Failed(answer), Start);
-        Assert.Contains("or its proxy", queue.Status.Text, StringComparison.Ordinal);
-        Assert.DoesNotContain("--rpc.enable-admin", queue.Status.Text, StringComparison.Ordinal);
+        driver.On(new NodeStepResult.Failed(answer), Start);
+        Assert.Contains("or its proxy", driver.Status.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("--rpc.enable-admin", driver.Status.Text, StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -117,7 +117,7 @@ public sealed class OpNodeDriverTests
         {
             Random random = Seeds.Create(0x09de + seed);
             Instant now = Start, calm = now + TimeSpan.FromMinutes(5), end = now + TimeSpan.FromMinutes(15);
-            OpNodeDriver queue = new(now);
+            OpNodeDriver driver = new(now);
             SortedSet<ulong> waiting = [];
             ulong head = 0, top = (ulong)random.Next(1, 460);
             while (now < end)
@@ -127,31 +127,32 @@ public sealed class OpNodeDriverTests
                 if (isBad && random.Next(4) == 0) (head, waiting) = ((ulong)random.Next((int)head + 1), []);
                 if (isBad && random.Next(4) == 0) waiting.Clear();
                 if (isBad && random.Next(4) == 0) head = Math.Min(top, head + 5);
-                NodeStep step = queue.Next(new NodeSyncTarget(chain[(int)top]), now);
+                NodeStep step = driver.Next(new NodeSyncTarget(chain[(int)top]), now);
                 now += TimeSpan.FromMilliseconds(1);
                 switch (step)
                 {
                     case NodeStep.Wait wait: now += wait.Timeout; break;
                     case var _ when isBad:
-                        queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), now);
+                        driver.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), now);
                         break;
                     case NodeStep.GetHeads:
                         while (waiting.Remove(head + 1)) head++;
                         waiting.RemoveWhere(n => n <= head);
-                        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[(int)head]), HeadRelation.Canonical), now);
+                        driver.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[(int)head]), HeadRelation.Canonical), now);
                         break;
                     case NodeStep.Push push:
                         for (ulong n = push.First; n <= push.Last; n++) waiting.Add(n);
                         Assert.True(
                             waiting.Count <= OpNodeDriver.WindowMax, $"{Seeds.Describe(0x09de + seed)}: {waiting.Count} wait");
-                        queue.On(new NodeStepResult.Pushed(chain[(int)push.Last], (int)(push.Last - push.First) + 1), now);
+                        driver.On(new NodeStepResult.Pushed(chain[(int)push.Last], (int)(push.Last - push.First) + 1), now);
                         break;
                     default: throw new InvalidOperationException($"{step}");
                 }
             }
 
             Assert.True(
-                head == 460 && queue.Status.State == NodeState.AtTip, $"{Seeds.Describe(0x09de + seed)}: {head}, {queue.Status}");
+                head == 460 && driver.Status.State == NodeState.AtTip,
+                $"{Seeds.Describe(0x09de + seed)}: {head}, {driver.Status}");
         }
     }
 }

@@ -42,7 +42,7 @@ public sealed class OpNodeStartTests
     {
         OpNodeWorld world = new(OpNodeKind.NewBase, has: 300, seen: 400, isSilent: true);
         world.RunFor(TimeSpan.FromSeconds(seconds));
-        Assert.Contains("opsync nodes add NAME --engine URL", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("opsync nodes add NAME --engine URL", world.Driver.Status.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -50,8 +50,8 @@ public sealed class OpNodeStartTests
     {
         OpNodeWorld world = new(OpNodeKind.NewBase, has: 300, seen: 400, isSilent: true);   // it no longer accepts lower blocks
         world.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Equal(NodeState.Refusing, world.Queue.Status.State);
-        Assert.Contains("restart it", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Equal(NodeState.Refusing, world.Driver.Status.State);
+        Assert.Contains("restart it", world.Driver.Status.Text, StringComparison.Ordinal);
     }
 
     /// <summary>op-node ignores payloads below its head, and base-consensus has no reset.</summary>
@@ -74,8 +74,8 @@ public sealed class OpNodeStartTests
         OpNodeWorld world = new(OpNodeKind.OpNode, has: 400);
         world.Node.FollowedSafe = world.At(430);
         world.RunFor(TimeSpan.FromMinutes(4));
-        Assert.Equal((1, NodeState.Stopped), (world.Node.Resets, world.Queue.Status.State));
-        Assert.Contains("Engine API", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Equal((1, NodeState.Stopped), (world.Node.Resets, world.Driver.Status.State));
+        Assert.Contains("Engine API", world.Driver.Status.Text, StringComparison.Ordinal);
         world.Node.FollowedSafe = null;
         world.RunUntilTip();
     }
@@ -112,16 +112,16 @@ public sealed class OpNodeStartTests
     {
         ListStore store = new();
         Instant now = (Instant)DateTimeOffset.UnixEpoch;
-        OpNodeDriver queue = new(now);
+        OpNodeDriver driver = new(now);
         NodeHeads heads = new(store.At(440), Safe: store.At(430));
         NodeStep step = new NodeStep.GetHeads();
         for (int i = 0; i < 100 && step is not NodeStep.Push; i++)
         {
-            step = queue.Next(new NodeSyncTarget(store.At(420)), now);
+            step = driver.Next(new NodeSyncTarget(store.At(420)), now);
             if (step is NodeStep.Wait wait) now += wait.Timeout;
-            else if (step is NodeStep.GetHeads) queue.On(new NodeStepResult.HeadsReported(heads, HeadRelation.Left), now);
+            else if (step is NodeStep.GetHeads) driver.On(new NodeStepResult.HeadsReported(heads, HeadRelation.Left), now);
             else if (step is NodeStep.Compare { Number: var at })
-                queue.On(new NodeStepResult.BlockUnavailable(at, store.At(at)), now);
+                driver.On(new NodeStepResult.BlockUnavailable(at, store.At(at)), now);
             else if (step is NodeStep.Reset) heads = heads with { Safe = store.At(400) };
         }
 
@@ -136,7 +136,7 @@ public sealed class OpNodeStartTests
         world.Reorganise(430);
         world.Node.Dead.Clear();
         world.RunFor(TimeSpan.FromMinutes(5));
-        Assert.Equal((1, NodeState.Waiting), (world.Node.Resets, world.Queue.Status.State));
-        Assert.Contains("block 440", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Equal((1, NodeState.Waiting), (world.Node.Resets, world.Driver.Status.State));
+        Assert.Contains("block 440", world.Driver.Status.Text, StringComparison.Ordinal);
     }
 }

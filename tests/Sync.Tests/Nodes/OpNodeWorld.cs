@@ -26,16 +26,16 @@ internal sealed class OpNodeWorld : ListStore
         }
 
         Node.Restart();
-        Queue = new OpNodeDriver(Now, seen);
+        Driver = new OpNodeDriver(Now, seen);
     }
 
     public Instant Now { get; private set; } = (Instant)DateTimeOffset.UnixEpoch;
 
     public OpNodeModel Node { get; }
 
-    public OpNodeDriver Queue { get; }
+    public OpNodeDriver Driver { get; }
 
-    public bool IsAtTip => Queue.Status.State == NodeState.AtTip && Node.Executed == At(Top);
+    public bool IsAtTip => Driver.Status.State == NodeState.AtTip && Node.Executed == At(Top);
 
     /// <summary>Simulates an L1 reorg that replaces the blocks from a height on.</summary>
     public override void Reorganise(int first)
@@ -51,7 +51,7 @@ internal sealed class OpNodeWorld : ListStore
         Instant began = Now;
         do Step();
         while (!IsAtTip && Now - began < TimeSpan.FromMinutes(5));
-        Assert.True(IsAtTip, $"{Queue.Status}, client at {Node.Executed}, head {Node.Head}");
+        Assert.True(IsAtTip, $"{Driver.Status}, client at {Node.Executed}, head {Node.Head}");
         return Now - began;
     }
 
@@ -62,10 +62,10 @@ internal sealed class OpNodeWorld : ListStore
 
     private void Step()
     {
-        NodeStep step = Queue.Next(new NodeSyncTarget(At(Top)), Now);
+        NodeStep step = Driver.Next(new NodeSyncTarget(At(Top)), Now);
         Now += TimeSpan.FromMilliseconds(1);
         if (step is NodeStep.Wait wait) Now += wait.Timeout;
-        else Queue.On(Do(step, _calls), Now);
+        else Driver.On(Do(step, _calls), Now);
     }
 
     private TimeSpan Reset()

@@ -54,7 +54,7 @@ public sealed class PrunedClientReorgTests
         world.Engine.Keeps = 64;
         world.Top = 300;
         world.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Equal(NodeState.Ahead, world.Queue.Status.State);
+        Assert.Equal(NodeState.Ahead, world.Driver.Status.State);
     }
 
     [Theory]
@@ -68,11 +68,11 @@ public sealed class PrunedClientReorgTests
         for (int second = 0; second < 60; second++)
         {
             world.RunFor(TimeSpan.FromSeconds(1));
-            Assert.Null(world.Queue.Refused);
+            Assert.Null(world.Driver.Refused);
         }
 
         AssertSnapshotAdvice(world);
-        Assert.Contains("state at block #251 is pruned", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("state at block #251 is pruned", world.Driver.Status.Text, StringComparison.Ordinal);
         world.Engine.SetHead(200);
         world.Engine.Restart(lost: 0);
         world.RunUntilTip();
@@ -95,8 +95,8 @@ public sealed class PrunedClientReorgTests
         EngineWorld world = Reorged(ClientKind.Reth, isOldBranchStored: true);
         world.Engine.Bad.Add(world.At(FirstReplaced).Hash);
         world.RunFor(TimeSpan.FromMinutes(5));
-        Assert.Equal(world.At(FirstReplaced), world.Queue.Report.Refused);
-        Assert.Contains("upgrade it", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Equal(world.At(FirstReplaced), world.Driver.Report.Refused);
+        Assert.Contains("upgrade it", world.Driver.Status.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class PrunedClientReorgTests
             world.LookupFault = _ => ++lookups == failing ? new NodeRpcResponse(NodeStatusCode.Failed, "HTTP 429") : null;
             world.RunUntilTip();
             Assert.All(world.Steps.OfType<NodeStep.Push>().Take(1), static p => Assert.Equal((ulong)FirstReplaced, p.First));
-            Assert.Null(world.Queue.Facts.Unavailable);
+            Assert.Null(world.Driver.Facts.Unavailable);
         }
     }
 
@@ -132,8 +132,8 @@ public sealed class PrunedClientReorgTests
 
     private static void AssertSnapshotAdvice(EngineWorld world)
     {
-        Assert.Equal((NodeState.Stopped, null), (world.Queue.Status.State, world.Queue.Report.Refused));
-        Assert.Contains("from a snapshot", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Equal((NodeState.Stopped, null), (world.Driver.Status.State, world.Driver.Report.Refused));
+        Assert.Contains("from a snapshot", world.Driver.Status.Text, StringComparison.Ordinal);
         Assert.Empty(world.Engine.Mistakes);
     }
 

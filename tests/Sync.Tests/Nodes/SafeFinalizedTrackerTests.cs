@@ -33,8 +33,8 @@ public sealed class SafeFinalizedTrackerTests
         world.GiveFork(from: 300, to: 350, finalized: 320);
         BlockId head = world.Engine.Head;
         world.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Equal((NodeState.Stopped, head), (world.Queue.Status.State, world.Engine.Head));
-        Assert.Contains("chains[].source", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Equal((NodeState.Stopped, head), (world.Driver.Status.State, world.Engine.Head));
+        Assert.Contains("chains[].source", world.Driver.Status.Text, StringComparison.Ordinal);
         world.SafeLag = 20;
         world.RunUntilTip();
     }
@@ -85,7 +85,7 @@ public sealed class SafeFinalizedTrackerTests
         BlockId genesis = world.Chain[0];
         world.Chain[0] = new BlockId(0, world.Chain[1].Hash);
         world.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Contains("another genesis", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("another genesis", world.Driver.Status.Text, StringComparison.Ordinal);
         world.Chain[0] = genesis;
         world.RunUntilTip();
     }
@@ -96,22 +96,22 @@ public sealed class SafeFinalizedTrackerTests
     {
         EngineWorld world = new();
         int questions = 0;
-        EngineDriver queue = world.Queue;
-        NodeStep step = queue.Next(world.Tip, world.Now);
+        EngineDriver driver = world.Driver;
+        NodeStep step = driver.Next(world.Tip, world.Now);
         Assert.IsType<NodeStep.GetHeads>(step);
-        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(world.At(460)), HeadRelation.Canonical), world.Now);
+        driver.On(new NodeStepResult.HeadsReported(new NodeHeads(world.At(460)), HeadRelation.Canonical), world.Now);
         Instant now = world.Now + TimeSpan.FromSeconds(3);   // no other driver was detected
         HeadTags tags = new(world.Tip.Safe, world.Tip.Finalized);
-        while (queue.Next(world.Tip, now) is var question and not NodeStep.UpdateForkchoice)
+        while (driver.Next(world.Tip, now) is var question and not NodeStep.UpdateForkchoice)
         {
-            if (question is NodeStep.Confirm) queue.On(new NodeStepResult.Confirmed(tags), now);
-            else queue.On(new NodeStepResult.Compared(460, world.At(460), world.At(460)), now);
+            if (question is NodeStep.Confirm) driver.On(new NodeStepResult.Confirmed(tags), now);
+            else driver.On(new NodeStepResult.Compared(460, world.At(460), world.At(460)), now);
             Assert.InRange(++questions, 1, 2);
         }
 
-        queue.On(new NodeStepResult.Outdated(), now);
-        Assert.IsType<NodeStep.Wait>(queue.Next(world.Tip, now));
-        Assert.IsType<NodeStep.GetHeads>(queue.Next(world.Tip, now + TimeSpan.FromSeconds(1)));
+        driver.On(new NodeStepResult.Outdated(), now);
+        Assert.IsType<NodeStep.Wait>(driver.Next(world.Tip, now));
+        Assert.IsType<NodeStep.GetHeads>(driver.Next(world.Tip, now + TimeSpan.FromSeconds(1)));
     }
 
     [Fact]

@@ -35,7 +35,7 @@ public sealed class TakeoverSafeHeadTests
             world.RunFor(TimeSpan.FromSeconds(2));
         }
 
-        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
+        Assert.Equal(NodeState.Standby, world.Driver.Status.State);
         world.Top++;
         world.RunUntil(() => world.IsAtTip);
         world.RunFor(TimeSpan.FromSeconds(55));

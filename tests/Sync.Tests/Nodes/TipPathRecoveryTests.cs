@@ -25,7 +25,7 @@ public sealed class TipPathRecoveryTests
         world.RunFor(TimeSpan.FromSeconds(1));
         world.Fault = static () => null;
         world.RunFor(TimeSpan.FromSeconds(5));
-        Assert.Equal((NodeState.AtTip, world.At(405)), (world.Queue.Status.State, world.Engine.Head));
+        Assert.Equal((NodeState.AtTip, world.At(405)), (world.Driver.Status.State, world.Engine.Head));
         Assert.DoesNotContain(world.Choices, static update => update.Head.Number < 400);
     }
 

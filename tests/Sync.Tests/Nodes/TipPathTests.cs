@@ -23,7 +23,7 @@ public sealed class TipPathTests
         Assert.Equal([StoreAccess.None, StoreAccess.None], world.Steps.Select(static s => s.Store));
         world.RunFor(TimeSpan.FromMinutes(1));
         Assert.Equal((world.At(280), world.At(260)), (world.Engine.Safe, world.Engine.Finalized));
-        Assert.Equal(NodeState.AtTip, world.Queue.Status.State);
+        Assert.Equal(NodeState.AtTip, world.Driver.Status.State);
         Assert.Single(world.Choices);
     }
 
@@ -118,10 +118,10 @@ public sealed class TipPathTests
             Gossip(world, n, n);
         }
 
-        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
+        Assert.Equal(NodeState.Standby, world.Driver.Status.State);
         Gossip(world, 321, 323);
         Assert.InRange(world.RunUntil(() => world.Engine.Head == world.At(323)).TotalSeconds, 3, 8);
-        Assert.Equal(320UL, world.Queue.LatestFailover?.Block);
+        Assert.Equal(320UL, world.Driver.LatestFailover?.Block);
     }
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class TipPathTests
         world.Engine.OutdatedFrom = 302;
         Gossip(world, 301, 305);
         world.RunFor(TimeSpan.FromMinutes(2));
-        Assert.Equal((NodeState.Stopped, world.At(302)), (world.Queue.Status.State, world.Queue.Report.Refused));
+        Assert.Equal((NodeState.Stopped, world.At(302)), (world.Driver.Status.State, world.Driver.Report.Refused));
         world.Engine.OutdatedFrom = null;
         world.Engine.Restart(lost: 0);
         world.RunFor(TimeSpan.FromSeconds(11));
@@ -146,7 +146,7 @@ public sealed class TipPathTests
         world.IsEmpty = true;
         Gossip(world, 301, 305);
         world.RunFor(Moment);
-        Assert.Equal((NodeState.AtTip, world.At(305)), (world.Queue.Status.State, world.Engine.Head));
+        Assert.Equal((NodeState.AtTip, world.At(305)), (world.Driver.Status.State, world.Engine.Head));
     }
 
     [Theory]
@@ -170,8 +170,8 @@ public sealed class TipPathTests
     {
         EngineWorld world = Start(isSoleDriver: false);
         Gossip(world, 301, 301);
-        world.RunUntil(() => world.Queue.Head == world.At(301));
-        Assert.True(world.Queue.IsActive);
+        world.RunUntil(() => world.Driver.Head == world.At(301));
+        Assert.True(world.Driver.IsActive);
         world.RunFor(TimeSpan.FromSeconds(6));
 
         // In the worst case, the takeover comes just after a poll.
@@ -180,7 +180,7 @@ public sealed class TipPathTests
         for (ulong number = 302; number <= 310; number++)
         {
             DriveElsewhere(world, number);
-            TimeSpan delay = world.RunUntil(() => world.Queue.Head == world.At(number));
+            TimeSpan delay = world.RunUntil(() => world.Driver.Head == world.At(number));
             Assert.InRange(delay.TotalSeconds, 0, 3);   // with the stall of 6 s, within the recommended maxLag=10
         }
     }
