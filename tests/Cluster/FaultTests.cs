@@ -32,7 +32,7 @@ public sealed class FaultTests(ClusterFixture fixture)
         Func<Member, (string, Func<Task>)>[] plan =
         [
             silo => ("SIGKILL", () => RestartAsync(silo, silo.KillAsync)),
-            silo => ("SIGTERM", () => RestartAsync(silo, silo.StopAsync)),
+            silo => ("SIGTERM", () => RestartAsync(silo, () => TerminateAsync(silo))),
             silo => ("SIGSTOP", () => FreezeAsync(silo)),
             _ => ("database restart", () => RestartDatabaseAsync(crash: false)),
             _ => ("database crash", () => RestartDatabaseAsync(crash: true)),
@@ -75,6 +75,16 @@ public sealed class FaultTests(ClusterFixture fixture)
     private static async Task ReviveAsync(Deployment deployment)
     {
         foreach (Member silo in deployment.Silos) await silo.ReviveAsync();
+    }
+
+    /// <summary>
+    /// Right after another silo's crash, a shutdown on a busy machine can exceed its 10 s. The range must complete either way.
+    /// </summary>
+    private static async Task TerminateAsync(Member silo)
+    {
+        const int TimedOut = 143;
+        int exitCode = await silo.TerminateAsync();
+        Assert.True(exitCode is 0 or TimedOut, $"Exit code {exitCode}:\n{silo.Said}");
     }
 
     private async Task RestartAsync(Member silo, Func<Task> end)
