@@ -245,9 +245,8 @@ public sealed class ReceiptTests
         }
     }
 
-    /// <summary>Gateways of the last release treat omitted receipts as unavailable. Current gateways request the rest.</summary>
     [Fact]
-    public async Task Receipt_grain_ReadPart_omits_receipts_beyond_its_size_limit_and_Read_returns_them_all()
+    public async Task Receipt_grain_ReadPart_omits_receipts_beyond_its_size_limit()
     {
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(s_chain.Spec)] });
         await s_chain.StoreAsync(host.Directory.Blocks, Token);
@@ -257,9 +256,6 @@ public sealed class ReceiptTests
         ReceiptsBlockRef[] places = [.. blocks.Select(static b => new ReceiptsBlockRef(b, default))];
         IReceiptReaderGrain reader = host.Grains.GetReceipts(Chain);
         Assert.Equal([3 << 20, 3 << 20, null, null], (await reader.ReadPart(places)).Lists.Select(static l => l?.Length));
-        ReceiptsPage whole = await reader.Read(places);
-        Assert.Equal("", whole.Problem);
-        Assert.All(whole.Lists, static l => Assert.Equal(3 << 20, l!.Length));
     }
 
     [Fact]

@@ -37,6 +37,7 @@ public sealed class HeadTests
             SignerFrom = "L1",
             SignerReadAt = read,
             Source = new SourceReport(SourceKind.OpNode, "node.example:9545", null, "{}"u8.ToArray()),
+            Sources = [new SourceReport(SourceKind.OpNode, "node.example:9545", null, null)],
             Reorganisations = [new Reorg(4, 9, TestChain.Right.IdAt(12), TestChain.Wrong.IdAt(10), read)],
         });
 

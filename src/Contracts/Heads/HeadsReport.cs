@@ -70,7 +70,7 @@ public sealed record HeadsReport
     /// <summary>Number of gossip mesh peers that forward new blocks to this instance.</summary>
     [Id(15)] public int MeshPeers { get; init; }
 
-    /// <summary>The status of gossip. Null until a silo has reported its peers, and from older silos.</summary>
+    /// <summary>The status of gossip. Null until a silo has reported its peers.</summary>
     [Id(70)] public GossipReport? Gossip { get; init; }
 
     /// <summary>The latest reorgs, oldest first, at most 16.</summary>
@@ -105,10 +105,7 @@ public sealed record HeadsReport
     /// <summary>Address in hex that signs the blocks of several peers in place of the known signer; or null.</summary>
     [Id(23)] public string? UnknownSigner { get; init; }
 
-    /// <summary>
-    /// The lowest known blocks of the branches that no client may be sent. Null before the first reconcile pass, and from older
-    /// silos.
-    /// </summary>
+    /// <summary>The lowest known blocks of the branches that no client may be sent. Null before the first pass.</summary>
     [Id(24)] public BlockId[]? Excluded { get; init; }
 
     /// <summary>
@@ -123,13 +120,13 @@ public sealed record HeadsReport
     /// <summary>Describes the condition for which the finalized head waits, and what ends the wait; or null.</summary>
     [Id(25)] public string? FinalityWait { get; init; }
 
-    /// <summary>True if the finalized head may need the next batch to advance. False from older silos.</summary>
+    /// <summary>True if the finalized head may need the next batch to advance.</summary>
     [Id(50)] public bool IsAwaitingBatch { get; init; }
 
-    /// <summary>True if <see cref="ClaimedFinalized"/> waits for L1 to finalize the next batch. False from older silos.</summary>
+    /// <summary>True if <see cref="ClaimedFinalized"/> waits for L1 to finalize the next batch.</summary>
     [Id(53)] public bool IsAwaitingConfirmation { get; init; }
 
-    /// <summary>Lowest height that retention must keep for the finality proof; null if none, and from older silos.</summary>
+    /// <summary>Lowest height that retention must keep for the finality proof; null if none.</summary>
     [Id(51)] public ulong? ProofFrom { get; init; }
 
     /// <summary>Number of blocks below <see cref="From"/> that are being backfilled for that proof.</summary>

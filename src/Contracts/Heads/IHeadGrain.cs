@@ -37,13 +37,6 @@ public interface IHeadGrain : IGrainWithIntegerKey
     Task Reached(L2BlockRef block);
 
     /// <summary>
-    /// Reports that an execution client returned INVALID for a block. Only older silos call this, once per block; newer ones
-    /// report the client's head status instead.
-    /// </summary>
-    [Alias("called-invalid")]
-    Task ReportInvalidBlock(InvalidBlock claim);
-
-    /// <summary>
     /// Reports an execution client's executed head and the block it rejected as invalid. The report expires unless it is repeated
     /// every 30 seconds.
     /// </summary>
@@ -62,7 +55,7 @@ public interface IHeadGrain : IGrainWithIntegerKey
     /// Returns a snapshot once <see cref="HeadsReport.Sequence"/> exceeds a value, or after a timeout (long poll).
     /// </summary>
     /// <param name="after">Last sequence number known to the caller.</param>
-    /// <param name="wait">Maximum wait, up to 1 s. Older silos wait up to 20 s.</param>
+    /// <param name="wait">Maximum wait, up to 1 s.</param>
     [Alias("wait"), AlwaysInterleave, ResponseTimeout("00:00:30")]
     Task<HeadsReport> Wait(long after, TimeSpan wait);
 }
@@ -94,7 +87,7 @@ public sealed record GossipedBlocks(
     [property: Id(4)] long? ClockAhead = null,
     [property: Id(5)] bool HasUnknownSigner = false)
 {
-    /// <summary>The silo's peers. Null from older silos.</summary>
+    /// <summary>The silo's peers; null if not reported.</summary>
     [Id(6)] public GossipPeerCounts? Peers { get; init; }
 }
 
@@ -108,15 +101,6 @@ public readonly record struct GossipedBlock(
     [property: Id(1)] bool IsStored,
     [property: Id(2)] bool IsCanonical,
     [property: Id(3)] string? From = null);
-
-/// <summary>A block for which an execution client returned INVALID.</summary>
-/// <param name="Node">Name of the reporting node.</param>
-/// <param name="Client">Client implementation, for example <c>reth</c> or <c>Geth</c>; empty if not reported.</param>
-/// <param name="Machine">The node's IP address; null or empty if unknown.</param>
-[GenerateSerializer, Immutable, Alias("opsync.invalid-block")]
-public sealed record InvalidBlock(
-    [property: Id(0)] BlockId Block, [property: Id(1)] string Node, [property: Id(2)] string Client,
-    [property: Id(3)] string? Machine = null);
 
 /// <summary>Head status of an execution client.</summary>
 /// <param name="Node">Name of the node.</param>
@@ -144,7 +128,7 @@ public sealed record ClientHeadUpdate(
 public sealed record SignerSet(
     [property: Id(0)] string? Current, [property: Id(1)] string? Previous = null, [property: Id(2)] bool OnlyLinked = false)
 {
-    /// <summary>The lowest rejected blocks. Null if none is known, and from older silos.</summary>
+    /// <summary>The lowest rejected blocks. Null if none is known.</summary>
     [Id(3)] public BlockId[]? Excluded { get; init; }
 }
 

@@ -12,7 +12,6 @@ namespace OpSync.Contracts.Heads;
 /// </param>
 /// <param name="LocalSafe">Its latest block derived from L1. With interop, the safe head also waits for other chains.</param>
 /// <param name="Source">URL that identifies the trusted source; null for the first one.</param>
-/// <param name="At">Used only by older silos.</param>
 /// <param name="L1">The L1 height it reports; 0 if not reported.</param>
 /// <param name="Kind">The detected kind of source.</param>
 [GenerateSerializer, Immutable, Alias("opsync.source-news")]
@@ -24,7 +23,6 @@ public sealed record SourceUpdate(
     [property: Id(4)] string? Problem = null,
     [property: Id(5)] L2BlockRef? LocalSafe = null,
     [property: Id(6)] string? Source = null,
-    [property: Id(7)] L2BlockRef? At = null,
     [property: Id(8)] ulong L1 = 0,
     [property: Id(9)] SourceKind? Kind = null)
 {
@@ -44,9 +42,6 @@ public sealed record SourceUpdate(
 
     /// <inheritdoc cref="SourceReport.LacksHardforkTimes"/>
     [Id(14)] public bool LacksHardforkTimes { get; init; }
-
-    /// <summary>Used only by older silos.</summary>
-    [Id(15)] public bool HasOurHardforkTimes { get; init; }
 
     /// <summary>Unix time of its latest L1 block; 0 if not reported.</summary>
     [Id(16)] public ulong L1Time { get; init; }

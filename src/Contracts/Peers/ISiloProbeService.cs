@@ -3,7 +3,7 @@ using Orleans.Services;
 
 namespace OpSync.Contracts.Peers;
 
-/// <summary>Responds on every silo, without the store or the grain directory. Silos before 0.3.0 do not have it.</summary>
+/// <summary>Responds on every silo, without the store or the grain directory.</summary>
 /// <remarks>Orleans addresses a grain service by the full name of its interface, so this one must not be renamed.</remarks>
 [Alias("opsync.ISiloProbeService"), Version(1)]
 public interface ISiloProbeService : IGrainService

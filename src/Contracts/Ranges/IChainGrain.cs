@@ -179,14 +179,14 @@ public sealed record ChainReport(
     [property: Id(9)] PeerProblem[]? PeerProblems = null,
     [property: Id(10)] string[]? InternalRangeIds = null)
 {
-    /// <summary>Healthy peers that gossip new blocks but serve no old ones; null from an older silo.</summary>
-    [Id(11)] public string[]? GossipOnlyPeerIds { get; init; }
+    /// <summary>Healthy peers that gossip new blocks but serve no old ones.</summary>
+    [Id(11)] public string[] GossipOnlyPeerIds { get; init; } = [];
 
-    /// <summary>The fleet's nodes that are data sources; null from an older silo, which lists them as peers.</summary>
-    [Id(12)] public string[]? NodeSourceIds { get; init; }
+    /// <summary>The fleet's nodes that are data sources.</summary>
+    [Id(12)] public string[] NodeSourceIds { get; init; } = [];
 
     /// <summary>All data sources: peers, endpoints and nodes.</summary>
-    public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds ?? []);
+    public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds);
 
     /// <summary>The nodes that can currently take requests.</summary>
     public IEnumerable<string> UsableNodeIds => (AvailablePeers ?? []).Select(static p => p.Peer.Value).Where(NodeSourceKey.Is);

@@ -12,13 +12,6 @@ namespace OpSync.Contracts.Receipts;
 public interface IReceiptReaderGrain : IGrainWithIntegerKey
 {
     /// <summary>
-    /// Returns the receipts of the given blocks without a size limit. Used by gateways of the previous release.
-    /// </summary>
-    /// <param name="blocks">At most <see cref="GetReceiptsRequest.BlocksMax"/>.</param>
-    [Alias("read"), ResponseTimeout("00:00:30")]
-    Task<ReceiptsPage> Read([Immutable] ReceiptsBlockRef[] blocks);
-
-    /// <summary>
     /// Returns the receipts of as many of the given blocks as fit in one response, and at least those of the first. Call again
     /// for the rest.
     /// </summary>

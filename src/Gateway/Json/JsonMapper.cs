@@ -72,17 +72,13 @@ internal static class JsonMapper
             : null,
         };
 
-    /// <summary>
-    /// Lists the trusted sources. Older silos support a single one and report it in <c>Source</c> instead of <c>Sources</c>.
-    /// </summary>
-    private static SourceJson[]? SourcesOf(HeadsReport report)
-    {
-        SourceReport[] all = report is { Sources: null or [], Source: { } one } ? [one] : report.Sources ?? [];
-        return all is [] ? null : [.. all.Select(static s => new SourceJson
+    private static SourceJson[]? SourcesOf(HeadsReport report) => report.Sources is [] ? null :
+    [
+        .. report.Sources.Select(static s => new SourceJson
         {
             Kind = EnumText<SourceKind>.Of(s.Kind), Host = s.Host, Problem = s.Problem, Safe = s.Safe,
-        })];
-    }
+        }),
+    ];
 
     public static ReorganisationJson Reorg(string chain, Reorg one) => new()
     {

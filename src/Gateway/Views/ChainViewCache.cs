@@ -91,7 +91,7 @@ internal sealed class ChainViewCache(
             OpenRanges = report.RangeIds.Length,
             Peers = report.PeerIds.Length,
             UsablePeers = report.UsablePeerIds.Length,
-            GossipOnlyPeers = report.GossipOnlyPeerIds?.Length ?? 0,
+            GossipOnlyPeers = report.GossipOnlyPeerIds.Length,
             Note = HeadsReportCache.Unreadable,
         };
         return tip is null ? shown : shown.WithHeads(tip, chain.Spec, time.GetUtcNow());
@@ -107,7 +107,7 @@ internal sealed class ChainViewCache(
         }
         catch (Exception e) when (TransientErrors.IsTransient(e) || e is ArgumentException)
         {
-            return null;   // Orleans throws an ArgumentException for a grain that older silos do not have
+            return null;   // Orleans throws an ArgumentException while no known silo has the grain type
         }
     }
 

@@ -191,17 +191,6 @@ internal sealed class HeadGrain(
         for (int passes = 0; passes < 2; passes++) await _reconciling;   // the running pass has not seen the block
     }
 
-    public Task ReportInvalidBlock(InvalidBlock claim)
-    {
-        if (_isServed)
-        {
-            _inbox.AddClientStatus(
-                new ClientHeadStatus(claim.Node, claim.Client, claim.Machine ?? "", null, claim.Block, IsKept: true));
-        }
-
-        return Task.CompletedTask;
-    }
-
     public Task ReportClientHead(ClientHeadUpdate update)
     {
         if (_isServed)

@@ -110,7 +110,7 @@ internal static class ChainHealthRules
 
     private static string ExplainSilence(ChainSnapshot snapshot, ChainReport chain, HeadsReport heads, DateTimeOffset now)
     {
-        string? cause = chain is { UsablePeerIds: [], GossipOnlyPeerIds: null or [] }
+        string? cause = chain is { UsablePeerIds: [], GossipOnlyPeerIds: [] }
             ? ExplainNoPeers(chain) : GossipHealthRules.Explain(chain, heads);
         string text = cause is null ? heads.Text : $"{heads.Text} {cause}";
         ulong? recent = snapshot.Spec.ExpectedNumberAt((ulong)Math.Max(0, (now - RunningHeadAgeMax).ToUnixTimeSeconds()));
@@ -127,12 +127,6 @@ internal static class ChainHealthRules
     {
         bool isReported = isChainSilent && heads.Source?.Problem is not null;
         if (isReported && heads.Signer is null) return [];
-        if (heads.Sources is [])
-        {
-            return heads.Source?.Problem is { } silent   // older silos report only the combined status
-                ? [new HealthFinding(Conditions.SourceSilent, Sentence(silent))] : [];
-        }
-
         return heads.Sources.Where(static s => s.Trouble is not null).GroupBy(static s => s.Trouble!).Select(g =>
         {
             HealthFinding found = new(

@@ -264,7 +264,7 @@ internal sealed class SyncManagerGrain(
             ChainReport chain = await GrainFactory.GetChain(ChainId).GetReport();
             // The others are connecting or in cooldown.
             int unusable = chain.PeerIds.Length - chain.UsablePeerIds.Length;
-            if (unusable > (chain.GossipOnlyPeerIds?.Length ?? 0)) retryPolicy.AllowRetry();
+            if (unusable > chain.GossipOnlyPeerIds.Length) retryPolicy.AllowRetry();
             string[] others = [.. chain.UsablePeerIds.Union(chain.UsableNodeIds).Where(p => p != target.Source)];
             random.Shuffle(others);
             return (target.Source is { } named ? others.Prepend(named) : others).Select(static p => new PeerKey(p));

@@ -41,22 +41,6 @@ internal sealed class ReceiptReaderGrain(
 
     private ulong ChainId => ChainGrainKey.Parse(this);
 
-    public async Task<ReceiptsPage> Read(ReceiptsBlockRef[] blocks)
-    {
-        byte[]?[] lists = new byte[]?[blocks.Length];
-        string problem = "";
-        for (int parts = 0; parts < blocks.Length && problem.Length == 0; parts++)
-        {
-            int[] missing = [.. Enumerable.Range(0, lists.Length).Where(i => lists[i] is null)];
-            if (missing.Length == 0) break;
-            ReceiptsPage part = await ReadPart([.. missing.Select(i => blocks[i])]);
-            for (int i = 0; i < missing.Length; i++) lists[missing[i]] = part.Lists[i];
-            problem = part.Problem;
-        }
-
-        return new ReceiptsPage(lists, problem);
-    }
-
     public async Task<ReceiptsPage> ReadPart(ReceiptsBlockRef[] blocks)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(blocks.Length, GetReceiptsRequest.BlocksMax);

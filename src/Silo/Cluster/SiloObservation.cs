@@ -12,7 +12,7 @@ internal sealed record SiloObservation(SiloAddress Address, string Name)
     /// <summary>The latest response; null if there was none.</summary>
     public SiloProbeReport? Report { get; private init; }
 
-    /// <summary>Null for a silo of an older version, and before the first response.</summary>
+    /// <summary>Null before the first response.</summary>
     public bool? Responds
     {
         get

@@ -11,7 +11,7 @@ internal sealed class SiloProbeClient(
 {
     private readonly GrainInterfaceType _interface = interfaces.GetGrainInterfaceType(typeof(ISiloProbeService));
 
-    /// <summary>Returns null for a silo of an older version, and for one whose version is not known yet.</summary>
+    /// <summary>Returns null for a silo whose manifest is not known yet.</summary>
     public ISiloProbeService? Find(SiloAddress silo) =>
         manifests.Current.Silos.TryGetValue(silo, out GrainManifest? manifest) && manifest.Interfaces.ContainsKey(_interface)
             ? GetGrainService(silo)

@@ -9,7 +9,7 @@ namespace OpSync.Sync.Nodes;
 /// <param name="Excluded">Blocks that are not canonical. Their descendants are excluded too.</param>
 public sealed record ForkChoiceView(BlockId Head, Hash32 HeadParent, BlockId? Stored, IReadOnlyList<BlockId> Excluded)
 {
-    /// <summary>False if fork choice runs on a silo of 0.2.0. Any block above the selected head may then be excluded.</summary>
+    /// <summary>False until fork choice has selected a head since its start. Any higher block may then be excluded.</summary>
     public bool AreExclusionsKnown { get; init; } = true;
 
     /// <summary>True if the view is from before a restart without the store. Clients may be far above its head.</summary>

@@ -276,6 +276,7 @@ internal static class StubGrains
         SignerFrom = "L1",
         SignerReadAt = At,
         Source = new SourceReport(SourceKind.OpNode, "node.example:9545", null, "{}"u8.ToArray()),
+        Sources = [new SourceReport(SourceKind.OpNode, "node.example:9545", null, null)],
         Reorganisations = [new Reorg(4, 9, Chain.IdAt(12), TestChain.Wrong.IdAt(10), At)],
         LocalSafe = Chain.IdAt(13),
     };
