@@ -17,12 +17,12 @@ internal sealed class LiveLog(string epoch, int keysMax)
     private readonly Lock _lock = new();
     private readonly List<LiveEvent> _events = [];   // by sequence
     private readonly Dictionary<string, LiveEvent> _latest = [];
-    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly AsyncSignal _changed = new();
     private long _sequence;
     private long _dropped;
 
     /// <summary>A task that ends with the next change, or the next pulse.</summary>
-    public Task Changed => Volatile.Read(ref _changed).Task;
+    public Task Changed => _changed.Next;
 
     /// <summary>Sequence number of the latest event. A subscriber that starts here receives only new events.</summary>
     public long Last => Interlocked.Read(ref _sequence);
@@ -58,17 +58,7 @@ internal sealed class LiveLog(string epoch, int keysMax)
     }
 
     /// <summary>Wakes all subscribers, so that they can send new events or a keep-alive.</summary>
-    public void Pulse()
-    {
-        TaskCompletionSource changed;
-        lock (_lock)
-        {
-            changed = _changed;
-            _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        }
-
-        changed.TrySetResult();
-    }
+    public void Pulse() => _changed.Pulse();
 
     public LiveEvent[] After(long sequence, int countMax)
     {

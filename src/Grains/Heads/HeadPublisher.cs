@@ -25,7 +25,7 @@ internal sealed class HeadPublisher(
     private static readonly TimeSpan StallThresholdMin = TimeSpan.FromSeconds(30);
 
     private readonly CatchUpDetector _catchUp = new(StallThresholdMin);
-    private TaskCompletionSource _changed = NewSignal();
+    private readonly AsyncSignal _changed = new();
     private (FollowState, BlockId?, BlockId?, BlockId?, BlockId?, long, bool) _published;
     private long _finalityMovedAt = time.GetTimestamp();   // or when it last had no reason to wait
     private BlockId[]? _excluded;
@@ -39,7 +39,7 @@ internal sealed class HeadPublisher(
     public long Sequence { get; private set; } = time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Completes on the next change.</summary>
-    public Task Changed => field is { IsCompleted: false } ? field : field = _changed.Task.OnGrainSchedulerAsync();
+    public Task Changed => field is { IsCompleted: false } ? field : field = _changed.Next.OnGrainSchedulerAsync();
 
     /// <summary>Refreshes the view and wakes waiters if anything visible to readers has changed.</summary>
     public void Publish()
@@ -71,11 +71,11 @@ internal sealed class HeadPublisher(
         else if (state != previous) Log.FollowStateChangedWithoutBlocks(log, chain.ChainId, state);
         _published = current;
         Sequence++;
-        Interlocked.Exchange(ref _changed, NewSignal()).TrySetResult();
+        _changed.Pulse();
     }
 
     /// <summary>Wakes the waiters when another publisher replaces this one.</summary>
-    public void End() => _changed.TrySetResult();
+    public void End() => _changed.Pulse();
 
     public HeadsReport BuildReport()
     {
@@ -214,6 +214,4 @@ internal sealed class HeadPublisher(
     }
 
     private static long LatestOf(PersistedHeadState record) => record.Reorgs is [.., var latest] ? latest.Sequence : 0;
-
-    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -14,7 +14,7 @@ public sealed class PairView(TimeProvider time)
     private static readonly TimeSpan ConnectTime = TimeSpan.FromSeconds(15);
 
     private readonly Lock _lock = new();
-    private volatile TaskCompletionSource _otherStopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly AsyncSignal _otherStopping = new();
     private volatile Task _suspension = Task.CompletedTask;
     private Dictionary<string, NodeReport>? _nodes;
     private long _requestedAt;
@@ -23,7 +23,7 @@ public sealed class PairView(TimeProvider time)
     private long _connectedAt;
 
     /// <summary>Completes when the other instance next announces its stop.</summary>
-    public Task OtherStopping => _otherStopping.Task;
+    public Task OtherStopping => _otherStopping.Next;
 
     /// <summary>Incomplete while this instance must not call its nodes, because it is handing them over.</summary>
     public Task Suspension { get => _suspension; set => _suspension = value; }
@@ -62,9 +62,7 @@ public sealed class PairView(TimeProvider time)
         {
             _nodes = null;
             _stoppedAt = time.GetTimestamp();
-            TaskCompletionSource stopping = _otherStopping;
-            _otherStopping = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            stopping.SetResult();
+            _otherStopping.Pulse();
         }
     }
 }

@@ -64,7 +64,7 @@ public sealed class SyncTargetWatcher(
     {
         private readonly Lock _lock = new();
         private readonly TaskCompletionSource _loaded = scheduler.NewSignal();
-        private TaskCompletionSource _changed = scheduler.NewSignal();
+        private readonly AsyncSignal _changed = new(scheduler.NewSignal);
         private NodeSyncTarget? _target;
         private long _loadedAt = time.GetTimestamp();
         private BlockId? _aboveGap;
@@ -80,7 +80,7 @@ public sealed class SyncTargetWatcher(
 
         public void Start(Func<bool> isStopped)
         {
-            Tip.BlockAdded += Signal;
+            Tip.BlockAdded += _changed.Pulse;
             Started = _loaded.Task.WaitAsync(PollTime, time);
             scheduler.Start(() => RunAsync(isStopped));
         }
@@ -90,12 +90,10 @@ public sealed class SyncTargetWatcher(
             lock (_lock)
             {
                 return _target is { } stale && time.GetElapsedTime(_loadedAt) >= TargetAgeMax
-                    ? (stale with { Safe = null, Finalized = null }, _changed.Task)
-                    : (_target, _changed.Task);
+                    ? (stale with { Safe = null, Finalized = null }, _changed.Next)
+                    : (_target, _changed.Next);
             }
         }
-
-        private void Signal() => Interlocked.Exchange(ref _changed, scheduler.NewSignal()).SetResult();
 
         private async Task RunAsync(Func<bool> isStopped)
         {
@@ -155,7 +153,7 @@ public sealed class SyncTargetWatcher(
                 _loadedAt = receivedAt;
             }
 
-            if (hasChanged) Signal();
+            if (hasChanged) _changed.Pulse();
             _loaded.TrySetResult();
             return report.Sequence;
         }

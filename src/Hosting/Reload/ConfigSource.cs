@@ -14,11 +14,12 @@ internal sealed class ConfigSource
 
     private readonly SettingValues _first;
     private readonly Role _role;
+    private readonly AsyncSignal _reload = new();
     private SettingValues _last;   // determines the files to watch
     private Dictionary<string, ReadOnlyMemory<byte>> _lastValidFiles = [];   // file contents of the running configuration
     private string[] _tls;   // certificate, key and CA files, which must change together
     private byte[] _lastHash;
-    private volatile TaskCompletionSource _reloadRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile Task _reloadRequested;   // stays completed until HasChanged reports the request
 
     /// <summary>Must be created before the configuration is parsed, so that no change in between is missed.</summary>
     public ConfigSource(SettingValues values, Role role)
@@ -26,6 +27,7 @@ internal sealed class ConfigSource
         _first = values;
         _last = values;
         _role = role;
+        _reloadRequested = _reload.Next;
         _tls = TlsOf(values);
         _lastHash = HashFiles(out _lastValidFiles);
     }
@@ -43,10 +45,10 @@ internal sealed class ConfigSource
     public string MountInfo { get; init; } = "/proc/self/mountinfo";
 
     /// <summary>Completes when a reload is requested.</summary>
-    public Task ReloadRequested => _reloadRequested.Task;
+    public Task ReloadRequested => _reloadRequested;
 
     /// <summary>Requests an immediate reload, even if nothing has changed.</summary>
-    public void RequestReload() => _reloadRequested.TrySetResult();
+    public void RequestReload() => _reload.Pulse();
 
     /// <summary>Returns true once after each change and after <see cref="RequestReload"/>.</summary>
     public bool HasChanged()
@@ -54,7 +56,7 @@ internal sealed class ConfigSource
         byte[] now = HashFiles(out _);
         bool isRequested = ReloadRequested.IsCompleted;
         bool isNew = isRequested || !now.AsSpan().SequenceEqual(_lastHash);
-        if (isRequested) _reloadRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (isRequested) _reloadRequested = _reload.Next;
         _lastHash = now;
         return isNew;
     }

@@ -25,7 +25,7 @@ internal abstract class SourceLink : IFetchSource
     private readonly CancellationTokenSource _stop;
     private readonly Lock _lock = new();
     private readonly Dictionary<(ulong ChainId, string RangeId), AskingRange> _ranges = [];
-    private TaskCompletionSource _wake = NewSignal();
+    private readonly AsyncSignal _wake = new();
     private int _begun;
     private long _useCounter;
     private int _stops;
@@ -173,7 +173,7 @@ internal abstract class SourceLink : IFetchSource
     }
 
     /// <summary>Triggers an immediate check of the link.</summary>
-    public void Wake() => Interlocked.Exchange(ref _wake, NewSignal()).TrySetResult();
+    public void Wake() => _wake.Pulse();
 
     /// <summary>Starts maintaining the connection. Later calls only report the current status to the grain.</summary>
     protected void Maintain()
@@ -208,14 +208,14 @@ internal abstract class SourceLink : IFetchSource
         while (true)
         {
             // Capture the signal before checking the link, so that any later change ends the wait below.
-            Task wake = Volatile.Read(ref _wake).Task;
+            Task wake = _wake.Next;
             TimeSpan? minDelay = await ReachAsync().ConfigureAwait(false);
             NotifyChanged();
             if (minDelay is null)
             {
                 long since = Time.GetTimestamp();
                 await wake.WaitAsync(Stopped).ConfigureAwait(false);
-                wake = Volatile.Read(ref _wake).Task;
+                wake = _wake.Next;
                 if (!BacksOffAfterDisconnect || Time.GetElapsedTime(since) >= backoff)
                 {
                     backoff = Options.RedialFirst;
@@ -286,8 +286,6 @@ internal abstract class SourceLink : IFetchSource
         _ranges.Remove(oldest.Key);
         return oldest.Value.Source;
     }
-
-    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Cancels a range's requests. Call this outside the lock, because token callbacks run synchronously.</summary>
     private static void End(CancellationTokenSource? source)

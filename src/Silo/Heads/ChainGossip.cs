@@ -49,8 +49,8 @@ internal sealed class ChainGossip(
     private readonly ClockSkewDetector _clock = new();
     private readonly GossipLinkRule _links = new();
     private readonly TimedCanonicalLookup _canonical = new(chain.Store, time);
+    private readonly AsyncSignal _signal = new();
     private long _importCount;
-    private TaskCompletionSource _signal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ulong ChainId => chain.Spec.ChainId;
 
@@ -72,7 +72,7 @@ internal sealed class ChainGossip(
     {
         get
         {
-            lock (_lock) return _received.Count > 0 ? Task.CompletedTask : _signal.Task;
+            lock (_lock) return _received.Count > 0 ? Task.CompletedTask : _signal.Next;
         }
     }
 
@@ -219,15 +219,11 @@ internal sealed class ChainGossip(
 
     private void Add(GossipedBlock block)
     {
-        TaskCompletionSource signal;
         lock (_lock)
         {
             if (_received.Count == ReceivedMax) _received.Dequeue();
             _received.Enqueue(block);
-            signal = _signal;
-            _signal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _signal.Pulse();
         }
-
-        signal.TrySetResult();
     }
 }
