@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
-using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Fetching;
@@ -24,7 +24,7 @@ namespace OpSync.Grains.Peers;
 /// </code>
 /// </remarks>
 [GrainType("peer")]
-internal sealed partial class PeerGrain(
+internal sealed class PeerGrain(
     [PersistentState("peer", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IPeerLinks links,
     IBlockStores stores,
@@ -44,32 +44,17 @@ internal sealed partial class PeerGrain(
     private static readonly TimeSpan FlushPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Interval for resending the peer's status to its chains even if unchanged, because an update may be lost.
-    /// </summary>
-    private static readonly TimeSpan UpdateInterval = TimeSpan.FromSeconds(10);
-
-    /// <summary>
-    /// Number of "not banned" updates sent to the cluster after a ban ends and after activation, because an update may be lost.
-    /// </summary>
-    private const int UnbanUpdateCount = 3;
-
-    /// <summary>
     /// Maximum time that the grain stays active to observe the end of a ban. No ban is longer, and a longer operator block stays
     /// in effect without the grain.
     /// </summary>
     private static readonly TimeSpan KeepActiveMax = TimeSpan.FromHours(25);
 
     private readonly long _start = time.GetTimestamp();
-    private PeerPolicyOptions _options = null!;   // set on activation, once the state is loaded
-
-    /// <summary>
-    /// Sequence number of the last update. Starts at the wall-clock time, above the numbers of previous activations, whose
-    /// updates may still arrive.
-    /// </summary>
-    private long _updateSequence = time.GetUtcNow().ToUnixTimeMilliseconds();
-
-    private PeerPolicy _policy = null!;
     private readonly RecentWork _work = new();
+    private readonly PenaltyEvidenceFinder _evidence = new(stores, log);
+    private PeerPolicyOptions _options = null!;   // set on activation, once the state is loaded
+    private PeerPolicy _policy = null!;
+    private PeerStatusPublisher _publisher = null!;
     private LinkState _link = new(false, "not connected yet", false, [], "");
     private IGrainTimer? _timer;
     private (Guid Sender, long Sequence) _lastBatch;
@@ -78,12 +63,7 @@ internal sealed partial class PeerGrain(
     private bool _isBanned;
     private bool _isDeactivating;
     private bool _isDialed;   // if false, each tick retries: the preceding write may have failed
-    private int _unbanUpdatesLeft = UnbanUpdateCount;
     private DateTimeOffset? _bannedUntil;
-    private ulong[]? _usableLastSent;
-    private ulong[] _gossipOnlyLastSent = [];
-    private bool _isLastResortLastSent;
-    private TimeSpan _sentAt;
     private TimeSpan _flushedAt;
 
     private PeerKey Key => new(this.GetPrimaryKeyString());
@@ -111,6 +91,7 @@ internal sealed partial class PeerGrain(
     {
         // Deleting a peer's state resets its epoch, and the silo would ignore an epoch below one that it has seen.
         Document.Epoch = Math.Max(Document.Epoch, links.GetEpoch(Key));
+        _publisher = new PeerStatusPublisher(GrainFactory, time);
         _options = CurrentOptions;
         _policy = new PeerPolicy(_options with { Configured = IsStatic }, Document.Policy, time.GetUtcNow(), Now);
         SyncChainRules();
@@ -147,7 +128,7 @@ internal sealed partial class PeerGrain(
 
         await FlushAsync();
         await ConnectAsync();
-        NotifyChains(force: true);
+        Publish(force: true);
         return BuildReport();
     }
 
@@ -161,7 +142,7 @@ internal sealed partial class PeerGrain(
         if (!ready && grant.Reason != RefusalReason.Banned)
         {
             return _link.Connected
-                ? Refuse(RefusalReason.Unsupported, UpdateInterval)
+                ? Refuse(RefusalReason.Unsupported, PeerStatusPublisher.Interval)
                 : Refuse(RefusalReason.NotConnected, RetrySoon);
         }
 
@@ -234,6 +215,23 @@ internal sealed partial class PeerGrain(
         return OnSanctionAsync(_policy.Penalize(FetchOutcome.Malformed, Now, time.GetUtcNow(), chainId));
     }
 
+    public async Task ReportHashMismatch(HashMismatchReport report)
+    {
+        _dirty = true;
+        if (report.Rank >= TrustRank.Finalized)
+        {
+            Log.PeerSentWrongBlock(log, Key.Value, report.Sent.Number, report.Sent.Hash, report.Trusted);
+            await OnSanctionAsync(
+                _policy.Penalize(FetchOutcome.HashMismatch, Now, time.GetUtcNow(), report.ChainId, report.Sent.Number));
+            return;
+        }
+
+        // A block that is not finalized may have been reorged out since the range started, and the peer may serve the new one.
+        if (!await _evidence.IsFinalizedAsync(report.ChainId, report.Sent.Number)) return;
+        _policy.DeferPenalty(report.ChainId, report.Sent);
+        await ResolvePenaltiesAsync();
+    }
+
     public Task Cancel(RangeKey range)
     {
         links.Cancel(Key, range);
@@ -256,7 +254,7 @@ internal sealed partial class PeerGrain(
         _link = _isBanned ? link.AsBanned() : link;
         _policy.SetMayGrantMore(link.MayGrantMore);
         _policy.SetLimit(link.Limit, Now);
-        NotifyChains(force: !sameHeaders || !sameProblem);
+        Publish(force: !sameHeaders || !sameProblem);
         return Task.FromResult(Epoch.Value);
     }
 
@@ -269,7 +267,7 @@ internal sealed partial class PeerGrain(
     public Task<PeerReport> Unblock()
     {
         _policy.Unblock(time.GetUtcNow());
-        _unbanUpdatesLeft = UnbanUpdateCount;   // the cluster may have missed earlier updates
+        _publisher.RepeatUnban();
         if (_link.IsBanned)
             _link = _link with { Problem = Document.Addresses.Count == 0 ? "no address is known" : "" };
         return ApplyOperatorActionAsync(LedgerAction.Unblocked);
@@ -328,9 +326,8 @@ internal sealed partial class PeerGrain(
         Epoch.Renew();
         if (_options != CurrentOptions) RenewPolicy();
         if (_isBanned || (!_isDialed && Document.Addresses.Count > 0)) await ConnectAsync();
-        if (_policy.PendingPenalties.Count > 0 && (Now >= _resolveAt || _policy.PendingPenalties[^1] != _resolvedLast))
-            await ResolvePenaltiesAsync();
-        NotifyChains(force: Now - _sentAt >= UpdateInterval);
+        if (_evidence.IsDue(_policy.PendingPenalties, Now)) await ResolvePenaltiesAsync();
+        Publish(force: _publisher.IsDue);
         if (_dirty && Now - _flushedAt >= FlushPeriod) await TryAsync(FlushAsync());
     }
 
@@ -340,6 +337,36 @@ internal sealed partial class PeerGrain(
         _policy = new PeerPolicy(_options with { Configured = IsStatic }, _policy.Persist(), time.GetUtcNow(), Now);
         _policy.SetMayGrantMore(_link.MayGrantMore);
         _policy.SetLimit(_link.Limit, Now);
+    }
+
+    /// <summary>If a chain's rules have changed, clears the penalties incurred under the old rules, and their ban.</summary>
+    private void SyncChainRules()
+    {
+        long pardons = _policy.Snapshot(Now, time.GetUtcNow()).Pardons;
+        foreach (ulong chain in Document.Chains.Union(stores.ChainIds))
+        {
+            if (stores.RulesOf(chain) is { } rules) _dirty |= _policy.SetRules(chain, rules, time.GetUtcNow());
+        }
+
+        PeerSnapshot now = _policy.Snapshot(Now, time.GetUtcNow());
+        if (now.Pardons == pardons) return;
+        Log.RulesChanged(log, Key.Value);
+        if (now.BannedUntil is not null || Document.BlockedAddresses.Count == 0) return;
+        Document.BlockedAddresses = [];
+        links.Unblock(Key);
+    }
+
+    private async Task ResolvePenaltiesAsync()
+    {
+        PeerSanction worst = PeerSanction.None;
+        foreach ((ulong chainId, BlockId finalized) in await _evidence.FindAsync(_policy.PendingPenalties, Now))
+        {
+            PeerSanction sanction = _policy.ResolvePending(chainId, finalized, Now, time.GetUtcNow());
+            if (sanction > worst) worst = sanction;
+            _dirty = true;
+        }
+
+        await OnSanctionAsync(worst);
     }
 
     private void StartTimer()
@@ -360,7 +387,7 @@ internal sealed partial class PeerGrain(
         Log.PeerOperatorAction(log, Key.Value, action.ToString());
         await ConnectAsync();
         await FlushAsync();
-        NotifyChains(force: true);
+        Publish(force: true);
         return BuildReport();
     }
 
@@ -374,7 +401,7 @@ internal sealed partial class PeerGrain(
             await ConnectAsync();
         }
 
-        NotifyChains(force: banned);
+        Publish(force: banned);
         if (banned) await TryAsync(FlushAsync());
     }
 
@@ -399,7 +426,7 @@ internal sealed partial class PeerGrain(
 
             // A banned peer gets no requests, so nothing would reactivate its grain when the ban expires.
             TimeSpan left = end - wall;
-            DelayDeactivation(left < KeepActiveMax ? left + UpdateInterval : KeepActiveMax);
+            DelayDeactivation(left < KeepActiveMax ? left + PeerStatusPublisher.Interval : KeepActiveMax);
         }
         else
         {
@@ -473,62 +500,13 @@ internal sealed partial class PeerGrain(
 
     private bool Serves(ulong chainId) => PeerStatus.Serves(_link, chainId);
 
-    private bool ServesHeaders(ulong chainId) => _link.HeaderChains is { } chains && Array.IndexOf(chains, chainId) >= 0;
-
-    /// <summary>Sends one-way updates: a chain that misses one receives the next.</summary>
-    private void NotifyChains(bool force)
+    private void Publish(bool force)
     {
-        PeerSnapshot snapshot = _policy.Snapshot(Now, time.GetUtcNow());
         ulong[] chains = _isBanned && Document.Chains.Count == 0 ? [.. stores.ChainIds] : [.. Document.Chains];
-        bool usable = _link.Connected && snapshot.BannedUntil is null && snapshot.CooldownUntil is null;
-        ulong[] usableFor = usable ? [.. Document.Chains.Where(Serves)] : [];
-        ulong[] gossipOnly = GossipOnlyChains;
-        bool isSame = _usableLastSent?.SequenceEqual(usableFor) == true && gossipOnly.SequenceEqual(_gossipOnlyLastSent);
-        bool isLastResort = _link.Connected && snapshot is { BannedUntil: null, Offense.Length: > 0 };
-        if (isSame && isLastResort == _isLastResortLastSent && !force) return;
-        _isLastResortLastSent = isLastResort;
-        _gossipOnlyLastSent = gossipOnly;
-        _usableLastSent = usableFor;
-        _sentAt = Now;
-        _updateSequence++;
-        NotifyCluster(snapshot);
-        foreach (ulong chain in chains)
-        {
-            _ = GrainFactory.GetChain(chain).PeerChanged(
-                new PeerAvailabilityUpdate(
-                    PeerId: Key.Value,
-                    Usable: usableFor.Contains(chain),
-                    InFlightMax: _options.InFlightMax,
-                    BannedUntil: snapshot.BannedUntil,
-                    Headers: ServesHeaders(chain),
-                    Problem: new PeerStatus(_link, snapshot, gossipOnly).DescribeProblem(chain),
-                    Sequence: _updateSequence,
-                    Site: _link.Site,
-                    IsOperators: Document.Configured || snapshot.Protected,
-                    Pardons: snapshot.Pardons,
-                    Order: _link.Order)
-                {
-                    IsGossipOnly = gossipOnly.Contains(chain),
-                    IsLastResort = isLastResort && Serves(chain),
-                });
-        }
+        _publisher.Publish(Key, Document, GetStatus(), chains, _options.InFlightMax, force);
     }
 
-    /// <summary>
-    /// Sends a one-way update to the cluster. Repeated with each update to the chains while the peer is banned, and a few times
-    /// afterward.
-    /// </summary>
-    private void NotifyCluster(PeerSnapshot snapshot)
-    {
-        bool isBanned = snapshot.BannedUntil is not null;
-        if (isBanned) _unbanUpdatesLeft = UnbanUpdateCount;
-        else if (_unbanUpdatesLeft == 0) return;
-        else _unbanUpdatesLeft--;
-        DateTimeOffset? until = snapshot.BannedUntil == DateTimeOffset.MaxValue ? null : snapshot.BannedUntil;
-        _ = GrainFactory.GetCluster().ReportPeerBan(
-            new PeerBanUpdate(Key.Value, isBanned, until, [.. Document.BlockedAddresses], snapshot.Blocked, _updateSequence));
-    }
+    private PeerStatus GetStatus() => new(_link, _policy.Snapshot(Now, time.GetUtcNow()), GossipOnlyChains);
 
-    private PeerReport BuildReport() => new PeerStatus(_link, _policy.Snapshot(Now, time.GetUtcNow()), GossipOnlyChains)
-        .ToReport(Key, Document, links.CountOpen(Key), _work.GetRecent(Now));
+    private PeerReport BuildReport() => GetStatus().ToReport(Key, Document, links.CountOpen(Key), _work.GetRecent(Now));
 }

@@ -6,8 +6,8 @@ using OpSync.Sync.Peers;
 namespace OpSync.Grains.Peers;
 
 /// <summary>Describes a peer's connection and score for reports and chain grains.</summary>
-/// <param name="gossipOnly">Chains for which the peer gossips new blocks but serves no old ones.</param>
-internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot, ulong[] gossipOnly)
+/// <param name="GossipOnly">Chains for which the peer gossips new blocks but serves no old ones.</param>
+internal sealed record PeerStatus(LinkState Link, PeerSnapshot Snapshot, ulong[] GossipOnly)
 {
     /// <summary>Maximum length of a problem description sent to chain grains.</summary>
     private const int ProblemLengthMax = 160;
@@ -17,7 +17,7 @@ internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot, ulong[] 
 
     /// <summary>Describes the rate limit of an endpoint that is still in use; empty if there is none.</summary>
     private string Limits =>
-        link.Limit is { } limit ? string.Create(CultureInfo.InvariantCulture, $"limited to {limit:0} calls a second") : "";
+        Link.Limit is { } limit ? string.Create(CultureInfo.InvariantCulture, $"limited to {limit:0} calls a second") : "";
 
     /// <summary>
     /// Describes why the peer is unusable or throttled for a chain, and what happens next. Empty if there is no problem.
@@ -37,56 +37,56 @@ internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot, ulong[] 
             Chains = [.. document.Chains],
             Configured = document.Configured,
             Found = document.Found,
-            GossipOnly = gossipOnly.Length > 0,
-            Connected = link.Connected,
+            GossipOnly = GossipOnly.Length > 0,
+            Connected = Link.Connected,
             Problem = DescribeState(document.Chains),
-            Agent = link.Agent,
-            Score = snapshot.Score,
-            BannedUntil = snapshot.BannedUntil,
-            RestingUntil = snapshot.CooldownUntil,
+            Agent = Link.Agent,
+            Score = Snapshot.Score,
+            BannedUntil = Snapshot.BannedUntil,
+            RestingUntil = Snapshot.CooldownUntil,
             InFlight = inFlight,
-            Requests = snapshot.Requests,
-            Ok = snapshot.Count(FetchOutcome.Good),
-            NotFound = snapshot.Count(FetchOutcome.NotFound),
-            RateLimited = snapshot.Count(FetchOutcome.RateLimited),
-            Timeouts = snapshot.Count(FetchOutcome.Timeout),
-            Failed = snapshot.Count(FetchOutcome.Failed),
-            Malformed = snapshot.Count(FetchOutcome.Malformed),
-            Rejected = snapshot.Count(FetchOutcome.HashMismatch),
-            Bytes = snapshot.Bytes,
-            Ledger = [.. snapshot.Ledger.Select(e => new PeerLedgerEntry(e.When, e.Reason, e.Amount))],
-            Blocked = snapshot.Blocked,
-            Protected = snapshot.Protected,
-            Rate = snapshot.Rate,
-            InFlightMax = snapshot.InFlightLimit,
+            Requests = Snapshot.Requests,
+            Ok = Snapshot.Count(FetchOutcome.Good),
+            NotFound = Snapshot.Count(FetchOutcome.NotFound),
+            RateLimited = Snapshot.Count(FetchOutcome.RateLimited),
+            Timeouts = Snapshot.Count(FetchOutcome.Timeout),
+            Failed = Snapshot.Count(FetchOutcome.Failed),
+            Malformed = Snapshot.Count(FetchOutcome.Malformed),
+            Rejected = Snapshot.Count(FetchOutcome.HashMismatch),
+            Bytes = Snapshot.Bytes,
+            Ledger = [.. Snapshot.Ledger.Select(e => new PeerLedgerEntry(e.When, e.Reason, e.Amount))],
+            Blocked = Snapshot.Blocked,
+            Protected = Snapshot.Protected,
+            Rate = Snapshot.Rate,
+            InFlightMax = Snapshot.InFlightLimit,
             Ranges = ranges,
         };
     }
 
     private string DescribeState(List<ulong> chains)
     {
-        if (link.Problem.Length > 0 || !link.Identified || gossipOnly.Length > 0) return link.Problem;
-        return chains.Exists(chain => Serves(link, chain)) ? Limits : "does not serve the chain";
+        if (Link.Problem.Length > 0 || !Link.Identified || GossipOnly.Length > 0) return Link.Problem;
+        return chains.Exists(chain => Serves(Link, chain)) ? Limits : "does not serve the chain";
     }
 
     private string DescribeLink(ulong chain)
     {
-        if (!link.Connected) return $"{(link.Problem.Length > 0 ? link.Problem : "is not connected")}, reconnecting";
-        if (gossipOnly.Contains(chain)) return "";
-        if (!Serves(link, chain)) return PeerAvailabilityUpdate.OtherChain;
+        if (!Link.Connected) return $"{(Link.Problem.Length > 0 ? Link.Problem : "is not connected")}, reconnecting";
+        if (GossipOnly.Contains(chain)) return "";
+        if (!Serves(Link, chain)) return PeerAvailabilityUpdate.OtherChain;
         return Limits.Length > 0 ? $"is {Limits}" : "";
     }
 
     private string? DescribeSanction()
     {
-        if (snapshot.BannedUntil == DateTimeOffset.MaxValue) return "is blocked until an operator unblocks it";
-        string offense = snapshot.Offense.Length > 0 ? snapshot.Offense : "timed out";
-        if (snapshot.BannedUntil is { } end)
+        if (Snapshot.BannedUntil == DateTimeOffset.MaxValue) return "is blocked until an operator unblocks it";
+        string offense = Snapshot.Offense.Length > 0 ? Snapshot.Offense : "timed out";
+        if (Snapshot.BannedUntil is { } end)
         {
-            return snapshot.Blocked ? $"is blocked until {FormatTime(end)}" : $"is banned until {FormatTime(end)}: it {offense}";
+            return Snapshot.Blocked ? $"is blocked until {FormatTime(end)}" : $"is banned until {FormatTime(end)}: it {offense}";
         }
 
-        return snapshot.CooldownUntil is { } until ? $"is in cooldown until {FormatTime(until)}: it {offense}" : null;
+        return Snapshot.CooldownUntil is { } until ? $"is in cooldown until {FormatTime(until)}: it {offense}" : null;
     }
 
     private static string FormatTime(DateTimeOffset time) =>
