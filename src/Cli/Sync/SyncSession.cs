@@ -183,7 +183,8 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         (BlockId? block, TrustRank rank) = name switch
         {
             "safe" => (heads.ClaimedSafe ?? heads.Safe?.Id, TrustRank.Safe),
-            "finalized" when heads.ClaimedFinalized is { } claimed && !(claimed.Number <= heads.Finalized?.Id.Number) =>
+            "finalized" when heads.ClaimedFinalized is { } claimed
+                && (heads.Finalized is not { } proven || claimed.Number > proven.Id.Number) =>
                 (heads.ClaimedFinalized, TrustRank.Safe),
             "finalized" => (heads.Finalized?.Id, TrustRank.Finalized),
             _ => (heads.Unsafe?.Id, TrustRank.Signed),

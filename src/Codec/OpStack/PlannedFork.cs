@@ -18,7 +18,7 @@ public readonly record struct PlannedFork(string Name, ulong Time)
 
         void Take(string name, ulong? at)
         {
-            if (at > time && !(next?.Time <= at)) next = new PlannedFork(name, at.Value);
+            if (at > time && (next is not { } earliest || at < earliest.Time)) next = new PlannedFork(name, at.Value);
         }
     }
 }

@@ -37,7 +37,7 @@ internal sealed class ReorgWatcher(IGrainFactory grains, HeadsReportCache heads,
             if (Take(report, last) is { } found) return found;
 
             // Outside the range that is kept contiguous, a reorg may never be reported.
-            bool isKept = report.From <= last && !(report.Stored?.Number > last);
+            bool isKept = report.From <= last && (report.Stored is not { } stored || stored.Number <= last);
             if (isLate && !isKept) return null;
             isLate = !isKept;
             report = await grain.Wait(report.Sequence, isKept ? WaitStep : ReportTimeout).WaitAsync(cancellationToken);

@@ -118,7 +118,7 @@ internal sealed class ChainViewCache(
     private static BlockId? Head(ChainReport report, TrustRank rankMin, BlockId? reported)
     {
         BlockId? anchor = report.Anchors.Where(a => a.Rank >= rankMin).Select(a => (BlockId?)a.Block).MaxBy(b => b?.Number);
-        return anchor is { } a && !(reported?.Number > a.Number) ? anchor : reported;
+        return anchor is { } a && (reported is not { } head || head.Number <= a.Number) ? anchor : reported;
     }
 
     private sealed class Parts(TimeProvider time, Outages outages)

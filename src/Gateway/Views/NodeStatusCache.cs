@@ -80,7 +80,8 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
             // Another silo may still reach the node.
         }
 
-        if (await PollAsync(name) is { } polled && !(polled.StaleFor > own?.StaleFor)) return polled;
+        if (await PollAsync(name) is { } polled && (own is null || polled.StaleFor is null || polled.StaleFor <= own?.StaleFor))
+            return polled;
         return own is { } last && last.StaleFor <= ReportAgeMax ? last : throw new TimeoutException("No silo reports the node.");
     }
 

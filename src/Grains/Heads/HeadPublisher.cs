@@ -132,8 +132,11 @@ internal sealed class HeadPublisher(
         {
             // Gaps are not backfilled; blocks arrive only through posted ranges.
             View = View with { ContiguousHead = null };
-            if (reconciler.Record.Inputs.AdminTarget is { } reached && !(View.Unsafe?.Id.Number >= reached.Id.Number))
+            if (reconciler.Record.Inputs.AdminTarget is { } reached
+                && (View.Unsafe is not { } head || head.Id.Number < reached.Id.Number))
+            {
                 View = View with { Unsafe = new Head(reached, HeadSource.Administrator, time.GetUtcNow()) };
+            }
         }
     }
 

@@ -54,7 +54,8 @@ internal static class CatchUpEstimator
 
     /// <summary>True if a node should have newer blocks. A paused node is never late.</summary>
     private static bool IsLate(NodeReport node) =>
-        node.State is not (NodeState.AtTip or NodeState.Ahead or NodeState.Paused) && !(node.LateSeconds < AtTipLagSecondsMax);
+        node.State is not (NodeState.AtTip or NodeState.Ahead or NodeState.Paused)
+        && node.LateSeconds is null or >= AtTipLagSecondsMax;
 
     private static IEnumerable<Work> GetBacklogs(ChainSnapshot snapshot)
     {

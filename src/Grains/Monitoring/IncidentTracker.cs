@@ -59,7 +59,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         Dictionary<long, DateTimeOffset?> clearing = _problems.Values.Where(
             t => t.Incident is not null && t.SeenLast < _evaluatedAt)
             .ToDictionary(static t => t.Incident!.Id, static t => t.SeenAt);
-        return [.. document.Incidents.Where(i => !(i.Ended < now - AgeMax)).OrderByDescending(static i => i.Id)
+        return [.. document.Incidents.Where(i => i.Ended is null || i.Ended >= now - AgeMax).OrderByDescending(static i => i.Id)
             .Select(i => clearing.TryGetValue(i.Id, out DateTimeOffset? ended) ? i with { Ended = ended } : i)];
     }
 

@@ -40,7 +40,7 @@ internal sealed class NodeReaderGrain(NodeSnapshotCache snapshots, NodeServices 
         DateTimeOffset headAt = chain.TimeOf(head.Number);
 
         // A client at a lagging head, or on a chain that is not followed, is compared with its last target instead of the clock.
-        bool followsTip = last.KeptAt is null && !(last.LagSeconds - last.LateSeconds >= 1);
+        bool followsTip = last.KeptAt is null && (last.LagSeconds - last.LateSeconds) is null or < 1;
         DateTimeOffset due = followsTip ? now : chain.TimeOf((last.Top ?? head).Number);
         TipBuffer tip = silo.Links.GetTip(last.ChainId);
         return last with

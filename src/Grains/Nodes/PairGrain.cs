@@ -250,7 +250,7 @@ internal sealed class PairGrain(
         if (_replica.Find(key) is not { } decision) return;   // evicted in favor of newer decisions
         TimeSpan? remaining = decision.End - Now;
         bool isResumed = decision.Value == Resumed;
-        bool isOn = decision.Value.Length > 0 && !isResumed && !(remaining <= TimeSpan.Zero);
+        bool isOn = decision.Value.Length > 0 && !isResumed && (remaining is null || remaining > TimeSpan.Zero);
         string reason = decision.Value.Length > Paused.Length ? decision.Value[Paused.Length..] : "";
         if (key == All)
         {
@@ -265,7 +265,8 @@ internal sealed class PairGrain(
         if (!IsNode(decision))
         {
             // From an instance that reports no exemptions, a resume ends a fleet-wide pause that was decided before it.
-            bool isExempt = isResumed && _remoteExemptions is null && !(_replica.Find(All)?.At - decision.At > AgeTolerance);
+            bool isLatest = _replica.Find(All) is not { } fleetPause || fleetPause.At - decision.At <= AgeTolerance;
+            bool isExempt = isResumed && _remoteExemptions is null && isLatest;
             if (await node.ApplyPairPause(isOn, isExempt, remaining, reason) is { } overrides)
                 _replica.MarkApplied(key, Fingerprint(overrides));
         }

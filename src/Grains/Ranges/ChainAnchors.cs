@@ -100,7 +100,8 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     public async Task<BlockId?> FindHeadAsync()
     {
         BlockId? stored = store is null ? null : await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None);
-        return _set.Head(TrustRank.Signed)?.Block is { } anchor && !(stored?.Number >= anchor.Number) ? anchor : stored;
+        if (_set.Head(TrustRank.Signed)?.Block is not { } anchor) return stored;
+        return stored is { } head && head.Number >= anchor.Number ? head : anchor;
     }
 
     /// <summary>

@@ -439,7 +439,7 @@ internal sealed class RpcSyncClient(
             }
 
             hasChanged = _rate.Limit is { } limit
-                ? !(Math.Abs(limit - (_reportedLimit ?? 0)) < limit * LimitChangeMin) : _reportedLimit is not null;
+                ? Math.Abs(limit - (_reportedLimit ?? 0)) >= limit * LimitChangeMin : _reportedLimit is not null;
             if (hasChanged) _reportedLimit = _rate.Limit;
         }
 

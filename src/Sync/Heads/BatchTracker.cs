@@ -36,7 +36,8 @@ internal sealed class BatchTracker
     public void OnFinalized(SourceHeads heads, BlockId finalized, Instant now)
     {
         // This block may be a mark, and may have been mistaken for a batch while it was only safe.
-        if (!(heads.Safe?.Id.Number > finalized.Number)) _awaited.RemoveAll(static c => c.IsProvisional);
+        if (heads.Safe is not { } safeHead || safeHead.Id.Number <= finalized.Number)
+            _awaited.RemoveAll(static c => c.IsProvisional);
         foreach (SafeHead safe in _unfinalized.Where(s => s.Block.Number <= finalized.Number))
         {
             if (Evaluate(safe, heads, finalized, now) is { } confirmation) Append(_awaited, confirmation);
@@ -55,7 +56,7 @@ internal sealed class BatchTracker
         bool IsDue(Confirmation confirmation) => confirmation.L1Time <= heads.L1FinalizedTime;
 
         bool LacksBatchAbove(Confirmation confirmation) =>
-            confirmation.NeedsBatchAbove && !(heads.Safe?.Id.Number > confirmation.Height);
+            confirmation.NeedsBatchAbove && (heads.Safe is not { } safeHead || safeHead.Id.Number <= confirmation.Height);
     }
 
     /// <summary>Returns what a safe head confirms once the source has finalized it; null if it may be a mark.</summary>

@@ -44,8 +44,11 @@ public sealed class DnsMembershipTracker
             resolved is null ? [] : [.. resolved.Except(_done)],
             [.. _missedSince.Where(m => now - m.Value >= GracePeriodFor(m.Key)).Select(static m => m.Key)]);
 
-        TimeSpan GracePeriodFor(string node) =>
-            resolved is not null && unresponsive.Contains(node) && !(now - _cameBackAt < RemoveAfter) ? GoneAfter : RemoveAfter;
+        TimeSpan GracePeriodFor(string node)
+        {
+            bool isStable = _cameBackAt is not { } cameBackAt || now - cameBackAt >= RemoveAfter;
+            return resolved is not null && unresponsive.Contains(node) && isStable ? GoneAfter : RemoveAfter;
+        }
     }
 
     /// <summary>Records that a node was configured. Until then, every lookup returns it again.</summary>

@@ -81,7 +81,7 @@ public sealed record PeerPolicyOptions
     /// <exception cref="ArgumentOutOfRangeException">A value out of bounds.</exception>
     public void Validate()
     {
-        if (!(Rate > 0) || !double.IsFinite(Rate))
+        if (Rate <= 0 || !double.IsFinite(Rate))
             throw new ArgumentOutOfRangeException(nameof(Rate), Rate, "Must be positive and finite.");
         ArgumentOutOfRangeException.ThrowIfLessThan(Burst, 1, nameof(Burst));
         ArgumentOutOfRangeException.ThrowIfLessThan(InFlightMax, 1, nameof(InFlightMax));

@@ -21,7 +21,7 @@ public sealed class TokenBucket
     /// <param name="tokens">What is in it, up to one burst above or below 0; null if it is full.</param>
     public TokenBucket(double rate, int burst, TimeSpan now, double? tokens = null)
     {
-        if (!(rate > 0) || !double.IsFinite(rate))
+        if (rate <= 0 || !double.IsFinite(rate))
             throw new ArgumentOutOfRangeException(nameof(rate), rate, "Must be positive and finite.");
         ArgumentOutOfRangeException.ThrowIfLessThan(burst, 1);
         Rate = rate;
@@ -96,7 +96,7 @@ public sealed class TokenBucket
     /// <param name="burst">Tokens that it holds from now on, 1 or more; null for as many as before.</param>
     public void SetRate(double rate, TimeSpan now, int? burst = null)
     {
-        if (!(rate > 0) || !double.IsFinite(rate))
+        if (rate <= 0 || !double.IsFinite(rate))
             throw new ArgumentOutOfRangeException(nameof(rate), rate, "Must be positive and finite.");
         Advance(now);
         Rate = rate;

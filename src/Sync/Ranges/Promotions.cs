@@ -122,7 +122,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
             if (NotCanonical == 0)
                 range.ReportConflict(new HashConflict(ack.Block.Number, ack.Block.Hash, other, "store"));
             NotCanonical++;
-            if (!(HighestOther?.Number > ack.Block.Number)) HighestOther = ack.Block;
+            if (HighestOther is not { } highest || highest.Number <= ack.Block.Number) HighestOther = ack.Block;
             return;
         }
 

@@ -80,7 +80,7 @@ internal sealed class SampleSource : IAsyncDisposable
     private L2BlockRef OwnAt(ulong number)
     {
         L2BlockRef block = At(number);
-        return !(number >= LostFrom) ? block : block with
+        return LostFrom is null || number < LostFrom ? block : block with
         {
             Id = new BlockId(number, Other(block.Id.Hash)),
             ParentHash = number > LostFrom ? Other(block.ParentHash) : block.ParentHash,

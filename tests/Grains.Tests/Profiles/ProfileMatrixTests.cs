@@ -155,7 +155,8 @@ public sealed class ProfileMatrixTests
         bool hasFalseAlert = world.Health.Troubles.Any(
             i => i.Level > Severity.Notice && !(isBatchOverdue && i.Code == Conditions.SafeHeadStalled.Code));
         Require(world, !hasFalseAlert, "A healthy chain has an incident");
-        Require(world, !(world.Heads.Finalized?.Id.Number > world.Source.Finalized), "A block was finalized early");
+        bool isEarly = world.Heads.Finalized is { } finalized && finalized.Id.Number > world.Source.Finalized;
+        Require(world, !isEarly, "A block was finalized early");
         if (world.IsStarting || isBatchOverdue) return;
 
         Require(world, world.Health.State == HealthState.Well, "The status is not Healthy");

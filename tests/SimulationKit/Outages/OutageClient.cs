@@ -46,7 +46,8 @@ internal sealed class OutageClient(OutageWorld world, ClientKind kind) : IFeedWo
         if (isLateCall || (sender.IsIsolated && sender != world.Owner)) return;
 
         Require(!IsPaused, "was sent during a pause", update);
-        Require(!(update.Finalized?.Number < Model.Finalized?.Number), "lowers the finalized block", update);
+        bool isLowered = update.Finalized is { } sent && Model.Finalized is { } held && sent.Number < held.Number;
+        Require(!isLowered, "lowers the finalized block", update);
         if (world.Outage == OutageKind.SiloIsolated) return;   // two silos may share the client for some seconds
         bool extends = world.Descends(update.Head, Model.Head);
         Require(extends || (world.Plan.Events & Reorgs) != 0, "lowers the head without a reorg", update);

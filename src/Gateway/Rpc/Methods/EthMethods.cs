@@ -129,7 +129,7 @@ internal sealed class EthMethods(
         RangeReport[] open = report is { State: FollowState.CaughtUp or FollowState.Live }
             ? [] : await _open.GetAsync(call.Chain.ChainId);
         ulong? head = open.Length == 0 ? null : (await grains.GetReader(call.Chain.ChainId).GetHead())?.Number;
-        RangeReport[] above = [.. open.Where(r => !(r.Last <= head))];
+        RangeReport[] above = [.. open.Where(r => head is null || r.Last > head)];
         if (above.Length == 0)
         {
             call.Result.WriteBooleanValue(false);

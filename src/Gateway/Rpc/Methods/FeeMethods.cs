@@ -61,7 +61,8 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
         BlockId? head = await latest.FindAsync(call.Chain.ChainId);
 
         // While a gap is being filled, stored blocks may be above the latest one.
-        if (named is not { } last || (!(last <= head?.Number) && await blocks.GetRunsAsync(call, last, ulong.MaxValue) is []))
+        bool isAboveHead = head is null || named > head?.Number;
+        if (named is not { } last || (isAboveHead && await blocks.GetRunsAsync(call, last, ulong.MaxValue) is []))
             throw RpcException.Server($"request beyond head block: requested {named}, head {head?.Number}");
 
         // Read the last block first, which fetches a missing genesis block. Then shorten the range to the stored blocks below it.

@@ -191,7 +191,8 @@ public sealed record ForkChoiceStore
     private static ClientHeadStatus KeepExecuted(ClientHeadStatus status, BlockId? previous)
     {
         bool isKept = previous is { } had && had.Number > (status.Executed?.Number ?? 0)
-            && !(status.Refused?.Number <= had.Number) && (!status.IsWitness || status.Executed is null);
+            && (status.Refused is not { } refused || refused.Number > had.Number)
+            && (!status.IsWitness || status.Executed is null);
         return isKept ? status with { Executed = previous } : status;
     }
 

@@ -47,7 +47,7 @@ internal sealed class SelectedChain(ForkChoiceContext context, BlockId head, Blo
     public bool Contains(BlockId? block, SourceHeads report)
     {
         if (Contains(block)) return true;
-        if (context.NeedsProof || !(block?.Number <= head.Number) || Excludes(block)) return false;
+        if (context.NeedsProof || block is null || block.Value.Number > head.Number || Excludes(block)) return false;
         return Contains(report.Tip) || (context.Sources.All.Count == 1 && !Excludes(report.Tip));
     }
 }

@@ -95,7 +95,7 @@ public sealed class RecordedSourceTests
         Replay(recording, SlowRestart, "source", options, 0, (follower, time) =>
         {
             safe.Add(follower.Heads.Safe?.Id.Number ?? 0);
-            if (!(time >= restartAt)) return;
+            if (restartAt is null || time < restartAt) return;
             restartAt = null;
             follower.Start(options, (Instant)DateTimeOffset.FromUnixTimeSeconds(time), "source");
         });

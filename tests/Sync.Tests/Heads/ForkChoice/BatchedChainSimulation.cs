@@ -376,7 +376,8 @@ internal sealed class BatchedChainSimulation
 
         // If slow peers delay the return from a dead branch, clients wait at a lower block that the sources reported.
         bool isLeavingDeadBranch = mayBeDead && NetworkBlocks > 0;
-        Require(isLeavingDeadBranch || !(heads.ContiguousHead?.Number < _deliveredSafe), "head fell below a safe block");
+        bool hasFallen = heads.ContiguousHead is { } contiguous && contiguous.Number < _deliveredSafe;
+        Require(isLeavingDeadBranch || !hasFallen, "head fell below a safe block");
         if (heads.ContiguousHead is { } top && IsCanonical(top) && top.Number >= _safeMax) _deliveredSafe = _safeMax;
         if (IsWithin(SettleBlocks, _l1Reorg.At)) AllowL1Rewind();
     }

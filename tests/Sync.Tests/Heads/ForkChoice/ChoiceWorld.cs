@@ -193,7 +193,8 @@ internal sealed class ChoiceWorld
         if (heads.ContiguousHead is { } top && Rows.FindBreak(1, top) is { } gap) faults.Add(gap);
         return string.Join(", ", faults);
 
-        static bool Lags(Head? head, L2BlockRef truth) => !(head?.Id.Number + (16 / BlockSeconds) >= truth.Id.Number);
+        static bool Lags(Head? head, L2BlockRef truth) =>
+            head is not { } known || known.Id.Number + (16 / BlockSeconds) < truth.Id.Number;
     }
 
     private void Step()
