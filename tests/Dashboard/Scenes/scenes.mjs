@@ -78,6 +78,7 @@ function picture(now) {
   });
   return {
     ...healthy(now),
+    version: '',   // a release must not outdate the README's picture
     chains: [healthyMainnet(now), quick],
     nodes: [
       ...names.map((name, i) => node(now, { name, number: mainnet, address: `http://10.0.0.${21 + i}:8551`,
@@ -138,9 +139,10 @@ function forty(now, size = 40) {
     return node(now, { name: `${name}-${String(i + 1).padStart(2, '0')}`, chainId, number,
       address: `http://10.0.${i % 4}.${20 + Math.floor(i / 4)}:8551` });
   });
-  Object.assign(nodes[11], { state: 'unreachable', headAt: ago(now, 5_400),
+  Object.assign(nodes[11], { state: 'unreachable', serving: 'unreachable', headAt: ago(now, 5_400),
     note: 'It does not answer: connection refused. Start it, or correct its address.' });
-  Object.assign(nodes[25], { state: 'syncing', headAt: ago(now, 900), behind: 450, blocksPerSecond: 31.5, note: null });
+  Object.assign(nodes[25], { state: 'syncing', serving: 'behind', headAt: ago(now, 900), behind: 450,
+    blocksPerSecond: 31.5, note: null });
   const names = id => nodes.filter(n => n.chainId === id).map(n => n.name);
   return scene(now, {
     chains: [healthyMainnet(now), healthyBase(now), chain(now, {
@@ -215,9 +217,9 @@ function cut(now) {
 /** A node is down, one has stopped, and one is far behind. */
 function down(now) {
   const nodes = fleet(now);
-  Object.assign(nodes[0], { state: 'stopped', headAt: ago(now, 7_300),
+  Object.assign(nodes[0], { state: 'stopped', serving: 'behind', headAt: ago(now, 7_300),
     note: 'It returned INVALID for block 141,199,468. The other nodes continue. Check its log, then resume it.' });
-  Object.assign(nodes[1], { state: 'unreachable', headAt: ago(now, 760),
+  Object.assign(nodes[1], { state: 'unreachable', serving: 'unreachable', headAt: ago(now, 760),
     note: 'It does not answer: connection refused. Start it, or correct its address.' });
   return scene(now, {
     chains: [healthyMainnet(now), healthyBase(now)], nodes, peers: peers(now),

@@ -35,8 +35,8 @@ function answer(scene, path, query) {
   const detail = kind === 'chains' ? scene.chains.find(isNamed) : null;
   switch (kind) {
     case 'status': return {
-      version: '0.3.0', now: new Date(scene.now).toISOString(), uptimeSeconds: scene.uptime, anonymous: scene.anonymous,
-      chains: scene.chains.map(c => c.chain), verdict: scene.verdict,
+      version: scene.version ?? '0.4.0', now: new Date(scene.now).toISOString(), uptimeSeconds: scene.uptime,
+      anonymous: scene.anonymous, chains: scene.chains.map(c => c.chain), verdict: scene.verdict,
     };
     case 'incidents': return list(scene.incidents);
     case 'nodes': return list(scene.nodes);

@@ -65,10 +65,12 @@ test('A line breaks where nothing is known', () => {
   assert.equal(summary([null]), null);
 });
 
-test('All lags share one scale, from a normal lag at the bottom to a day at the top', () => {
+test('All lags share one scale, from a normal lag at the bottom to five minutes at the top', () => {
   assert.equal(lagHeight(2), 0);
   assert.equal(lagHeight(200_000), 1);
-  assert.ok(lagHeight(600) > 0.4 && lagHeight(600) < 0.6);
+  assert.equal(lagHeight(300), 1);
+  assert.ok(lagHeight(30) > 0.4 && lagHeight(30) < 0.6);
+  assert.ok(lagHeight(10) > 0.25);
   assert.equal(place(10, 20)(15), 0.5);
   assert.equal(place(10, 20)(50), 1);
 });

@@ -10,9 +10,9 @@ const width = 288;
 const height = 28;
 
 /** Labels for the value axis of a lag chart, as seconds and text. */
-export const lagAxisTop = [86_400, '1 d'];
+export const lagAxisTop = [300, '5+ min'];
 export const lagAxisBottom = [3, '3 s'];
-const lagAxis = [lagAxisTop, [600, '10 min'], lagAxisBottom];
+const lagAxis = [lagAxisTop, [30, '30 s'], lagAxisBottom];
 
 function canvas() {
   const area = makeSvg('path', { class: 'area' });

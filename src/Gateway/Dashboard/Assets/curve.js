@@ -2,9 +2,9 @@
 
 const holdMax = 10;               // seconds
 const lagMin = 3;                 // seconds, at the bottom of a chart
-const lagMax = 86_400;            // seconds, at its top
+const lagMax = 300;               // seconds, at its top
 
-/** One logarithmic scale for all lag charts, so that they are comparable: 12 s is 1/8 of the height, 10 min is half. */
+/** One logarithmic scale, so that all lag charts are comparable. The health check's limit of 30 s is at half the height. */
 export const lagHeight = seconds => Math.min(1, Math.log(Math.max(seconds, lagMin) / lagMin) / Math.log(lagMax / lagMin));
 
 /** Returns the position of a time between two others, from 0 to 1. */
