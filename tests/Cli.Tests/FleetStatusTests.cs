@@ -1,4 +1,5 @@
 using OpSync.Cli.Nodes;
+using OpSync.Cli.Output;
 using OpSync.Cli.Status;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
@@ -23,14 +24,14 @@ public sealed class FleetStatusTests
 
         int shown = lines.Count(static l => l.StartsWith("node-", StringComparison.Ordinal));
         Assert.Equal(Height, lines.Count);
-        Assert.All(lines.Skip(3).Take(3), static l => Assert.Matches("^node-.* unreachable", l));
+        Assert.All(lines.Skip(4).Take(3), static l => Assert.Matches("^node-.* unreachable", l));
         Assert.Contains($"... {size - shown} more nodes, {summary}", lines);
         Assert.Contains($"Unhealthy: {failing} problems.", lines);
     }
 
     [Fact]
-    public void Status_without_a_height_lists_every_node_with_its_fractional_rate() =>
-        Assert.Equal(40, Draw(40, 0, height: null).Count(static l => l.Contains(" 0.5 ", StringComparison.Ordinal)));
+    public void Wide_status_without_a_height_lists_every_node_with_its_fractional_rate() =>
+        Assert.Equal(40, Draw(40, 0, null, isWide: true).Count(static l => l.Contains(" 0.5 ", StringComparison.Ordinal)));
 
     [Theory]
     [InlineData(NodeState.Refusing, null, "-")]
@@ -60,22 +61,71 @@ public sealed class FleetStatusTests
 
         IReadOnlyList<string> lines = Draw(40, 0, Height, new RollingRestartReport { IsHeld = true, Nodes = [draining] });
 
-        Assert.Equal("Rolling restart: 0 of 1 nodes done.", lines[1]);
-        Assert.Matches("^node-39 +draining", lines[4]);
+        Assert.Equal("Rolling restart: 0 of 1 nodes done.", lines[2]);
+        Assert.Matches("^node-39 +draining", lines[5]);
         Assert.Equal("Healthy.", lines[^1]);
     }
 
     [Fact]
-    public void Seven_problems_with_long_advice_and_the_driver_are_all_visible()
+    public void Seven_problems_with_long_advice_their_codes_and_the_driver_are_all_visible()
     {
         IReadOnlyList<string> lines = Draw(12, 7, Height);
 
         Assert.InRange(lines.Count, 1, Height);
-        Assert.Contains("driver", lines[2], StringComparison.Ordinal);
+        Assert.Contains("driver", lines[3], StringComparison.Ordinal);
         Assert.Equal(7, lines.Count(static l => l.Contains(": Node is unreachable", StringComparison.Ordinal)));
+        Assert.Equal(7, lines.Count(static l => l.EndsWith(" (nodeUnreachable)", StringComparison.Ordinal)));
+        Assert.All(lines, static l => Assert.True(l.Length <= 80, l));
     }
 
-    private static IReadOnlyList<string> Draw(int size, int failing, int? height, RollingRestartReport? rollout = null)
+    [Theory]
+    [InlineData(0, "Users are served by 3 of 3 replicas.")]
+    [InlineData(2, "Users are served by 1 of 3 replicas.")]
+    [InlineData(3, "Users may get old blocks or errors: 0 of 3 replicas can serve.")]
+    public void First_line_states_whether_users_are_served(int failing, string expected) =>
+        Assert.Equal(expected, Draw(3, failing, Height)[0]);
+
+    [Fact]
+    public void Source_and_other_chains_do_not_hide_a_chain_whose_replicas_fail_or_are_unknown()
+    {
+        NodeReport ok = new() { Name = "a", ChainId = 1, Address = "", Kind = NodeKind.Engine, Serving = ServingStatus.Serving };
+        NodeReport[] nodes =
+        [
+            ok,
+            ok with { Name = "source", ChainId = 2, Kind = NodeKind.OpNode },
+            ok with { Name = "its-client", ChainId = 2, TakesNoTraffic = true },
+            ok with { Name = "b", ChainId = 2, Serving = ServingStatus.Behind },
+            ok with { Name = "c", ChainId = 3, Serving = ServingStatus.Unknown },
+            ok with { Name = "d", ChainId = 3, Serving = ServingStatus.Drained },
+        ];
+
+        Assert.Equal(
+            [
+                "c2: Users may get old blocks or errors: 0 of 1 replica can serve.",
+                "c3: Unknown whether users are served: no status of 1 of 2 replicas.",
+                "c1: Users are served by 1 of 1 replica.",
+            ],
+            ServingSummary.Describe(nodes, static id => $"c{id}").Select(static line => line.Text));
+        Assert.Equal(["yes", "-", "-", "no", "unknown", "no"], nodes.Select(n => ServingSummary.CellOf(n, nodes)));
+    }
+
+    [Fact]
+    public void Internal_columns_are_shown_only_with_wide_even_on_a_narrow_terminal()
+    {
+        Assert.Matches("^node +state +serves +lag +head +driver$", Draw(3, 0, null)[3]);
+        Assert.Matches("blocks/s .* address .* defined by +driver$", Draw(3, 0, null, isWide: true)[3]);
+    }
+
+    /// <summary>An erase after the text would delete the last character of a line that fills the terminal.</summary>
+    [Fact]
+    public void Live_screen_erases_a_line_only_before_its_text()
+    {
+        string full = new('x', 80);
+        Assert.Contains($"\e[K{full}\n", LiveScreen.FormatFrame([full], shown: 1), StringComparison.Ordinal);
+    }
+
+    private static IReadOnlyList<string> Draw(
+        int size, int failing, int? height, RollingRestartReport? rollout = null, bool isWide = false)
     {
         NodeReport[] nodes = [.. Enumerable.Range(0, size).Select(i => new NodeReport
         {
@@ -83,6 +133,7 @@ public sealed class FleetStatusTests
             ChainId = 10,
             Address = "http://10.0.0.21:8551",
             State = i < size - failing ? NodeState.AtTip : NodeState.Unreachable,
+            Serving = i < size - failing ? ServingStatus.Serving : ServingStatus.Unreachable,
             BlocksPerSecond = 0.5,
         })];
         Incident[] problems = [.. nodes.TakeLast(failing).Select(static (n, i) => new Incident
@@ -104,6 +155,6 @@ public sealed class FleetStatusTests
             Chains = [new ChainJson { ChainId = 10, Name = "op-mainnet" }],
             Verdict = new HealthSummary { Count = failing, Troubles = problems },
         };
-        return StatusView.Draw(status, nodes, 80, isColored: false, height, rollout);
+        return StatusView.Draw(status, nodes, new StatusLayout(80, isWide) { Height = height }, rollout);
     }
 }

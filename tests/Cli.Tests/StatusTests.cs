@@ -14,7 +14,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <c>opsync status</c> shows nodes before chains and ends with the health status.
+/// <c>opsync status</c> starts with whether users are served, shows nodes before chains, and ends with the health status.
 public sealed class StatusTests
 {
     private static readonly DateTimeOffset Now = new(2026, 12, 1, 9, 0, 0, TimeSpan.Zero);
@@ -138,7 +138,7 @@ public sealed class StatusTests
     private static IReadOnlyList<string> Draw(int? width, params Incident[] incidents)
     {
         (StatusJson status, NodeReport[] nodes) = Read(incidents);
-        return StatusView.Draw(status, nodes, width, isColored: false);
+        return StatusView.Draw(status, nodes, new StatusLayout(width));
     }
 
     private static (StatusJson, NodeReport[]) Read(params Incident[] incidents)

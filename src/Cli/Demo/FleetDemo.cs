@@ -75,7 +75,7 @@ internal static class FleetDemo
             if (isReached || Stopwatch.GetElapsedTime(started) > StepTimeout)
             {
                 await Console.Out.WriteLineAsync();
-                foreach (string line in StatusView.Draw(status, status.Nodes ?? [], Terminal.Width, Terminal.HasColors))
+                foreach (string line in StatusView.Draw(status, status.Nodes ?? [], StatusLayout.OfConsole()))
                     await Console.Out.WriteLineAsync(line);
                 if (!isReached) Terminal.WriteError("Timed out waiting for the replicas. Run the demo with --verbose for logs.");
                 return isReached;

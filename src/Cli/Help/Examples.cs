@@ -32,7 +32,7 @@ internal static class Examples
             "opsync sidecar --node node-1 --gateway http://10.0.0.5:8645 --token-file read.token",
             "opsync sidecar --gateway http://10.0.0.5:8645 --op-node-listen :9545 --metrics-listen :7300",
         ],
-        ["status"] = ["opsync status", "opsync status --watch", "opsync status --exit-code"],
+        ["status"] = ["opsync status", "opsync status --watch", "opsync status --wide", "opsync status --exit-code"],
         ["incidents"] = ["opsync incidents", "opsync incidents --chain op-mainnet"],
         ["alerts"] = ["opsync alerts test", "opsync alerts test --config opsync.json"],
         ["upgrade-check"] = ["opsync upgrade-check --data-dir /var/lib/opsync"],

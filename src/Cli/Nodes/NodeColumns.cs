@@ -11,7 +11,7 @@ internal static class NodeColumns
     /// <summary>A node at the tip is briefly busy with each block. Below this lag, it still counts as in sync.</summary>
     private const double InSyncLagSecondsMax = 10;
 
-    private static readonly TableColumn<NodeReport> Silo = new("silo", static n => n.Silo ?? "-", 4);
+    private static readonly TableColumn<NodeReport> Silo = new("silo", static n => n.Silo ?? "-", 4) { IsDetail = true };
 
     /// <summary>Sorts nodes with problems first, by severity, and then by name.</summary>
     public static IReadOnlyList<NodeReport> Sort(IEnumerable<NodeReport> nodes, Incident[] problems) =>
@@ -36,15 +36,18 @@ internal static class NodeColumns
         },
         new("lag", static n => n.LagSeconds is { } lag ? DisplayFormat.Duration(lag) : "-", 1),
         new("head", static n => n.Head is { } head ? $"{head.Number}" : "-", 2),
-        new("behind", static n => n.Behind is { } blocks ? $"{blocks}" : "-", 3),
-        new("blocks/s", RateOf, 4),
+        new("behind", static n => n.Behind is { } blocks ? $"{blocks}" : "-", 3) { IsDetail = true },
+        new("blocks/s", RateOf, 4) { IsDetail = true },
         new(
             "ms/block", static n => n.BlockSeconds is { } seconds
-                ? (1_000 * seconds).ToString("F0", CultureInfo.InvariantCulture) : "-", 5),
-        new("chain", static n => $"{n.ChainId}", 6),
-        new("address", static n => n.Address, 7),
-        new("version", static n => n.Version ?? "-", 8),
-        new("defined by", static n => n.IsConfigured ? "file" : "command", 9),
+                ? (1_000 * seconds).ToString("F0", CultureInfo.InvariantCulture) : "-", 5)
+        {
+            IsDetail = true,
+        },
+        new("chain", static n => $"{n.ChainId}", 6) { IsDetail = true },
+        new("address", static n => n.Address, 7) { IsDetail = true },
+        new("version", static n => n.Version ?? "-", 8) { IsDetail = true },
+        new("defined by", static n => n.IsConfigured ? "file" : "command", 9) { IsDetail = true },
         new("driver", DriverOf, 3),
         .. nodes.Any(static n => n.Silo is not null) ? [Silo] : Array.Empty<TableColumn<NodeReport>>(),
     ];

@@ -22,17 +22,21 @@ internal sealed class LiveScreen
             return;
         }
 
-        // Write in one call to avoid flicker. The last lines matter most, so drop the first ones if the terminal is too short.
-        StringBuilder text = new(_shown > 0 ? $"\e[{_shown}F" : "");
-        IEnumerable<string> seen = lines.TakeLast(Height ?? lines.Count);
-        text.Append("\e[?7l");   // disable line wrapping
-        _shown = 0;
-        foreach (string line in seen)
-        {
-            text.Append(line).Append("\e[K\n");
-            _shown++;
-        }
+        // The last lines matter most, so drop the first ones if the terminal is too short.
+        string[] seen = [.. lines.TakeLast(Height ?? lines.Count)];
+        Console.Out.Write(FormatFrame(seen, _shown));   // in one call, to avoid flicker
+        _shown = seen.Length;
+    }
 
-        Console.Out.Write(text.Append("\e[J\e[?7h").ToString());
+    /// <summary>Returns the text that replaces the previous view.</summary>
+    /// <param name="shown">Number of lines of the previous view.</param>
+    public static string FormatFrame(IEnumerable<string> lines, int shown)
+    {
+        StringBuilder text = new(shown > 0 ? $"\e[{shown}F" : "");
+        text.Append("\e[?7l");   // disable line wrapping
+
+        // Erase before writing: after a full line, the cursor is still on its last character.
+        foreach (string line in lines) text.Append("\e[K").Append(line).Append('\n');
+        return text.Append("\e[J\e[?7h").ToString();
     }
 }

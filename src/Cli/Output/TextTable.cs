@@ -12,6 +12,9 @@ internal sealed record TableColumn<T>(string Name, Func<T, string> Cell, int Ran
     /// </summary>
     public bool IsText { get; init; }
 
+    /// <summary>True for a column that <c>opsync status</c> shows only with <c>--wide</c>.</summary>
+    public bool IsDetail { get; init; }
+
     /// <summary>Selects a cell's color.</summary>
     public Func<T, Tone> Tone { get; init; } = static _ => Output.Tone.Plain;
 }

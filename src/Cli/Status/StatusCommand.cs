@@ -21,16 +21,18 @@ internal static class StatusCommand
         Option<bool> watch = new("--watch", "-w") { Description = "Refresh continuously until q or Ctrl-C is pressed" };
         Option<bool> exitCode =
             new("--exit-code") { Description = "Exit with 1 if the service is unhealthy or its health is unknown" };
-        Command command = new("status", "Show the nodes, chains and health of a running service.")
+        Option<bool> wide = new("--wide") { Description = "Show all columns, such as addresses, versions and rates" };
+        Command command = new("status", "Show whether users are served, and the nodes, chains and health.")
         {
-            watch, exitCode,
+            watch, wide, exitCode,
         };
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
+            bool isWide = parsed.GetValue(wide);
             Snapshot snapshot = await PollAsync(client, isJson, cancellationToken);
-            if (parsed.GetValue(watch)) snapshot = await WatchAsync(client, snapshot, isJson, cancellationToken);
+            if (parsed.GetValue(watch)) snapshot = await WatchAsync(client, snapshot, isJson, isWide, cancellationToken);
             else if (isJson) Console.Out.WriteLine(GatewayClient.ToJson(snapshot.Status));
-            else Console.Out.WriteLine(string.Join('\n', Draw(snapshot, height: null)));
+            else Console.Out.WriteLine(string.Join('\n', Draw(snapshot, isWide, height: null)));
             bool isHealthy = snapshot is { Error: null, Status.Verdict.Ok: true };
             return parsed.GetValue(exitCode) && !isHealthy ? ExitCode.Failed : ExitCode.Done;
         });
@@ -38,12 +40,12 @@ internal static class StatusCommand
 
     /// <summary>Refreshes the output until the user cancels, and returns the last snapshot.</summary>
     private static async Task<Snapshot> WatchAsync(
-        GatewayClient client, Snapshot snapshot, bool isJson, CancellationToken cancellationToken)
+        GatewayClient client, Snapshot snapshot, bool isJson, bool isWide, CancellationToken cancellationToken)
     {
         LiveScreen screen = new();
         while (true)
         {
-            if (!isJson) screen.Show(Draw(snapshot, LiveScreen.Height));
+            if (!isJson) screen.Show(Draw(snapshot, isWide, LiveScreen.Height));
             else if (snapshot.Error is { } error) Terminal.WriteError(error);
             else Console.Out.WriteLine(GatewayClient.ToJson(snapshot.Status));
             try
@@ -57,16 +59,21 @@ internal static class StatusCommand
             }
             catch (Exception e) when (e is HttpRequestException or TimeoutException or RemoteException { IsTransient: true })
             {
-                snapshot = snapshot with { Error = $"No update since {snapshot.TakenAt:HH:mm:ss}: {e.Message}" };
+                snapshot = snapshot with
+                {
+                    Nodes = [.. snapshot.Nodes.Select(static n => n with { Serving = ServingStatus.Unknown })],
+                    Error = $"No update since {snapshot.TakenAt:HH:mm:ss}: {e.Message}",
+                };
             }
         }
     }
 
-    private static string[] Draw(Snapshot snapshot, int? height)
+    private static string[] Draw(Snapshot snapshot, bool isWide, int? height)
     {
-        string[] footer = snapshot.Error is { } error ? ["", .. Terminal.Wrap(error, Terminal.Width ?? int.MaxValue)] : [];
+        StatusLayout layout = StatusLayout.OfConsole(isWide);
+        string[] footer = snapshot.Error is { } error ? ["", .. Terminal.Wrap(error, layout.Width ?? int.MaxValue)] : [];
         IReadOnlyList<string> lines = StatusView.Draw(
-            snapshot.Status, snapshot.Nodes, Terminal.Width, Terminal.HasColors, height - footer.Length, snapshot.Rollout);
+            snapshot.Status, snapshot.Nodes, layout with { Height = height - footer.Length }, snapshot.Rollout);
         return [.. lines, .. footer];
     }
 

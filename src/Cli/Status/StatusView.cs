@@ -11,10 +11,9 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Status;
 
-/// <summary>Renders a one-screen summary of a running service: nodes, chains, and finally the health status.</summary>
-/// <param name="width">Line width in characters; null for unlimited.</param>
+/// <summary>Renders a one-screen summary of a service: whether users are served, nodes, chains, and its health.</summary>
 /// <param name="isCompact">True to shorten each problem to one line.</param>
-internal sealed class StatusView(int? width, bool isColored, bool isCompact = false)
+internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
 {
     /// <summary>Suggest a retention policy if the disk will be full in fewer days than this.</summary>
     private const int LowDiskDays = 90;
@@ -24,22 +23,22 @@ internal sealed class StatusView(int? width, bool isColored, bool isCompact = fa
 
     private readonly List<string> _lines = [];
 
-    /// <param name="height">Maximum number of lines; null for unlimited.</param>
     /// <param name="rollout">The latest rolling restart; null if unknown.</param>
     public static IReadOnlyList<string> Draw(
-        StatusJson status, IReadOnlyList<NodeReport> nodes, int? width, bool isColored, int? height = null,
-        RollingRestartReport? rollout = null) => new StatusView(width, isColored).Render(status, nodes, height, rollout);
+        StatusJson status, IReadOnlyList<NodeReport> nodes, StatusLayout layout, RollingRestartReport? rollout = null) =>
+        new StatusView(layout).Render(status, nodes, rollout);
 
-    private string[] Render(StatusJson status, IReadOnlyList<NodeReport> nodes, int? height, RollingRestartReport? rollout)
+    private string[] Render(StatusJson status, IReadOnlyList<NodeReport> nodes, RollingRestartReport? rollout)
     {
         Incident[] problems = status.Verdict?.Troubles ?? [];
+        foreach ((string text, Tone tone) in ServingSummary.Describe(nodes, id => NameOfChain(id, status))) Add(text, tone);
         Add($"OpSync {status.Version}, up for {DisplayFormat.Duration(Math.Floor(status.UptimeSeconds))}", Tone.Quiet);
         AddRollout(rollout);
         ScreenSection title = EndSection();
 
         NodeReport[] sorted = [.. NodeColumns.Sort(nodes, problems).OrderBy(IsHealthy)];
         int healthy = sorted.Count(IsHealthy);
-        if (sorted.Length > 0) AddTable(sorted, NodeColumns.Of(sorted, ProblemOf, rollout));
+        if (sorted.Length > 0) AddTable(sorted, ColumnsOfNodes(sorted, status, ProblemOf, rollout));
         ScreenSection nodeTable = EndSection(
             folded => $"... {folded} more nodes, {(folded <= healthy ? "all" : $"{healthy} of them")} healthy");
         AddNotes(sorted, problems);
@@ -56,7 +55,7 @@ internal sealed class StatusView(int? width, bool isColored, bool isCompact = fa
         if (status.Verdict is { Ok: true } ok) Add(ok.DisplayText, ok.State == HealthState.Well ? Tone.Good : Tone.Busy);
 
         ScreenSection[] sections = [title, nodeTable, nodeNotes, chainTable, details, health, EndSection()];
-        if (height is { } available)
+        if (layout.Height is { } available)
         {
             // Fold the least important lines first. Failing nodes and problems each keep a share of the screen.
             (ScreenSection Section, int Kept)[] steps =
@@ -68,8 +67,7 @@ internal sealed class StatusView(int? width, bool isColored, bool isCompact = fa
                 section.Fold(sections.Sum(static s => s.Height) - available, kept);
         }
 
-        if (health.IsFolded && !isCompact)
-            return new StatusView(width, isColored, isCompact: true).Render(status, nodes, height, rollout);
+        if (health.IsFolded && !isCompact) return new StatusView(layout, isCompact: true).Render(status, nodes, rollout);
         return [.. sections.SelectMany(static s => s.Lines)];
 
         Incident? ProblemOf(NodeReport node) => Array.Find(problems, t => t.Node == node.Name);
@@ -117,26 +115,38 @@ internal sealed class StatusView(int? width, bool isColored, bool isCompact = fa
         ]);
     }
 
+    /// <summary>Returns the columns of <c>opsync nodes</c>, with the serving status and, if needed, the chain's name.</summary>
+    private List<TableColumn<NodeReport>> ColumnsOfNodes(
+        NodeReport[] nodes, StatusJson status, Func<NodeReport, Incident?> problemOf, RollingRestartReport? rollout)
+    {
+        const int afterState = 2;
+        List<TableColumn<NodeReport>> columns = [.. NodeColumns.Of(nodes, problemOf, rollout)];
+        columns.Insert(afterState, new("serves", n => ServingSummary.CellOf(n, nodes), 1));
+        if (status.Chains.Length > 1 && !layout.IsWide) columns.Add(new("chain", n => NameOfChain(n.ChainId, status), 4));
+        return columns;
+    }
+
     private static IReadOnlyList<TableColumn<ChainJson>> Columns(Func<ChainJson, Incident?> problemOf) =>
     [
         new("chain", static c => c.Name),
         new("state", c => StateOf(c, problemOf(c)), 1) { Tone = c => AnsiColors.ToneOf(problemOf(c), ToneOf(c)) },
         new("lag", static c => c.Lag is { } lag ? DisplayFormat.Duration(lag) : "-", 2),
         new("highest", static c => Height(c.Stored)),
-        new("missing", static c => c.From is null ? "-" : $"{c.Missing}", 3),
-        new("peers", PeersOf, 2),
-        new("open ranges", static c => $"{c.OpenRanges}", 5),
-        new("blocks", static c => $"{c.Blocks}", 6),
-        new("unsafe", static c => c.Unsafe is { } head ? head.Number.ToString(CultureInfo.InvariantCulture) : "-", 6),
-        new("safe", static c => Height(c.Safe), 4),
-        new("finalized", static c => Height(c.Finalized), 4),
-        new("id", static c => $"{c.ChainId}", 7),
+        new("safe", static c => Height(c.Safe), 3),
+        new("finalized", static c => Height(c.Finalized), 3),
+        new("peers", PeersOf, 4),
+        new("missing", static c => c.From is null ? "-" : $"{c.Missing}") { IsDetail = true },
+        new("open ranges", static c => $"{c.OpenRanges}") { IsDetail = true },
+        new("blocks", static c => $"{c.Blocks}") { IsDetail = true },
+        new("unsafe", static c => c.Unsafe?.Number.ToString(CultureInfo.InvariantCulture) ?? "-") { IsDetail = true },
+        new("id", static c => $"{c.ChainId}") { IsDetail = true },
     ];
 
     private void AddTable<T>(IReadOnlyList<T> rows, IReadOnlyList<TableColumn<T>> columns)
     {
+        TableColumn<T>[] shown = [.. columns.Where(c => layout.IsWide || !c.IsDetail)];
         _lines.Add("");
-        _lines.AddRange(TextTable.Format(rows, columns, width, isColored).Lines);
+        _lines.AddRange(TextTable.Format(rows, shown, layout.IsWide ? null : layout.Width, layout.IsColored).Lines);
     }
 
     /// <summary>Adds node notes that the health status does not cover, grouping identical ones.</summary>
@@ -185,17 +195,20 @@ internal sealed class StatusView(int? width, bool isColored, bool isCompact = fa
             string text = label + NameOf(group, status) + problem.Text;
             string advised = $"{text} {problem.Advice}".TrimEnd();
             string full = $"{advised} ({problem.Code}, for {since})";
-            Add(isCompact ? ToOneLine(text) : full, AnsiColors.ToneOf(problem.Level), indent: 2);
+            Add(isCompact ? ToOneLine(text, problem.Code) : full, AnsiColors.ToneOf(problem.Level), indent: 2);
         }
 
         if (isCompact) Add("Run 'opsync status' for details and advice.", Tone.Quiet, indent: 2);
     }
 
-    private string ToOneLine(string text)
+    /// <summary>Shortens a problem's text, so that it fits on one line with its incident code.</summary>
+    private string ToOneLine(string text, string code)
     {
         const int margin = 8;   // the hanging indent and the ellipsis
-        string[] lines = [.. Terminal.Wrap(Terminal.Clean(text), Math.Max(margin, (width ?? int.MaxValue) - margin))];
-        return lines.Length > 1 ? $"{lines[0]} ..." : text;
+        string suffix = $" ({code})";
+        int available = Math.Max(margin, (layout.Width ?? int.MaxValue) - margin - suffix.Length);
+        string[] lines = [.. Terminal.Wrap(Terminal.Clean(text), available)];
+        return (lines.Length > 1 ? $"{lines[0]} ..." : text) + suffix;
     }
 
     /// <summary>Returns the prefix that identifies the nodes or chain affected by a group of problems.</summary>
@@ -203,17 +216,22 @@ internal sealed class StatusView(int? width, bool isColored, bool isCompact = fa
     {
         if (Incidents.FormatNodes(group) is { } nodes) return $"{nodes}: ";
         if (group[0].ChainId is not { } id || status.Chains.Length <= 1) return "";
-        return $"{status.Chains.FirstOrDefault(c => c.ChainId == id)?.Name ?? $"chain {id}"}: ";
+        return $"{NameOfChain(id, status)}: ";
     }
+
+    /// <param name="id">0 for a node whose status is unavailable.</param>
+    private static string NameOfChain(ulong id, StatusJson status) =>
+        Array.Find(status.Chains, c => c.ChainId == id)?.Name ?? (id == 0 ? "unknown chain" : $"chain {id}");
 
     private void Add(string text, Tone tone = Tone.Plain, int indent = 0)
     {
         string margin = new(' ', indent);
         string next = margin + (indent > 0 ? "  " : "");
         text = Terminal.Clean(text);
-        IEnumerable<string> lines = width is { } available ? Terminal.Wrap(text, Math.Max(20, available - next.Length)) : [text];
+        IEnumerable<string> lines =
+            layout.Width is { } available ? Terminal.Wrap(text, Math.Max(20, available - next.Length)) : [text];
         foreach ((int i, string line) in lines.Index())
-            _lines.Add((i == 0 ? margin : next) + (isColored ? AnsiColors.Text(line, tone) : line));
+            _lines.Add((i == 0 ? margin : next) + (layout.IsColored ? AnsiColors.Text(line, tone) : line));
     }
 
     private static string Describe(StoreReport store)

@@ -81,7 +81,7 @@ public sealed class DiskFullTests
         using HttpResponseMessage reads = await service.Http.GetAsync("/readyz/reads", TestContext.Current.CancellationToken);
         Assert.Equal(System.Net.HttpStatusCode.OK, reads.StatusCode);
         string[] there = ["--gateway", service.Address];
-        string status = (await Opsync.RunAsync(["status", .. there])).ExpectExit(0).Output;
+        string status = (await Opsync.RunAsync(["status", "--wide", .. there])).ExpectExit(0).Output;
         Assert.Matches("The disk of .+ is full", status);
         (await Opsync.RunAsync(["blocks", "prune", .. there, "--below", $"{half}", "--force"])).ExpectExit(0);
         JsonNode done = await service.UntilAsync(upper, r => (string?)r["state"] != "running");

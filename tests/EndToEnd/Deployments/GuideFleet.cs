@@ -140,7 +140,7 @@ internal sealed class GuideFleet : IAsyncDisposable
 
     private async Task<(int ExitCode, string Output)> RunInTerminalAsync(string machine, string command)
     {
-        using Process process = Start(machine, "script", "-qec", $"stty cols 100; ({command}) </dev/null", "/dev/null");
+        using Process process = Start(machine, "script", "-qec", $"stty cols 80; ({command}) </dev/null", "/dev/null");
         string output = await process.StandardOutput.ReadToEndAsync(Token).WaitAsync(TestTime.Max, Token);
         await process.WaitForExitAsync(Token);
         output = _addresses.Aggregate(output, static (all, a) => all.Replace(a.Value, a.Key, StringComparison.Ordinal));

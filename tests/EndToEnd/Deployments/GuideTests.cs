@@ -68,7 +68,9 @@ public sealed partial class GuideTests(ITestOutputHelper output)
     [GeneratedRegex(@"^(?<machine>[\w-]+)\$ (?<command>.+)\n(?<output>(?:(?![\w-]+\$ ).*\n)*)", RegexOptions.Multiline)]
     private static partial Regex Step();
 
-    /// <summary>Matches what is the same in every run: node states, the verdict, incident codes and HTTP statuses.</summary>
-    [GeneratedRegex(@"^replica-\d +[a-z]+(?: [a-z]+)*|^(?:Healthy|Unhealthy)|\(node[A-Z]\w+|HTTP \d{3}", RegexOptions.Multiline)]
+    /// <summary>Matches what is the same in every run: node states, both verdicts, incident codes and HTTP statuses.</summary>
+    [GeneratedRegex(
+        @"^replica-\d +[a-z]+(?: [a-z]+)*|^Users are served by \d of \d|^(?:Healthy|Unhealthy)|\(node[A-Z]\w+|HTTP \d{3}",
+        RegexOptions.Multiline)]
     private static partial Regex Fact();
 }

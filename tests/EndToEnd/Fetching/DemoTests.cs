@@ -33,10 +33,11 @@ public sealed class DemoTests
                 Regex.Matches(output, @"^replica-(\d) +(at the tip|\w+)", RegexOptions.Multiline)
                     .Select(static m => $"{m.Groups[1]} {m.Groups[2]}")
                     .Chunk(3).SelectMany(static table => table.Order(StringComparer.Ordinal)));
+            Assert.Equal(3, output.Split('\n').Count(static l => l == "Users are served by 3 of 3 replicas."));
             Assert.EndsWith("\nHealthy.\n", output, StringComparison.Ordinal);
 
-            // The last columns of the chain's row are the unsafe, safe and finalized heads, and the chain ID.
-            MatchCollection heads = Regex.Matches(output, @"^demo .* (\d+) +(\d+) +(\d+) +\d+$", RegexOptions.Multiline);
+            // The last columns of the chain's row are the highest, safe and finalized blocks, and the peers.
+            MatchCollection heads = Regex.Matches(output, @"^demo .* (\d+) +(\d+) +(\d+) +\d+ of \d", RegexOptions.Multiline);
             Assert.All([1, 2, 3], i => Assert.True(int.Parse(heads[2].Groups[i].Value) > int.Parse(heads[0].Groups[i].Value)));
             JsonArray nodes = (await Opsync.RunAsync("status", "--gateway", line, "--json"))
                 .ExpectExit(0).Json["nodes"]!.AsArray();

@@ -22,7 +22,7 @@ public sealed class StateServiceTests
         await DevnetStore.MakeAsync(Path.Combine(temp["data"], $"{DevnetBlocks.ChainId}"));
         await using Service service = await Service.StartAsync("--rollup", DevnetBlocks.Rollup, "--data-dir", temp["data"]);
         string[] where = ["--gateway", service.Address];
-        Assert.DoesNotContain("the state of block", (await Opsync.RunAsync(["status", .. where])).ExpectExit(0).Output);
+        Assert.DoesNotContain("the state of block", (await Opsync.RunAsync(["status", "--wide", .. where])).ExpectExit(0).Output);
 
         Opsync.Result fetch = await Opsync.RunAsync(
             ["state", "fetch", "--block", DevnetBlocks.Anchor, "--timeout", "0.5", .. where]);
@@ -30,7 +30,7 @@ public sealed class StateServiceTests
         string expected = $"0.0 % of the state of block {DevnetBlocks.Last}, 0 nodes/s";
         Assert.Contains(expected, fetch.Output);
         string status = await TestTime.UntilAsync(
-            async () => (await Opsync.RunAsync(["status", .. where])).ExpectExit(0).Output,
+            async () => (await Opsync.RunAsync(["status", "--wide", .. where])).ExpectExit(0).Output,
             static s => s.Contains("No source", StringComparison.Ordinal));
         Assert.Contains($"{expected}: No source of the state is known.", status);
     }

@@ -1,0 +1,63 @@
+using OpSync.Cli.Output;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+
+namespace OpSync.Cli.Status;
+
+/// <summary>Describes whether users are served, from the serving status of each chain's replicas.</summary>
+internal static class ServingSummary
+{
+    /// <summary>The result for one chain, from worst to best.</summary>
+    private enum Outcome
+    {
+        NotServed,
+        Unknown,
+        Served,
+    }
+
+    /// <summary>Returns one sentence per outcome, worst first. It names its chains unless all have that outcome.</summary>
+    public static IEnumerable<(string Text, Tone Tone)> Describe(IReadOnlyList<NodeReport> nodes, Func<ulong, string> nameOf)
+    {
+        IGrouping<Outcome, IGrouping<ulong, NodeReport>>[] groups =
+            [.. nodes.Where(n => n.IsReplicaIn(nodes)).GroupBy(static n => n.ChainId).GroupBy(OutcomeOf)];
+        if (groups.Length == 0) yield return ("No replicas are configured.", Tone.Plain);
+        foreach (IGrouping<Outcome, IGrouping<ulong, NodeReport>> chains in groups.OrderBy(static g => g.Key))
+        {
+            (string text, Tone tone) = DescribeOutcome(chains.Key, [.. chains.SelectMany(static replicas => replicas)]);
+            string prefix = groups.Length > 1 ? $"{Incidents.FormatNames(chains.Select(c => nameOf(c.Key)))}: " : "";
+            yield return (prefix + text, tone);
+        }
+    }
+
+    /// <summary>Returns whether a node serves users, or a dash if it is not a replica.</summary>
+    public static string CellOf(NodeReport node, IReadOnlyList<NodeReport> nodes)
+    {
+        if (!node.IsReplicaIn(nodes)) return "-";
+        if (IsUnknown(node)) return "unknown";
+        return Serves(node) ? "yes" : "no";
+    }
+
+    private static (string Text, Tone Tone) DescribeOutcome(Outcome outcome, NodeReport[] replicas)
+    {
+        int serving = replicas.Count(Serves);
+        int unknown = replicas.Count(IsUnknown);
+        string total = Plural.Of(replicas.Length, "replica");
+        string others = unknown > 0 ? $" The status of {Plural.Of(unknown, "replica")} is unknown." : "";
+        return outcome switch
+        {
+            Outcome.NotServed => ($"Users may get old blocks or errors: 0 of {total} can serve.", Tone.Bad),
+            Outcome.Unknown => ($"Unknown whether users are served: no status of {unknown} of {total}.", Tone.Warn),
+            _ => ($"Users are served by {serving} of {total}.{others}", serving == replicas.Length ? Tone.Good : Tone.Warn),
+        };
+    }
+
+    private static Outcome OutcomeOf(IGrouping<ulong, NodeReport> replicas)
+    {
+        if (replicas.Any(Serves)) return Outcome.Served;
+        return replicas.Any(IsUnknown) ? Outcome.Unknown : Outcome.NotServed;
+    }
+
+    private static bool Serves(NodeReport node) => node.Serving == ServingStatus.Serving;
+
+    private static bool IsUnknown(NodeReport node) => node.Serving is null or ServingStatus.Unknown;
+}
