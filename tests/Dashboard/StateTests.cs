@@ -44,7 +44,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         using TempDirectory temp = new();
         Opsync.Result made = (await Opsync.RunAsync("token", "new")).ExpectExit(0);
         string token = made.Output.Trim();
-        JsonNode entry = JsonNode.Parse(made.Error[made.Error.IndexOf('{', StringComparison.Ordinal)..])!;
+        JsonNode entry = JsonNode.Parse(made.Error[made.Error.LastIndexOf('{')..])!;
         await using Service service = await demo.StartServiceAsync(temp["data"], arguments:
             [
                 "--set", $"http.tokens[0].name={entry["name"]}", "--set", $"http.tokens[0].hash={entry["hash"]}",

@@ -26,7 +26,7 @@ internal static class TokenCommand
         scopes.CompletionSources.Add(All);
         Option<bool> json = new("--json") { Description = "Print one JSON object with name, token, hash and scopes" };
         Command create =
-            new("new", "Generate a token. It is printed once; the configuration needs only its hash.") { name, scopes, json };
+            new("new", "Generate a token, and print it once with its entry for http.tokens.") { name, scopes, json };
         create.SetAction(parsed =>
         {
             string[] given = [.. ValueParser.Items(parsed.GetValue(scopes)).Distinct()];
@@ -48,13 +48,18 @@ internal static class TokenCommand
             }
 
             string granted = string.Join(", ", given.Select(s => $"\"{s}\""));
+            JsonEncodedText tokenName = JsonEncodedText.Encode(parsed.GetValue(name)!);
             Console.Out.WriteLine(token);
             Terminal.WriteError(
-                "The token is on stdout and is not stored anywhere. Add this to http.tokens of the configuration:");
-            Console.Error.WriteLine(
-                $"{{ \"name\": \"{JsonEncodedText.Encode(parsed.GetValue(name)!)}\", \"hash\": "
-                + $"\"{hashText}\", \"scopes\": [{granted}] }}");
+                "The token is on stdout and is not stored anywhere. Save it in a file beside the configuration, "
+                + "and add this to http.tokens, with that file's name:");
+            WriteEntry("tokenFile", $"{tokenName}.token");
+            Terminal.WriteError("If the token itself must not be on the server, add this instead:");
+            WriteEntry("hash", hashText);
             return ExitCode.Done;
+
+            void WriteEntry(string key, string value) =>
+                Console.Error.WriteLine($"{{ \"name\": \"{tokenName}\", \"{key}\": \"{value}\", \"scopes\": [{granted}] }}");
         });
         return new Command("token", "Access tokens of the gateway.") { create };
     }
