@@ -111,6 +111,21 @@ internal static partial class SourceRules
     /// <summary>Returns whether a file is named like an interface.</summary>
     private static bool IsPort(string name) => name is ['I', >= 'A' and <= 'Z', ..];
 
+    /// <summary>Finds forkchoice updates that bypass the check of their invariants.</summary>
+    public static IEnumerable<string> UncheckedForkchoiceUpdates(SourceFile file) =>
+        from creation in file.Nodes<ObjectCreationExpressionSyntax>()
+        where creation.Type.GetLastToken().Text == "UpdateForkchoice" && file.Parts[^1] != "ForkchoiceGate.cs"
+        select $"{file.At(creation)} builds a forkchoice update. Propose it to ForkchoiceGate instead.";
+
+    /// <summary>Finds expressions such as <c>!(a?.Number &lt;= b)</c>, which hide that they are true for null.</summary>
+    public static IEnumerable<string> NegatedNullableComparisons(SourceFile file) =>
+        from negation in file.Nodes<PrefixUnaryExpressionSyntax>()
+        where negation.IsKind(SyntaxKind.LogicalNotExpression)
+            && negation.Operand is ParenthesizedExpressionSyntax { Expression: BinaryExpressionSyntax comparison }
+            && comparison.OperatorToken.Text is "<" or "<=" or ">" or ">="
+            && (comparison.Left is ConditionalAccessExpressionSyntax || comparison.Right is ConditionalAccessExpressionSyntax)
+        select $"{file.At(negation)} negates a comparison with a nullable value. State the null case.";
+
     public static IEnumerable<string> LineEnds(SourceFile file)
     {
         if (file.Text.Contains('\r', StringComparison.Ordinal))

@@ -42,6 +42,27 @@ public class SourceRulesTests
         Holds(SourceRules.Impurities, SourceTree.CSharp("src/Sync"));
 
     [Fact]
+    public void Only_the_gate_builds_forkchoice_updates() =>
+        Holds(SourceRules.UncheckedForkchoiceUpdates, SourceTree.CSharp("src"));
+
+    [Theory]
+    [InlineData("src/Sync/A.cs", true)]
+    [InlineData("src/Sync/ForkchoiceGate.cs", false)]
+    public void Forkchoice_update_outside_the_gate_is_detected(string path, bool found) =>
+        Finds(SourceRules.UncheckedForkchoiceUpdates, path, "var a = new NodeStep.UpdateForkchoice(b, null, null);", found);
+
+    [Fact]
+    public void Sources_negate_no_nullable_comparison() =>
+        Holds(SourceRules.NegatedNullableComparisons, SourceTree.CSharp("src"));
+
+    [Theory]
+    [InlineData("var a = !(b?.Number <= c);", true)]
+    [InlineData("var a = !(c > b?.Number);", true)]
+    [InlineData("var a = b is null || b.Number > c;", false)]
+    public void Negated_nullable_comparison_is_detected(string text, bool found) =>
+        Finds(SourceRules.NegatedNullableComparisons, "src/X/A.cs", text, found);
+
+    [Fact]
     public void Lines_end_in_line_feeds() => Holds(SourceRules.LineEnds, SourceTree.All);
 
     [Fact]
