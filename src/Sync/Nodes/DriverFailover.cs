@@ -313,8 +313,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
 
     private static OtherDriver InitialOtherDriver(EngineDriverOptions options)
     {
-        if (options.IsAlone) return OtherDriver.Absent;
-        return options.OpenFailover is not null || options.WasStandby ? OtherDriver.Seen : OtherDriver.Unknown;
+        // A client that once had no other driver can have got one while it was observed.
+        if (options.OpenFailover is not null || options.WasStandby) return OtherDriver.Seen;
+        return options.IsAlone ? OtherDriver.Absent : OtherDriver.Unknown;
     }
 
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;

@@ -54,10 +54,13 @@ public sealed class DriverTests
     }
 
     /// <summary>The other driver is always slower than OpSync and changes no tag, so only a routine probe finds it.</summary>
-    [Fact]
-    public void Slower_driver_that_returns_after_a_failover_is_detected_by_the_ten_minute_probe()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]   // the client had no other driver, and got one while it was observed
+    public void Slower_driver_that_returns_after_a_failover_is_detected_by_the_ten_minute_probe(bool wasAlone)
     {
-        EngineWorld world = Start();
+        EngineWorld world = new(new EngineDriverOptions { WasStandby = wasAlone }, ClientKind.Reth, wasAlone) { Top = 300 };
+        Drive(world, 300);
         for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
         Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top);
         world.RunFor(TimeSpan.FromMinutes(10));
