@@ -29,7 +29,7 @@ internal sealed class ClientHeads
     private BlockId? _seen;
     private BlockId? _acceptedHead;
     private BlockId? _deadSafe;
-    private int _unmoved;
+    private int _unmoved;   // consecutive accepted updates after which the head had not moved
 
     /// <summary>The client's heads; null if unknown.</summary>
     public NodeHeads? Known { get; private set; }
@@ -66,7 +66,7 @@ internal sealed class ClientHeads
     /// <summary>True if the client has accepted a forkchoice update since the last reset.</summary>
     public bool HasAccepted => _acceptedHead is not null;
 
-    /// <summary>Records the result of a poll.</summary>
+    /// <summary>Records a poll. If the head is not the expected one, the last accepted update no longer counts.</summary>
     /// <param name="blocks">The blocks delivered so far; null if delivery has not started.</param>
     public HeadsComparison OnHeads(NodeStepResult.HeadsReported polled, PayloadDeliveryCursor? blocks)
     {
@@ -93,7 +93,8 @@ internal sealed class ClientHeads
         }
 
         bool isNew = _acceptedHead?.Number > heads.Unsafe.Number || relation != HeadRelation.Canonical;
-        if (_acceptedHead is { } valid) _unmoved = isNew && valid != heads.Unsafe && heads.Unsafe == before ? _unmoved + 1 : 0;
+        bool hasIgnoredUpdate = isNew && _acceptedHead != heads.Unsafe && heads.Unsafe == before;
+        if (HasAccepted) _unmoved = hasIgnoredUpdate ? _unmoved + 1 : 0;
         Reset();
         Known = heads;
         if (_unmoved < 2) return HeadsComparison.Changed;

@@ -137,7 +137,7 @@ public sealed class EngineDriver : NodeDriver
 
         const string Text = "OpSync withheld an inconsistent forkchoice update, and locates the client again. See its log.";
         EndElSync();
-        Restart(new RetryStatus(NodeState.Waiting, Text, RetryStatus.UsualDelay), now);
+        StartOver(new RetryStatus(NodeState.Waiting, Text, RetryStatus.UsualDelay), now);
         return new NodeStep.Wait(RetryStatus.UsualDelay, WakesOnUpdate: false);
     }
 
@@ -184,7 +184,7 @@ public sealed class EngineDriver : NodeDriver
         BlockId delivered = state.Blocks.Delivered;
         bool isOnTipPath = _tip.IsOnTipPath(state);
         bool hasChainReorged = !isOnTipPath && delivered.Number >= target.Top.Number && delivered != target.Top;
-        if (hasChainReorged) Reset();
+        if (hasChainReorged) ForgetHeads();
         if (hasChainReorged || _polls.IsDue(state, now)) return new NodeStep.GetHeads();
 
         ulong newest = _tip.Newest(target.Top).Number;
@@ -206,7 +206,7 @@ public sealed class EngineDriver : NodeDriver
             return _polls.PollEvery(ElSyncTracker.PollInterval, wakesOnUpdate: false, now);
         }
 
-        if (tracker.IsTesting) _elSync.OnStalled(now);
+        if (tracker.IsTesting) _elSync.OnStalled(now);   // only a stalled client is tested
         return step;
     }
 
@@ -352,7 +352,7 @@ public sealed class EngineDriver : NodeDriver
         // The head with which the client was tested is not stored, so it needs a backfill.
         if (_state is DriverState.ElSync { Tracker.IsTesting: true }) EndElSync();
         else ForgetSyncTarget();
-        Restart(RetryStatus.ForChain(Status.State, Status.Text, RetryStatus.ShortDelay), now);
+        StartOver(RetryStatus.ForChain(Status.State, Status.Text, RetryStatus.ShortDelay), now);
     }
 
     private void OnStoreFault(string text, Instant now)
@@ -366,7 +366,7 @@ public sealed class EngineDriver : NodeDriver
         }
 
         ForgetSyncTarget();
-        Restart(RetryStatus.ForChain(NodeState.Waiting, text, RetryStatus.UsualDelay), now);
+        StartOver(RetryStatus.ForChain(NodeState.Waiting, text, RetryStatus.UsualDelay), now);
     }
 
     /// <summary>Advances the search. At its end, starts delivery at the common ancestor, or reports why it cannot.</summary>
@@ -381,7 +381,7 @@ public sealed class EngineDriver : NodeDriver
             : null;
         if (_locator.FindObstacle(search, _target, Status) is { } obstacle)
         {
-            Restart(obstacle, now);
+            StartOver(obstacle, now);
             return;
         }
 
@@ -430,7 +430,7 @@ public sealed class EngineDriver : NodeDriver
         else if (pushed.End == PushStopReason.Detached)
         {
             EndElSync();   // its head was reorged out
-            Reset();
+            ForgetHeads();
         }
     }
 
@@ -445,7 +445,7 @@ public sealed class EngineDriver : NodeDriver
             case NodeStepResult.BlockUnavailable unavailable: OnRejectionRechecked(unavailable.Ours); break;
             case NodeStepResult.BackfillRequested backfill:
                 if (Refused is null) _elSync.OnBackfillNeeded();
-                Restart(RetryStatus.ForChain(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
+                StartOver(RetryStatus.ForChain(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
                 break;
         }
     }
@@ -475,7 +475,7 @@ public sealed class EngineDriver : NodeDriver
         }
 
         string text = $"The client's block {blocks.Delivered.Number} is not on the stored branch.";
-        Restart(_detached.Count > 1 ? new RetryStatus(NodeState.Waiting, text) : null, now);
+        StartOver(_detached.Count > 1 ? new RetryStatus(NodeState.Waiting, text) : null, now);
     }
 
     /// <summary>Handles a payload response other than VALID.</summary>
@@ -487,7 +487,7 @@ public sealed class EngineDriver : NodeDriver
         }
         else if (TryDeferToElSync(now))
         {
-            Reset();
+            ForgetHeads();   // EL sync, or the wait for it, begins with a poll
         }
         else if (_recovery.TryForkchoiceFirst(blocks))
         {
@@ -498,7 +498,7 @@ public sealed class EngineDriver : NodeDriver
         {
             string status = response.Status.ToString().ToUpperInvariant();
             string problem = $"The client returns {status} for block {at?.Number} although it has the parent.";
-            Restart(_recovery.Escalate(problem, blocks, _heads.Traits, now), now);
+            StartOver(_recovery.Escalate(problem, blocks, _heads.Traits, now), now);
         }
     }
 
@@ -515,12 +515,12 @@ public sealed class EngineDriver : NodeDriver
         }
         else if (TryDeferToElSync(now))
         {
-            Reset();
+            ForgetHeads();   // EL sync, or the wait for it, begins with a poll
         }
         else
         {
             string problem = $"The client no longer has block {blocks.Delivered.Number}, which it had accepted.";
-            Restart(_recovery.Escalate(problem, blocks, _heads.Traits, now), now);
+            StartOver(_recovery.Escalate(problem, blocks, _heads.Traits, now), now);
         }
     }
 
@@ -578,7 +578,7 @@ public sealed class EngineDriver : NodeDriver
         if (canonical is not null && canonical != Refused) Refused = null;
     }
 
-    /// <summary>Handles an error or an INVALID response. A client that restarts shows as an error: it is unreachable.</summary>
+    /// <summary>Handles a failed call or an INVALID response.</summary>
     private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
     {
         if (ExplainDatabaseFault(response, at) is { } cause)
@@ -586,7 +586,7 @@ public sealed class EngineDriver : NodeDriver
             if (at == Refused) Refused = null;
             _elSync.OnRejected(now + RetryStatus.RepairDelay);
             EndElSync();
-            Restart(new RetryStatus(NodeState.Stopped, cause, RetryStatus.RepairDelay), now);
+            StartOver(new RetryStatus(NodeState.Stopped, cause, RetryStatus.RepairDelay), now);
         }
         else if (response.Status == NodeStatusCode.Invalid && at is { } rejected)
         {
@@ -595,13 +595,14 @@ public sealed class EngineDriver : NodeDriver
         else if (response.Status == NodeStatusCode.TooDeep && Blocks?.CommonAncestor is { } ancestor)
         {
             const string Problem = "The client refuses the reorg because it is too deep.";
-            Restart(_recovery.AwaitRewind(ancestor.Block.Number, Problem, _heads.Traits, now), now);
+            StartOver(_recovery.AwaitRewind(ancestor.Block.Number, Problem, _heads.Traits, now), now);
         }
         else
         {
             ForgetSyncTarget();
             (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.Engine, response, at);
-            Restart(new RetryStatus(state, text, response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null), now);
+            TimeSpan? delay = response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null;
+            StartOver(new RetryStatus(state, text, delay), now);
         }
     }
 
@@ -629,7 +630,7 @@ public sealed class EngineDriver : NodeDriver
         }
 
         EndElSync();
-        Reset();
+        ForgetHeads();
     }
 
     /// <summary>After a failure, a client in EL sync gets a new target, and its stall timer starts again.</summary>
@@ -639,15 +640,15 @@ public sealed class EngineDriver : NodeDriver
         if (_state is DriverState.ElSync elSync) elSync.Tracker.OnFailed();
     }
 
-    /// <summary>Like <see cref="Reset"/>, and delays the poll if there is a retry status.</summary>
-    private void Restart(RetryStatus? retry, Instant now)
+    /// <summary>Like <see cref="ForgetHeads"/>, and delays the poll if there is a retry status.</summary>
+    private void StartOver(RetryStatus? retry, Instant now)
     {
-        Reset();
+        ForgetHeads();
         if (retry is not null) BackOff(retry.State, retry.Text, now, retry.Delay, retry.YieldsToTip && _tip.IsEnabled);
     }
 
     /// <summary>Forgets the client's heads and position, so that the next step is a poll.</summary>
-    private void Reset()
+    private void ForgetHeads()
     {
         _heads.Reset();
         ForgetPosition();

@@ -16,7 +16,7 @@ public abstract record NodeStep
     /// <summary>Poll the node's heads.</summary>
     public sealed record GetHeads : NodeStep;
 
-    /// <summary>Determine which heads L1 supports. Runs at startup and after a reset.</summary>
+    /// <summary>Determine which heads L1 supports. A driver does this until it has one result.</summary>
     /// <param name="Heads">The node's current heads.</param>
     public sealed record FindHeads(NodeHeads Heads) : NodeStep;
 
