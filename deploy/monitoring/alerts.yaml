@@ -450,7 +450,7 @@ groups:
           description: "Check the other instance and the network. The instances resynchronize when they reconnect."
           runbook_url: docs/runbooks/opsync-down.md
       - alert: OpSyncPairMismatch
-        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="pairMismatch"}[1m]))
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="pairMismatch",severity!="notice"}[1m]))
         labels: { code: pairMismatch }
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The instances of the HA pair have different nodes or chain settings."

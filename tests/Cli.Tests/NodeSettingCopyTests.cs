@@ -22,7 +22,7 @@ public sealed class NodeSettingCopyTests
     private static readonly string[] NonSettings =
     [
         nameof(NodeSetup.IsConfigured), nameof(NodeSetup.SetupProblem), nameof(NodeSetup.Expected),
-        nameof(NodeSetup.HasStartupGrace), nameof(NodeSetup.TakesNoTraffic),
+        nameof(NodeSetup.HasStartupGrace), nameof(NodeSetup.TakesNoTraffic), nameof(NodeSetup.IsReplicated),
     ];
 
     public static TheoryData<string> Settings =>

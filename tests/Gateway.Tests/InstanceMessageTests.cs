@@ -23,6 +23,19 @@ public sealed class InstanceMessageTests
         Task PostAsync(string body, HttpStatusCode expected) => gateway.PostAsync("/v1/fleet/pair", body, expected);
     }
 
+    [Fact]
+    public async Task HA_pair_message_of_a_later_version_may_have_unknown_members()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        const string message = """
+            { "later": 1, "run": "x", "told": [], "verdict": "", "turn": { "later": 1, "out": [], "alone": [] },
+              "decisions": [ { "later": 1, "key": "node/a", "value": "v", "own": 1, "others": 0,
+                               "setup": { "later": 1, "chainId": 10, "kind": 0, "url": "http://a/" } } ] }
+            """;
+
+        await gateway.PostAsync("/v1/fleet/pair", message, HttpStatusCode.Conflict);   // valid, but there is no pair
+    }
+
     [Theory]
     [InlineData("well", "Any future wording.", HealthState.Well, "Healthy.")]
     [InlineData("catchingUp", "Catching up: 9 blocks.", HealthState.CatchingUp, "Catching up: 9 blocks.")]

@@ -64,6 +64,18 @@ public sealed class NodeDriverTests
     }
 
     [Fact]
+    public async Task Delete_completes_an_interrupted_removal()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.World.Grains.GetNodeRegistry().Add("n");
+
+        await gateway.SendAsync(HttpMethod.Delete, "/v1/nodes/n", null, HttpStatusCode.NoContent);
+
+        Assert.Empty(await gateway.World.Grains.GetNodeRegistry().List());
+        await gateway.SendAsync(HttpMethod.Delete, "/v1/nodes/n", null, HttpStatusCode.NotFound);
+    }
+
+    [Fact]
     public async Task Driver_of_a_posted_node_is_stored_if_valid_and_rejected_otherwise()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();

@@ -305,16 +305,15 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         if (node is not { IsConfigured: true }) return false;
         if ((edit.Engine ?? edit.OpNode) is { } url && AddressOf(url) != node.Address) return false;
         if (edit.SyncMode is not null && edit.SyncMode != SyncModeText.Format(node.SyncMode)) return false;
-        if (edit.Head is not null && NodeEditJson.NormalizeHead(edit.Head) != node.KeptAt) return false;
+        if (edit.Head is not null && NodeSpec.NormalizeHead(edit.Head) != node.KeptAt) return false;
         if (await GetSettingsAsync(node.Name, cancellationToken) is not { } settings) return true;
         if (edit.Driver is not null && EffectiveDriver(edit.Driver) != settings.Driver) return false;
         if (edit.Rpc is not null && (edit.Rpc.Length > 0) != settings.HasRpc) return false;
         return edit.SkipSyncStartCheck is null || edit.SkipSyncStartCheck == settings.SkipSyncStartCheck;
     }
 
-    private string? EffectiveDriver(string driver) => _values.Get(Settings.Observe) && !NodeSetup.IsReadOnlyDriver(driver)
-        ? NodeSetup.Observe
-        : NodeEditJson.NormalizeDriver(driver);
+    private string? EffectiveDriver(string driver) =>
+        new NodeSpec { Driver = driver, IsServiceObserving = _values.Get(Settings.Observe) }.EffectiveDriver;
 
     private static string AddressOf(string? text) => Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
         ? url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped)

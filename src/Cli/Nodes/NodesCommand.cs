@@ -128,7 +128,7 @@ internal static class NodesCommand
         if (names is null) return;
         Terminal.WriteError(
             $"Warning: the pause of {names} is unconfirmed, so the other instance of the HA pair may still send blocks. "
-                + "Repair or stop that instance before you begin maintenance.");
+                + "Start or repair that instance before you begin maintenance, or keep it stopped until you have finished.");
     }
 
     private static Command Show(RemoteOptions remote, RemoteCommands<NodeReport> nodes)

@@ -322,7 +322,7 @@ public static class Conditions
     public static readonly Condition PairMismatch = Add(new(
         "pairMismatch", Warning, "The instances of the HA pair have different nodes or chain settings.",
         "Make the same change on both instances. Configuration files are not replicated.")
-    { IsShared = true });
+    { IsShared = true, NoticeWhen = "only the addresses of nodes differ" });
 
     /// <summary>All conditions, in the order of this file.</summary>
     public static IReadOnlyList<Condition> All => ByCode.Values;

@@ -124,6 +124,9 @@ public sealed record NodeReport
     /// <summary>The node's resolved IP address and port; null if unknown. Two names may resolve to the same node.</summary>
     [Id(17), JsonIgnore] public string? Server { get; init; }
 
+    /// <summary>Opaque keys of the node's ports, which two nodes of one client share. Null from 0.4.0 or older.</summary>
+    [Id(160), JsonIgnore] public string[]? EndpointKeys { get; init; }
+
     /// <summary>Client implementation and version; null if not reported.</summary>
     [Id(18), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Version { get; init; }
 

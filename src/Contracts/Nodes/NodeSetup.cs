@@ -5,6 +5,7 @@ namespace OpSync.Contracts.Nodes;
 
 /// <summary>A node's address and driver settings.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.node-setup")]
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
 public sealed record NodeSetup
 {
     /// <summary>Value of the <c>driver</c> setting for an op-supernode.</summary>
@@ -69,6 +70,9 @@ public sealed record NodeSetup
     /// <summary>True if the node takes no user traffic, so that it never counts as a replica.</summary>
     /// <remarks>Only a file sets it. It is not sent to the HA pair, whose other instance may reject an unknown member.</remarks>
     [Id(140), JsonIgnore] public bool TakesNoTraffic { get; init; }
+
+    /// <summary>True if this change comes from the other instance of the HA pair. Not stored.</summary>
+    [Id(160), JsonIgnore] public bool IsReplicated { get; init; }
 
     /// <summary>The <c>driver</c> setting; null for standby and failover.</summary>
     /// <remarks>

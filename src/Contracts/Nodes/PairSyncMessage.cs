@@ -4,8 +4,12 @@ using System.Text.Json.Serialization;
 namespace OpSync.Contracts.Nodes;
 
 /// <summary>A sync message between the two instances of an HA pair.</summary>
-/// <remarks>Sent between grains and serialized to JSON unchanged.</remarks>
+/// <remarks>
+/// Sent between grains and serialized to JSON unchanged. Unknown members are skipped. Versions up to 0.4.0 reject them in a
+/// request, so a request cannot get new members while those versions can be the other instance.
+/// </remarks>
 [GenerateSerializer, Immutable, Alias("opsync.pair-news")]
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
 public sealed record PairSyncMessage
 {
     /// <summary>Maximum number of decisions per message.</summary>
@@ -42,6 +46,7 @@ public sealed record PairSyncMessage
 
 /// <summary>Nodes for which an operator has ended one version of the fleet-wide pause.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.pause-exemptions")]
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
 public sealed record PauseExemptions
 {
     /// <summary>The sender's change counter in the version vector of the fleet-wide pause.</summary>
@@ -58,6 +63,7 @@ public sealed record PauseExemptions
 /// An operator decision sent to the other instance. Times are relative, in seconds, because the clocks may differ.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("opsync.pair-entry")]
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
 public sealed record PairEntry
 {
     /// <summary>Identifies the subject of the decision.</summary>
@@ -84,6 +90,7 @@ public sealed record PairEntry
 
 /// <summary>Nodes that the other instance of the HA pair is restarting.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.turn-elsewhere")]
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
 public sealed record RemoteRestarts
 {
     /// <summary>Nodes that are out of service for a rolling restart.</summary>
@@ -133,38 +140,6 @@ public sealed record PairReport
 
     /// <summary>Descriptions of the chain settings that differ between the instances; null if unknown.</summary>
     [Id(111), JsonIgnore] public string[]? ChainDifferences { get; init; }
-}
-
-/// <summary>Operator decisions for a node.</summary>
-[GenerateSerializer, Immutable, Alias("opsync.node-orders")]
-public sealed record NodeOverrides
-{
-    /// <summary>The node's address and driver settings.</summary>
-    [Id(0)] public required NodeSetup Setup { get; init; }
-
-    /// <summary>True if the node is paused individually, not just by the fleet-wide pause.</summary>
-    [Id(1)] public bool IsPaused { get; init; }
-
-    /// <summary>When the node was last paused or resumed.</summary>
-    [Id(2)] public DateTimeOffset At { get; init; }
-
-    /// <summary>Remaining duration of the pause; null for indefinite.</summary>
-    [Id(3)] public TimeSpan? Left { get; init; }
-
-    /// <summary>Reason for the pause; may be empty.</summary>
-    [Id(4)] public string Why { get; init; } = "";
-
-    /// <summary>True if the node was resumed explicitly, rather than by the expiry of a pause.</summary>
-    [Id(5)] public bool IsResumed { get; init; }
-
-    /// <summary>
-    /// True if a command added the node before the configuration defined it. Stays true after its entry is deleted, until a
-    /// command changes the node.
-    /// </summary>
-    [Id(6)] public bool WasAddedByCommand { get; init; }
-
-    /// <summary>When an operator ended a fleet-wide pause for this node alone; null if a new one has begun since.</summary>
-    [Id(7)] public DateTimeOffset? ExemptSince { get; init; }
 }
 
 /// <summary>A fleet-wide pause.</summary>

@@ -17,9 +17,6 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>Nodes that are kept at the tip.</summary>
 internal static class NodeEndpoints
 {
-    /// <summary>Maximum attempts of a PATCH request. An attempt fails only if another change to the node succeeded.</summary>
-    private const int EditAttemptsMax = 16;
-
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder group = routes.MapGroup("/nodes").WithTags("nodes");
@@ -76,32 +73,54 @@ internal static class NodeEndpoints
     private static async Task<IResult> AddAsync(NodePostJson body, GatewayChains chains, IGrainFactory grains)
     {
         if (Validate(body, chains) is { } error) return error;
-        if (await FindAsync(body.Name, grains) is { IsConfigured: true }) return Configured();
-        if (!await grains.GetNodeRegistry().Add(body.Name))
-            return Problem.Conflict("too-many", $"The limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
-        return TypedResults.Created($"/v1/nodes/{body.Name}", await grains.GetNode(body.Name).Configure(ToSetup(body, chains)));
+        return await ChangeAsync(
+            body.Name, new NodeCatalog(grains).PutAsync(body.Name, NodeOrigin.Command, ToSetup(body, chains)),
+            change => TypedResults.Created($"/v1/nodes/{body.Name}", change.Report));
     }
 
     private static async Task<IResult> EditAsync(string node, NodeEditJson body, GatewayChains chains, IGrainFactory grains)
     {
-        for (int attempt = 0; attempt < EditAttemptsMax; attempt++)
-        {
-            if (await FindSetupAsync(node, grains) is not { } previous) return NoNode(node);
-            if (previous.IsConfigured) return Configured();
-            NodePostJson merged = body.ApplyTo(ToPost(node, previous));
-            if (Validate(merged, chains) is { } error) return error;
-            try
-            {
-                NodeSetup setup = ToSetup(merged, chains) with { Expected = previous };
-                return TypedResults.Ok(await grains.GetNode(node).Configure(setup));
-            }
-            catch (DBConcurrencyException)
-            {
-                // Merge again, with the settings that the other request stored.
-            }
-        }
+        NodeCatalog catalog = new(grains);
+        if (!await catalog.IsRegisteredAsync(node)) return NoNode(node);
+        IResult? error = null;
+        IResult result = await ChangeAsync(
+            node, catalog.PutAsync(node, NodeOrigin.Command, Merge), static change => TypedResults.Ok(change.Report));
+        return error ?? result;
 
-        return Problem.Conflict("node-busy", "Failed to change the node, because other requests keep changing it. Retry later.");
+        NodeSetup? Merge(NodeSetup? previous)
+        {
+            if (previous is null) return null;
+            NodePostJson merged = body.ApplyTo(ToPost(node, previous));
+            error = Validate(merged, chains);
+            return error is null ? ToSetup(merged, chains) : null;
+        }
+    }
+
+    private static Task<IResult> RemoveAsync(string node, IGrainFactory grains) =>
+        ChangeAsync(node, new NodeCatalog(grains).DeleteAsync(node, NodeOrigin.Command), static _ => TypedResults.NoContent());
+
+    /// <summary>Awaits a change of the catalog, and converts its outcome to a response.</summary>
+    private static async Task<IResult> ChangeAsync(
+        string node, Task<NodeChangeResult> changing, Func<NodeChangeResult, IResult> success)
+    {
+        try
+        {
+            NodeChangeResult change = await changing;
+            return change.Outcome switch
+            {
+                NodeChangeOutcome.Done => success(change),
+                NodeChangeOutcome.Refused or NodeChangeOutcome.Deferred =>
+                    Problem.Conflict("node-configured", "This node is defined in the configuration. Change it there."),
+                NodeChangeOutcome.NotFound or NodeChangeOutcome.Skipped => NoNode(node),
+                NodeChangeOutcome.Full =>
+                    Problem.Conflict("too-many", $"The limit of {INodeRegistryGrain.NodesMax} nodes is reached."),
+            };
+        }
+        catch (DBConcurrencyException)
+        {
+            return Problem.Conflict(
+                "node-busy", "Failed to change the node, because other requests keep changing it. Retry later.");
+        }
     }
 
     /// <summary>Returns null if the node is valid.</summary>
@@ -114,65 +133,32 @@ internal static class NodeEndpoints
         }
 
         if (chains.Find(body.Chain) is null) return ChainEndpoints.NoChain(body.Chain);
-        if (body is { Engine: null, OpNode: null, Rpc: not null }) return ValidateRpcOnly(body);
-        if (body.Engine is null == body.OpNode is null)
-            return Problem.Bad("bad-node", "Specify either engine (the Engine API of an execution client) or opNode.");
-        if (!NodeSetup.TryReadUrl(body.Engine ?? body.OpNode, out _))
-        {
-            return Problem.Bad(
-                "bad-url", $"{(body.Engine is null ? "opNode" : "engine")} must be an http, https, ws or wss URL.");
-        }
-
-        return ValidateClientSettings(body);
+        NodeSpec spec = ToSpec(body);
+        if (spec.Validate().FirstOrDefault() is { } error)
+            return Problem.Bad(error.Code, error.Setting is null ? error.Message : $"Invalid {error.Setting}: {error.Message}");
+        if (body.JwtSecret is null) return null;
+        if (spec.HasOnlyRpc) return Problem.Bad("bad-secret", "jwtSecret requires engine.");
+        return JwtSecret.TryParse(body.JwtSecret, out _)
+            ? null
+            : Problem.Bad("bad-secret", "jwtSecret must be the content of the client's JWT secret file: 64 hex digits.");
     }
 
-    private static IResult? ValidateRpcOnly(NodePostJson body)
+    private static NodeSpec ToSpec(NodePostJson body) => new()
     {
-        if (!NodeSetup.IsReadOnlyDriver(body.Driver))
-        {
-            return Problem.Bad(
-                "bad-node", "OpSync cannot drive a node that has only rpc. Add engine and jwtSecret, or set driver to observe.");
-        }
-
-        return body.JwtSecret is null ? ValidateClientSettings(body) : Problem.Bad("bad-secret", "jwtSecret requires engine.");
-    }
-
-    private static IResult? ValidateClientSettings(NodePostJson body)
-    {
-        if (body.Rpc is not null && !NodeSetup.TryReadUrl(body.Rpc, out _))
-            return Problem.Bad("bad-url", "rpc must be an http, https, ws or wss URL.");
-        string? head = NodeEditJson.NormalizeHead(body.Head);
-        if (head is not null && (body.OpNode is not null || !NodeFollowDistance.TryParse(head, out _)))
-        {
-            return Problem.Bad(
-                "bad-head", "head requires engine, and must be newest, safe, finalized, or a delay of up to 30 days such as 1h.");
-        }
-
-        string? driver = NodeEditJson.NormalizeDriver(body.Driver);
-        bool isClientDriver = body.OpNode is null && driver is NodeSetup.Supernode or NodeSetup.SoleDriver;
-        if (driver is not (null or NodeSetup.Observe) && !isClientDriver)
-            return Problem.Bad("bad-driver", "driver must be observe or any, or for an execution client opsync or op-supernode.");
-        if (body.JwtSecret is not null && !JwtSecret.TryParse(body.JwtSecret, out _))
-            return Problem.Bad("bad-secret", "jwtSecret must be the content of the client's JWT secret file: 64 hex digits.");
-        if (body.SyncMode is not null && SyncModeText.Find(body.SyncMode) is null)
-            return Problem.Bad("bad-mode", "syncMode must be consensus-layer or execution-layer.");
-        return null;
-    }
+        Engine = body.Engine,
+        OpNode = body.OpNode,
+        Rpc = body.Rpc,
+        Head = body.Head,
+        Driver = body.Driver,
+        SyncMode = body.SyncMode,
+        SkipsStartCheck = body.SkipSyncStartCheck,
+    };
 
     /// <summary>Converts a validated node.</summary>
     private static NodeSetup ToSetup(NodePostJson body, GatewayChains chains) => ToSetup(body, chains.Find(body.Chain)!.ChainId);
 
-    internal static NodeSetup ToSetup(NodePostJson body, ulong chainId) => new NodeSetup
-    {
-        ChainId = chainId,
-        Kind = body.OpNode is null ? NodeKind.Engine : NodeKind.OpNode,
-        Url = new Uri(body.Engine ?? body.OpNode ?? body.Rpc!).ToString(),
-        JwtSecret = body.JwtSecret is { } text && JwtSecret.TryParse(text, out JwtSecret? secret) ? secret.Bytes.ToArray() : null,
-        SyncMode = SyncModeText.Find(body.SyncMode ?? "") ?? NodeSyncMode.ConsensusLayer,
-        SkipsStartCheck = body.SkipSyncStartCheck,
-        Rpc = body.Rpc,
-        Head = NodeEditJson.NormalizeHead(body.Head),
-    }.WithDriver(body.Driver);
+    internal static NodeSetup ToSetup(NodePostJson body, ulong chainId) => ToSpec(body).ToSetup(
+        chainId, body.JwtSecret is { } text && JwtSecret.TryParse(text, out JwtSecret? secret) ? secret.Bytes.ToArray() : null);
 
     internal static NodePostJson ToPost(string name, NodeSetup setup) => new()
     {
@@ -189,40 +175,21 @@ internal static class NodeEndpoints
     };
 
     private static async Task<NodeSetup?> FindSetupAsync(string name, IGrainFactory grains) =>
-        (await grains.GetNodeRegistry().List()).Contains(name) ? (await grains.GetNode(name).GetOverrides())?.Setup : null;
-
-    private static async Task<IResult> RemoveAsync(string node, IGrainFactory grains)
-    {
-        if (await FindAsync(node, grains) is not { } report) return NoNode(node);
-        if (report.IsConfigured) return Configured();
-        await grains.GetNode(node).Remove();
-        await grains.GetNodeRegistry().Remove(node);
-        return TypedResults.NoContent();
-    }
+        await new NodeCatalog(grains).IsRegisteredAsync(name) ? (await grains.GetNode(name).GetOverrides())?.Setup : null;
 
     internal static async Task<IResult> PauseAsync(
         string node, [Range(1, FleetEndpoints.PauseMax)] int? seconds, string? why, IGrainFactory grains, TimeProvider time,
         GrainReportReader reports)
     {
         if (FleetEndpoints.Check(seconds, why) is { } error) return error;
-        if (await FindAsync(node, grains) is null) return NoNode(node);
-        if (seconds is null && why is not null)
-        {
-            await grains.GetNode(node).ApplyPairPause(isPaused: true, isResumed: false, remaining: null, PlainText.Clean(why));
-            return await ToResultAsync(node, await FindAsync(node, grains), reports);
-        }
-
-        NodeReport? paused = seconds is not { } length ? await grains.GetNode(node).Pause(true)
-            : await grains.GetNode(node).PauseUntil(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
+        DateTimeOffset? until = seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null;
+        NodeReport? paused = await new NodeCatalog(grains).PauseAsync(node, until, why is null ? null : PlainText.Clean(why));
         if (paused is not null) paused = await PauseConfirmation.WaitAsync(paused, grains, time);
         return await ToResultAsync(node, paused, reports);
     }
 
-    internal static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports)
-    {
-        if (await FindAsync(node, grains) is null) return NoNode(node);
-        return await ToResultAsync(node, await grains.GetNode(node).Pause(false), reports);
-    }
+    internal static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports) =>
+        await ToResultAsync(node, await new NodeCatalog(grains).ResumeAsync(node), reports);
 
     private static Task<IResult> DrainAsync(
         string node, IGrainFactory grains, NodeStatusCache statusCache, GrainReportReader reports) =>
@@ -241,16 +208,12 @@ internal static class NodeEndpoints
         return TypedResults.Ok(await reports.WithServingAsync(report, fleet));
     }
 
-    /// <summary>Queries only registered names, to avoid activating grains for arbitrary input.</summary>
     private static async Task<NodeReport?> FindAsync(string name, IGrainFactory grains) =>
-        (await grains.GetNodeRegistry().List()).Contains(name) ? await grains.GetNode(name).GetReport() : null;
+        await new NodeCatalog(grains).IsRegisteredAsync(name) ? await grains.GetNode(name).GetReport() : null;
 
     private static async Task<IResult> ToResultAsync(string name, NodeReport? node, GrainReportReader reports) =>
         node is null ? NoNode(name) : TypedResults.Ok(await reports.WithServingAsync(node));
 
     public static IResult NoNode(string name) =>
         Problem.NotFound("no-such-node", $"Node '{CallerText.Short(name)}' not found.");
-
-    private static IResult Configured() =>
-        Problem.Conflict("node-configured", "This node is defined in the configuration. Change it there.");
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using OpSync.Contracts;
 using OpSync.Gateway.Problems;
 using Orleans.Configuration;
 using Orleans.Messaging;
@@ -46,6 +47,7 @@ internal static class GatewayOrleans
             return true;
         });
         if (cluster.Tls is { } tls) client.UseTls(tls);
+        client.AddOutgoingGrainCallFilter<FailedCallFilter>();
         client.AddActivityPropagation();
         client.AddOutgoingGrainCallFilter<OutageFilter>();
 

@@ -8,8 +8,6 @@ namespace OpSync.Gateway.Json;
 /// <remarks>Applies in the same way to a stored node and to an entry of the configuration file.</remarks>
 internal sealed record NodeEditJson
 {
-    public const string AnyDriver = "any";
-
     private static readonly string[] EngineSettings = ["engine", "jwtSecret", "rpc", "driver", "head"];
 
     /// <summary>Name or id of the node's chain.</summary>
@@ -39,12 +37,6 @@ internal sealed record NodeEditJson
     /// <summary>True to skip to the safe head when checking the client's heads against L1 at sync start.</summary>
     public bool? SkipSyncStartCheck { get; init; }
 
-    /// <summary>Returns null for the names of the default head.</summary>
-    public static string? NormalizeHead(string? head) => head is "newest" or "latest" ? null : head;
-
-    /// <summary>Returns null for the default driver.</summary>
-    public static string? NormalizeDriver(string? driver) => driver == AnyDriver ? null : driver;
-
     /// <summary>Returns the edit for a node with this driver. A new op-node URL must not end observe mode.</summary>
     public NodeEditJson KeepObserved(string? driver) =>
         OpNode is not null && driver == NodeSetup.Observe ? this with { Driver = Driver ?? driver } : this;
@@ -63,8 +55,8 @@ internal sealed record NodeEditJson
         if (Engine is not null || OpNode is not null) patch["opNode"] = OpNode;
         if (JwtSecret is not null) patch["jwtSecret"] = JwtSecret;
         if (Rpc is not null) patch["rpc"] = Rpc.Length == 0 ? null : Rpc;
-        if (Head is not null) patch["head"] = NormalizeHead(Head);
-        if (Driver is not null) patch["driver"] = NormalizeDriver(Driver);
+        if (Head is not null) patch["head"] = NodeSpec.NormalizeHead(Head);
+        if (Driver is not null) patch["driver"] = NodeSpec.NormalizeDriver(Driver);
         if (SyncMode is not null) patch["syncMode"] = SyncMode;
         if (SkipSyncStartCheck is { } skips) patch["skipSyncStartCheck"] = skips ? true : null;
         return patch;

@@ -92,7 +92,7 @@ internal sealed record NodePostJson
     /// default, OpSync stays on standby while another driver advances the client. With <c>observe</c>, OpSync cannot change the
     /// client or op-node, and a client needs only <c>rpc</c>.
     /// </summary>
-    [AllowedValues(null, NodeSetup.Supernode, NodeSetup.SoleDriver, NodeEditJson.AnyDriver, NodeSetup.Observe)]
+    [AllowedValues(null, NodeSetup.Supernode, NodeSetup.SoleDriver, NodeSpec.AnyDriver, NodeSetup.Observe)]
     public string? Driver { get; init; }
 
     /// <summary>Whether OpSync or the execution client itself fetches blocks when the client is far behind.</summary>

@@ -1,5 +1,4 @@
 using System.Runtime.ExceptionServices;
-using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -43,7 +42,7 @@ internal sealed class LiveSource(
                 {
                     await ReadAsync(chain, log, known);
                 }
-                catch (Exception e) when (!TransientErrors.IsCancellation(e))
+                catch (Exception e) when (e is not OperationCanceledException)
                 {
                     failure ??= ExceptionDispatchInfo.Capture(e);
                 }

@@ -29,7 +29,7 @@ internal sealed class ProblemMiddleware(
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             if (e is not OutageException) Log.Unavailable(log, context.Request.Path, e);
-            string cause = e is InvalidOperationException
+            string cause = e.GetBaseException() is InvalidOperationException
                 ? "A silo cannot serve this request. See the OpSync log for details."
                 : "The service did not respond in time.";
             await FailAsync(context, StatusCodes.Status503ServiceUnavailable, "unavailable", outages.Current?.Text ?? cause);

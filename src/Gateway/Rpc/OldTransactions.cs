@@ -1,6 +1,5 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts;
 using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Rpc.Logs;
@@ -53,7 +52,7 @@ internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks
         {
             block = await grains.GetReceipts(chainId).LocateStored(transaction).WaitAsync(StoreTimeout, time);
         }
-        catch (Exception e) when (!TransientErrors.IsCancellation(e))
+        catch (Exception e) when (e is not OperationCanceledException)
         {
             // Recent blocks or an endpoint may still have it.
             return LookupResult.Unavailable<TransactionLocation>("the stored receipts could not be searched");

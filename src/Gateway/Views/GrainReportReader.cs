@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
-using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -124,7 +123,7 @@ internal sealed class GrainReportReader(
             _logged.TryRemove(subject, out _);
             return report;
         }
-        catch (Exception e) when (!TransientErrors.IsCancellation(e) && (catchesTimeout || e is not TimeoutException))
+        catch (Exception e) when (e is not OperationCanceledException && (catchesTimeout || e is not TimeoutException))
         {
             if (_logged.Count >= LoggedMax) _logged.Clear();
             if (_logged.TryAdd(subject, true)) Log.Unreadable(log, subject, node, chainId, peerId, rangeId, e);

@@ -45,6 +45,7 @@ internal sealed class HealthMonitorGrain(
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly CertificateExpiryRules _certificates = new();
     private readonly ConfigReloadRules _configuration = new();
+    private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
     private readonly long _activatedAt = time.GetTimestamp();
     private IncidentTracker _tracker = null!;   // these three are set on activation, once the document is loaded
     private HeadAgeRules _headAges = null!;
@@ -155,6 +156,7 @@ internal sealed class HealthMonitorGrain(
                 n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired, _rollingRestart?.PlannedRestarts)))
             .Concat(inService.SelectMany(n => NodeServingRules.Evaluate(n, _rollingRestart)))
             .Concat(inService.SelectMany(n => NodeObservationRules.Evaluate(n, now)))
+            .Concat(ObservedDuplicateRules.Evaluate(chain.Nodes))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(SourceHealthRules.Evaluate(chain, now))
             .Concat(InteropSourceRules.Evaluate(chain, now))
@@ -221,6 +223,7 @@ internal sealed class HealthMonitorGrain(
     {
         if (await TryCallAsync(GrainFactory.GetNodeRegistry().List()) is not { } names) return null;
         NodeReport?[] nodes = await Task.WhenAll(names.Select(n => TryCallAsync(GrainFactory.GetNode(n).GetReport())));
+        _undefinedNodes.OnPolled(names.Where((_, index) => nodes[index] is null), GrainFactory);
         return [.. names.Zip(nodes)];
     }
 

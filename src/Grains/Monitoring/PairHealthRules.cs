@@ -85,11 +85,18 @@ internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IRea
     private HealthFinding? FindMismatch(PairReport report)
     {
         if (!CanCompare) return null;
-        string[] differences =
-            [.. report.ChainDifferences ?? [], .. PairConfigComparer.CompareNodes(nodes, [.. view.Nodes!.Values])];
+        NodeReport[] remote = [.. view.Nodes!.Values];
+        string[] differences = [.. report.ChainDifferences ?? [], .. PairConfigComparer.CompareNodes(nodes, remote)];
         if (differences is []) return null;
         string text = $"{MismatchPrefix} {string.Join("; ", differences)}.";
-        return new HealthFinding(Conditions.PairMismatch, text) { GracePeriod = MismatchGracePeriod };
+        HealthFinding found = new(Conditions.PairMismatch, text) { GracePeriod = MismatchGracePeriod };
+
+        // The instances may be in different networks, and reach one client by different addresses.
+        bool differsInMore = report.ChainDifferences is [_, ..]
+            || PairConfigComparer.CompareNodes(nodes, remote, comparesAddresses: false).Any();
+        return differsInMore
+            ? found
+            : found with { IsMinor = true, Advice = "No action is needed if both addresses lead to the same client." };
     }
 
     private string CountClients(PairDriver driver) => nodes.Count(n => n.DrivenBy == driver) switch

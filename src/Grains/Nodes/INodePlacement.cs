@@ -11,6 +11,9 @@ public interface INodePlacement
     /// <summary>True if this silo reaches neither the store nor another silo, so the others may have replaced it.</summary>
     bool IsIsolated { get; }
 
+    /// <summary>True while another silo may have activated a grain of this one, and the store can resolve that.</summary>
+    bool MayHaveDuplicates => false;
+
     /// <summary>Returns the node's assigned silo, if that is another silo that is ready and reaches the node.</summary>
     Task<SiloAddress?> FindAssignedSiloAsync(string node, Uri url);
 

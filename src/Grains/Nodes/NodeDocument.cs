@@ -131,6 +131,11 @@ internal sealed record NodeDocument : IDocument
     /// <inheritdoc cref="NodeSetup.IsSoleDriver"/>
     public bool IsSoleDriver { get; set; }
 
+    /// <inheritdoc cref="NodeOverrides.OverriddenDriver"/>
+    /// <remarks>The two flags then store observe mode, so that an older version does not drive the node either.</remarks>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? OverriddenDriver { get; set; }
+
     /// <summary>Fencing epoch: increases with each activation that drives the node.</summary>
     public long Epoch { get; set; }
 
@@ -193,6 +198,7 @@ internal sealed record NodeDocument : IDocument
             SetupProblem = setup.SetupProblem,
             HasSupernode = setup.HasSupernode,
             IsSoleDriver = setup.IsSoleDriver,
+            OverriddenDriver = null,
             KeptAt = setup.Head,
             Head = isSameNode ? Head : null,
             Refused = isSameNode ? Refused : null,
@@ -202,8 +208,22 @@ internal sealed record NodeDocument : IDocument
         };
     }
 
+    /// <summary>Applies or ends the override of observe mode. Returns this instance if there is nothing to change.</summary>
+    public NodeDocument WithObserveOverride(bool isOn)
+    {
+        if (!isOn) return OverriddenDriver is null ? this : WithDriver(OverriddenDriver);
+        if (!Exists || ToSetup().IsReadOnly) return this;
+
+        // The file restores the driver of its own nodes.
+        string? overridden = IsConfigured ? null : ToSetup().Driver ?? NodeSpec.AnyDriver;
+        return WithDriver(NodeSetup.Observe) with { OverriddenDriver = overridden };
+    }
+
     /// <summary>True if the settings declare that the op-node of a client with a fallback is gone.</summary>
     public bool BecomesSoleDriver(NodeSetup setup) => !IsSoleDriver && setup.Driver == NodeSetup.SoleDriver;
+
+    private NodeDocument WithDriver(string driver) =>
+        WithSetup(ToSetup().WithDriver(driver)) with { SetupProblem = SetupProblem, WasAddedByCommand = WasAddedByCommand };
 
     private void ReadLegacyPause(IndividualPause pause)
     {

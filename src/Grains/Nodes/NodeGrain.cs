@@ -70,12 +70,6 @@ internal sealed class NodeGrain
 
     private bool IsServiceObserving => _observe is { CurrentValue.IsOn: true };
 
-    /// <summary>The stored settings lag behind the file at startup, and while the store or DNS discovery fails.</summary>
-    private bool IsObservedInFile => Document.IsConfigured && _observe?.CurrentValue.IsObservedInFile(_session.Name) == true;
-
-    private bool MustBecomeReadOnly =>
-        (IsServiceObserving || IsObservedInFile) && Document.Exists && !Document.ToSetup().IsReadOnly;
-
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
         _handoff ??= _placement.TakeHandoff(_session.Name);
@@ -108,7 +102,7 @@ internal sealed class NodeGrain
         }
         else if (Epoch.IsLost && !_writer.WasFrozen)
         {
-            // The conflict is probably with an own write whose response was lost in a store outage.
+            // The conflict is with an own write whose response was lost, or with a duplicate that the directory may not know.
             _placement.Reactivate(_session.Name, GrainContext.Deactivated, handoff: null);
         }
     }
@@ -126,10 +120,14 @@ internal sealed class NodeGrain
     {
         if (setup.Expected is { } expected && Document.WithSetup(expected).ToSetup() != Document.ToSetup())
             throw new DBConcurrencyException("The node was changed or removed by another request.");
-        if (IsServiceObserving) setup = setup.AsReadOnly();
-        if (_isInDoubt || !_session.IsRunning || Document.WithSetup(setup) != Document)
-            await ChangeAsync(d => d.WithSetup(setup));
+
+        // While the service observes, a command cannot start to drive a node: removing the setting must not cause first writes.
+        bool wasDriven = Document.Exists && (Document.OverriddenDriver is not null || !Document.ToSetup().IsReadOnly);
+        if (IsServiceObserving && !wasDriven && !setup.IsReplicated) setup = setup.AsReadOnly();
+        if (_isInDoubt || !_session.IsRunning || Change(Document) != Document) await ChangeAsync(Change);
         return _reports.Build();
+
+        NodeDocument Change(NodeDocument document) => ApplyObserveMode(document.WithSetup(setup));
     }
 
     public async Task<NodeReport?> Pause(bool on)
@@ -169,6 +167,7 @@ internal sealed class NodeGrain
         IsResumed = Document.Pause.IsResumed,
         WasAddedByCommand = Document.WasAddedByCommand,
         ExemptSince = Document.Pause.ExemptSince,
+        OverriddenDriver = Document.OverriddenDriver,
     });
 
     public async Task<NodeOverrides?> ApplyPairPause(bool isPaused, bool isResumed, TimeSpan? remaining, string reason)
@@ -255,14 +254,17 @@ internal sealed class NodeGrain
         return TryAsync(WriteAsync());
     }
 
+    /// <summary>The stored settings lag behind the file at startup, and while the store or DNS discovery fails.</summary>
+    private NodeDocument ApplyObserveMode(NodeDocument document) => document.WithObserveOverride(
+        IsServiceObserving || (document.IsConfigured && _observe?.CurrentValue.IsObservedInFile(_session.Name) == true));
+
     private void Start(bool wasActive)
     {
-        // The service's observe mode is stored in each node, so that it also binds a silo that lacks the setting.
-        bool becomesReadOnly = MustBecomeReadOnly;
-        if (becomesReadOnly)
-            Document = Document.WithSetup(Document.ToSetup().AsReadOnly() with { SetupProblem = Document.SetupProblem });
+        NodeDocument stored = Document;
+        Document = ApplyObserveMode(stored);
+        bool isChanged = Document != stored;
         _session.Start(Document, wasActive);
-        if (becomesReadOnly) _writer.RequestWrite();
+        if (isChanged) _writer.RequestWrite();
         if (!Document.Exists) return;
         NodePauseState pause = Document.Pause;
         _individualPause.Restore(pause.Individual.At, pause.Individual.IsPaused ? pause.Individual.Until : null);
@@ -283,18 +285,19 @@ internal sealed class NodeGrain
     {
         if (!Document.Exists) return;
         _writer.OnTick();
+        if (_placement.MayHaveDuplicates) _writer.VerifyOwnership();
         _session.OnTick();
         _relocator.OnTick();
         await ApplyDueChangesAsync();
     }
 
-    /// <summary>Ends expired pauses and applies the service's observe mode, without waiting for the store.</summary>
+    /// <summary>Ends expired pauses and applies or ends observe mode, without waiting for the store.</summary>
     private async Task ApplyDueChangesAsync()
     {
         NodePauseState pause = Document.Pause;
         if (_fleetPause.HasExpired) pause = pause.ResumeWithFleet();
         if (_individualPause.HasExpired) pause = pause.ExpireIndividual(_time.GetUtcNow());
-        if (pause == Document.Pause && !MustBecomeReadOnly) return;
+        if (pause == Document.Pause && ApplyObserveMode(Document) == Document) return;
 
         await StopAsync();
         Document = _session.AddProgress(Document) with { Pause = pause };

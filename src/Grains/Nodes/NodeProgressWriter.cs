@@ -18,6 +18,9 @@ internal sealed class NodeProgressWriter(FencingEpoch epoch, Func<Task<bool>> tr
 
     private static readonly TimeSpan FencingCheckInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Minimum age of the last write before another one verifies ownership. That is every second tick.</summary>
+    private static readonly TimeSpan VerificationInterval = TimeSpan.FromSeconds(3);
+
     private Task _writing = Task.CompletedTask;
     private long _startedAt;
     private long? _ranAt;
@@ -48,6 +51,15 @@ internal sealed class NodeProgressWriter(FencingEpoch epoch, Func<Task<bool>> tr
     {
         DetectFreeze();
         if (_hasChanges || _needsWriteAfterFreeze) RequestWrite();
+    }
+
+    /// <summary>
+    /// Writes unless that was done recently. The write fails if a duplicate activation has written, which ends this one. The node
+    /// does not wait for it.
+    /// </summary>
+    public void VerifyOwnership()
+    {
+        if (_writing.IsCompleted && time.GetElapsedTime(_startedAt) >= VerificationInterval) RequestWrite();
     }
 
     /// <summary>

@@ -30,6 +30,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             ChainId = Settings.ChainId,
             Kind = Settings.Kind,
             Address = new Uri(Settings.Url).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped),
+            EndpointKeys = NodeEndpointKeys.Of(Settings.ToSetup(), session.Driver?.Server?.Address),
             Silo = silo.Placement.SiloName,
             SettingsRevision = session.SettingsRevision,
             Driver = Settings.ToSetup().Driver,

@@ -41,16 +41,17 @@ internal static class PairConfigComparer
         Compare("chain", local, remote);
 
     /// <summary>Skips nodes that only commands define, because those are replicated.</summary>
-    public static IEnumerable<string> CompareNodes(IReadOnlyList<NodeReport> local, IReadOnlyList<NodeReport> remote)
+    public static IEnumerable<string> CompareNodes(
+        IReadOnlyList<NodeReport> local, IReadOnlyList<NodeReport> remote, bool comparesAddresses = true)
     {
         HashSet<string> configured = [.. local.Concat(remote).Where(static n => n.IsConfigured).Select(static n => n.Name)];
         return Compare("node", Read(local), Read(remote));
 
         Dictionary<string, Dictionary<string, string>> Read(IEnumerable<NodeReport> nodes) =>
-            nodes.Where(n => configured.Contains(n.Name)).ToDictionary(static n => n.Name, ReadNode);
+            nodes.Where(n => configured.Contains(n.Name)).ToDictionary(static n => n.Name, n => ReadNode(n, comparesAddresses));
     }
 
-    private static Dictionary<string, string> ReadNode(NodeReport node)
+    private static Dictionary<string, string> ReadNode(NodeReport node, bool includesAddress)
     {
         if (!Uri.TryCreate(node.Address, UriKind.Absolute, out Uri? address)) return [];   // its settings are unavailable
         return new Dictionary<string, string>
@@ -59,7 +60,7 @@ internal static class PairConfigComparer
             ["the API"] = node.Kind == NodeKind.Engine ? "engine" : "opNode",
 
             // The instance on the node's own host may use a loopback address, which the other cannot.
-            [address.IsLoopback ? "the local address" : "the address"] = node.Address,
+            [address.IsLoopback ? "the local address" : "the address"] = includesAddress ? node.Address : "",
             ["syncMode"] = SyncModeText.Format(node.SyncMode),
             ["head"] = node.KeptAt ?? "newest",
             ["driver"] = node.Driver ?? "any",

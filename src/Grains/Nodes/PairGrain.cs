@@ -196,9 +196,9 @@ internal sealed class PairGrain(
         foreach ((string name, NodeOverrides? node) in names.Zip(overrides))
         {
             if (node is null) continue;   // its encryption keys are lost
-            string setup = Fingerprint(node.Setup);
+            _setups[name] = node.GetDecidedSetup();
+            string setup = Fingerprint(_setups[name]);
             string pause = Pause + name;
-            _setups[name] = node.Setup;
             if (node.ExemptSince >= restart.Pause?.Begun) _exempt.Add(name);
 
             // The command that added a node is a decision, but a file entry that overrides it for a while is not.
@@ -261,32 +261,36 @@ internal sealed class PairGrain(
             return;
         }
 
-        INodeGrain node = GrainFactory.GetNode(NameOf(key));
-        if (!IsNode(decision))
+        if (IsNode(decision))
         {
-            // From an instance that reports no exemptions, a resume ends a fleet-wide pause that was decided before it.
-            bool isLatest = _replica.Find(All) is not { } fleetPause || fleetPause.At - decision.At <= AgeTolerance;
-            bool isExempt = isResumed && _remoteExemptions is null && isLatest;
-            if (await node.ApplyPairPause(isOn, isExempt, remaining, reason) is { } overrides)
-                _replica.MarkApplied(key, Fingerprint(overrides));
+            await ApplyDefinitionAsync(key, isOn, setup);
+            return;
         }
-        else if (await node.GetOverrides() is { Setup.IsConfigured: true } local)
+
+        // From an instance that reports no exemptions, a resume ends a fleet-wide pause that was decided before it.
+        bool isLatest = _replica.Find(All) is not { } fleetPause || fleetPause.At - decision.At <= AgeTolerance;
+        bool isExempt = isResumed && _remoteExemptions is null && isLatest;
+        if (await GrainFactory.GetNode(NameOf(key)).ApplyPairPause(isOn, isExempt, remaining, reason) is { } overrides)
+            _replica.MarkApplied(key, Fingerprint(overrides));
+    }
+
+    /// <param name="setup">Null for a removal, or if the other instance could not read the settings.</param>
+    private async Task ApplyDefinitionAsync(string key, bool exists, NodeSetup? setup)
+    {
+        NodeCatalog catalog = new(GrainFactory);
+        NodeChangeResult change = exists
+            ? await catalog.PutAsync(NameOf(key), NodeOrigin.Pair, _ => setup)
+            : await catalog.DeleteAsync(NameOf(key), NodeOrigin.Pair);
+        string? mark = (change.Outcome, exists) switch
         {
-            // A node that a command added outlives its file entry, so later commands still matter for it.
-            if (local.WasAddedByCommand) _replica.MarkApplied(key, isOn ? Fingerprint(local.Setup) : Deferred);
-            else _replica.MarkApplied(key, isOn ? Configured : "");
-        }
-        else if (!isOn)
-        {
-            await node.Remove();
-            await GrainFactory.GetNodeRegistry().Remove(NameOf(key));
-            _replica.MarkApplied(key, "");
-        }
-        else if (setup is not null && await GrainFactory.GetNodeRegistry().Add(NameOf(key)))
-        {
-            await node.Configure(setup with { IsConfigured = false });
-            _replica.MarkApplied(key, Fingerprint(setup));
-        }
+            (NodeChangeOutcome.Done, true) => Fingerprint(setup!),
+            (NodeChangeOutcome.Deferred, true) => Fingerprint(change.Previous!.Setup),
+            (NodeChangeOutcome.Deferred, false) => Deferred,
+            (NodeChangeOutcome.Refused, true) => Configured,
+            (NodeChangeOutcome.Done or NodeChangeOutcome.Refused, false) => "",
+            _ => null,
+        };
+        if (mark is not null) _replica.MarkApplied(key, mark);
     }
 
     private async Task StoreAsync()

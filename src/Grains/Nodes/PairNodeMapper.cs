@@ -30,9 +30,10 @@ internal static class PairNodeMapper
 
         if (report.State != NodeState.Paused) return report;
 
-        // An instance on standby must have the pause too, because it would take over the stalled client.
-        bool isConfirmed = other.IsStopped || (other.Nodes is { } nodes && other.Age <= sinceChange
-            && nodes.GetValueOrDefault(report.Name) is null or { State: NodeState.Paused });
+        // An instance on standby must have the pause too, because it would take over the stalled client. So must a stopped one,
+        // because it may return while this one is down.
+        bool isConfirmed = (other.IsStopped ? other.NodesAtStop : other.Nodes) is { } nodes && other.Age <= sinceChange
+            && nodes.GetValueOrDefault(report.Name) is null or { State: NodeState.Paused };
         report = report with { IsPauseConfirmed = isConfirmed };
         if (isConfirmed || sinceChange < ConfirmationDelay) return report;
         const string warning = "Unconfirmed: the other instance of the HA pair may still send blocks.";

@@ -14,6 +14,9 @@ public readonly record struct PairSnapshot(
     /// <summary>Enough for a reboot, or for a pod to move with its volume.</summary>
     private static readonly TimeSpan RestartTimeMax = TimeSpan.FromMinutes(5);
 
+    /// <summary>Its last reported nodes, after it has announced a graceful stop. <see cref="Age"/> applies to them.</summary>
+    public IReadOnlyDictionary<string, NodeReport>? NodesAtStop { get; init; }
+
     /// <summary>True while a graceful stop explains why the instance does not respond.</summary>
     public bool IsStopped => StoppedFor < RestartTimeMax;
 }

@@ -32,7 +32,14 @@ public sealed class PairView(TimeProvider time)
     {
         lock (_lock)
         {
-            if (_stoppedAt is { } stoppedAt) return new PairSnapshot(null, StoppedFor: time.GetElapsedTime(stoppedAt));
+            if (_stoppedAt is { } stoppedAt)
+            {
+                return new PairSnapshot(null, time.GetElapsedTime(_requestedAt), StoppedFor: time.GetElapsedTime(stoppedAt))
+                {
+                    NodesAtStop = _nodes,
+                };
+            }
+
             if (_polledAt is not { } polledAt) return new PairSnapshot(null, IsConnecting: true);
             if (_nodes is null || time.GetElapsedTime(polledAt) > ResponseTtl) return new PairSnapshot(null);
             return new PairSnapshot(
@@ -48,7 +55,7 @@ public sealed class PairView(TimeProvider time)
         lock (_lock)
         {
             if (_stoppedAt is { } at && (nodes is null || time.GetElapsedTime(at, requestedAt) < ShutdownTime)) return;
-            if (_nodes is null) _connectedAt = time.GetTimestamp();
+            if (_nodes is null || _stoppedAt is not null) _connectedAt = time.GetTimestamp();
             _nodes = byName;
             _requestedAt = requestedAt;
             _polledAt = time.GetTimestamp();
@@ -60,7 +67,6 @@ public sealed class PairView(TimeProvider time)
     {
         lock (_lock)
         {
-            _nodes = null;
             _stoppedAt = time.GetTimestamp();
             _otherStopping.Pulse();
         }

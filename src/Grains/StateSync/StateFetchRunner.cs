@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -169,7 +168,7 @@ internal sealed class StateFetchRunner
                 .Send(_chainId, new GetStateItemsRequest([.. fetch.Items]) { TimeLimit = fetch.TimeLimit })
                 .WaitAsync(_stopping.Token);
         }
-        catch (Exception e) when (!TransientErrors.IsCancellation(e))
+        catch (Exception e) when (e is not OperationCanceledException)
         {
             Log.CallFailed(_log, "state", e);   // the peer's silo is down, or the call was lost
             response = new PeerResponse(FetchOutcome.NotAsked);
@@ -233,7 +232,7 @@ internal sealed class StateFetchRunner
                     .Select(static o => o with { InFlightMax = Math.Min(o.InFlightMax, InFlightMax) })
             ];
         }
-        catch (Exception e) when (!TransientErrors.IsCancellation(e))
+        catch (Exception e) when (e is not OperationCanceledException)
         {
             Log.CallFailed(_log, "chain", e);
         }

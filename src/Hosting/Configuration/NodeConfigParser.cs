@@ -102,9 +102,8 @@ internal sealed class NodeConfigParser(SettingValues values)
             return null;
         }
 
-        bool isEngine = group.Setup.Kind == NodeKind.Engine;
-        bool hasOnlyRpc = isEngine && !values.Has(Settings.NodeEngine[index]);
-        return new NodeCanary(pods, ReadDriver(driverSetting, index, isEngine, hasOnlyRpc));
+        NodeSpec canary = ReadSpec(index) with { Driver = values.Get(driverSetting) };
+        return Validate(canary, index, driverSetting) ? new NodeCanary(pods, canary.EffectiveDriver) : null;
     }
 
     private void Add(int index, NodeGroup group)
@@ -128,53 +127,47 @@ internal sealed class NodeConfigParser(SettingValues values)
     private NodeSetup? Read(int index, IReadOnlyList<ChainConfig> chains)
     {
         ChainConfig? chain = ReadChain(Settings.NodeChain[index], chains);
-        bool isEngine = !values.Has(Settings.NodeOpNode[index]);
-        bool hasOnlyRpc = isEngine && !values.Has(Settings.NodeEngine[index]) && values.Has(Settings.NodeRpc[index]);
-        if (!hasOnlyRpc && isEngine != values.Has(Settings.NodeEngine[index]))
-        {
-            values.AddErrorAt(
-                EntryPath(index), "A node needs exactly one of engine (an execution client's Engine API) and opNode.");
-            return null;
-        }
-
-        Uri? url = values.Get(isEngine ? Settings.NodeEngine[index] : Settings.NodeOpNode[index], ParseUrl);
-        Uri? rpc = values.Get(Settings.NodeRpc[index], ParseUrl);
-        url ??= hasOnlyRpc ? rpc : null;
-        NodeSyncMode mode = values.Get(Settings.NodeSyncMode[index], static t =>
-            SyncModeText.Find(t) ?? throw new UsageException($"'{t}' is not consensus-layer or execution-layer."));
-        string? head = values.Get(Settings.NodeHead[index], t => ParseHead(t, isEngine));
-        string? driver = ReadDriver(Settings.NodeDriver[index], index, isEngine, hasOnlyRpc);
+        NodeSpec spec = ReadSpec(index);
+        bool isValid = Validate(spec, index, Settings.NodeDriver[index]);
         JwtSecret? secret = ReadSecret(Settings.NodeJwtSecret[index], out string? missingSecret);
-        if (chain is null || url is null) return null;
-        return new NodeSetup
+        if (chain is null || !isValid) return null;
+        return spec.ToSetup(chain.Spec.ChainId, secret?.Bytes.ToArray()) with
         {
-            ChainId = chain.Spec.ChainId,
-            Kind = isEngine ? NodeKind.Engine : NodeKind.OpNode,
-            Url = url.ToString(),
-            JwtSecret = hasOnlyRpc ? null : secret?.Bytes.ToArray(),
             SetupProblem = missingSecret,
-            SyncMode = mode,
-            SkipsStartCheck = values.Get(Settings.NodeSkipSyncStartCheck[index]),
             TakesNoTraffic = !values.Get(Settings.NodeReplica[index]),
             IsConfigured = true,
-            Rpc = rpc?.OriginalString,
-            Head = head,
-        }.WithDriver(driver);
+        };
     }
 
-    private string? ReadDriver(Setting<string?> setting, int index, bool isEngine, bool hasOnlyRpc)
+    private NodeSpec ReadSpec(int index) => new()
     {
-        string? driver = values.Get(setting, t => ParseDriver(t, isEngine));
-        if (NodeSetup.IsReadOnlyDriver(driver)) return driver;
-        if (values.Get(Settings.Observe)) return NodeSetup.Observe;
-        if (hasOnlyRpc)
+        Engine = values.Get(Settings.NodeEngine[index]),
+        OpNode = values.Get(Settings.NodeOpNode[index]),
+        Rpc = values.Get(Settings.NodeRpc[index]),
+        Head = values.Get(Settings.NodeHead[index]),
+        Driver = values.Get(Settings.NodeDriver[index]),
+        SyncMode = values.Get(Settings.NodeSyncMode[index]),
+        SkipsStartCheck = values.Get(Settings.NodeSkipSyncStartCheck[index]),
+        IsServiceObserving = values.Get(Settings.Observe),
+    };
+
+    /// <summary>Records the errors of an entry, and returns true if it has none.</summary>
+    /// <param name="driver">The setting from which the driver was read.</param>
+    private bool Validate(NodeSpec spec, int index, Setting driver)
+    {
+        NodeSpecError[] errors = [.. spec.Validate()];
+        foreach (NodeSpecError error in errors)
         {
-            values.AddErrorAt(
-                EntryPath(index),
-                "OpSync cannot drive a node that has only rpc. Add engine and jwtSecret, or set its driver to observe.");
+            string path = error.Setting switch
+            {
+                null => EntryPath(index),
+                "driver" => driver.Path,
+                var name => $"{EntryPath(index)}.{name}",
+            };
+            values.AddErrorAt(path, error.Message);
         }
 
-        return driver;
+        return errors is [];
     }
 
     private ChainConfig? ReadChain(Setting<string?> setting, IReadOnlyList<ChainConfig> chains)
@@ -212,30 +205,5 @@ internal sealed class NodeConfigParser(SettingValues values)
         }
 
         return null;
-    }
-
-    private static Uri ParseUrl(string text) =>
-        NodeSetup.TryReadUrl(text, out Uri? url) ? url : throw new UsageException("This is not an http, https, ws or wss URL.");
-
-    /// <summary>Returns null for a node that follows the tip.</summary>
-    private static string? ParseHead(string text, bool isEngine)
-    {
-        if (text is "newest" or "latest") return null;
-        if (!NodeFollowDistance.TryParse(text, out _))
-            throw new UsageException($"'{text}' is not newest, safe, finalized, or a time up to 30 days such as 90m, 1h or 2d.");
-        return isEngine ? text : throw new UsageException(
-            "Only an execution client (engine) can follow a lagging head: an op-node reads L1 itself.");
-    }
-
-    private static string ParseDriver(string text, bool isEngine)
-    {
-        if (text is "any" or NodeSetup.Observe) return text;
-        if (text is not (NodeSetup.Supernode or NodeSetup.SoleDriver))
-        {
-            throw new UsageException($"'{text}' is not {NodeSetup.Supernode}, {NodeSetup.SoleDriver}, observe or any. "
-                + "Use any, the default, for a client that has its own op-node.");
-        }
-
-        return isEngine ? text : throw new UsageException("Only an execution client (engine) has a driver other than observe.");
     }
 }

@@ -15,6 +15,7 @@ namespace OpSync.Hosting.Reload;
 /// <summary>Applies the configuration to the grains, using the same calls as CLI commands. All calls are idempotent.</summary>
 internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier> log)
 {
+    private readonly NodeCatalog _nodes = new(grains);
     private readonly ConcurrentDictionary<ulong, ChainConfig> _desired = new();
 
     /// <summary>The latest change of each node, until it has been stored.</summary>
@@ -97,15 +98,16 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     /// <summary>Sets up a node.</summary>
     public Task SetAsync(string name, NodeSetup setup) => TryAsync(name, async () =>
     {
-        if (await grains.GetNode(name).GetOverrides() is { IsPaused: true } paused && paused.Setup.Url != setup.Url)
+        NodeChangeResult change = await _nodes.PutAsync(name, NodeOrigin.File, setup);
+        if (change.Previous is { IsPaused: true } paused && paused.Setup.Url != setup.Url)
         {
             LogMessages.Warning(
                 log, $"Node {name} is paused, and its URL has changed. The pause stays with the name, not with the "
                     + "previous client. Entries without a name are named by their position.");
         }
 
-        if (await grains.GetNodeRegistry().Add(name)) await grains.GetNode(name).Configure(setup);
-        else LogMessages.Warning(log, $"Node {name} was skipped: the limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
+        if (change.Outcome == NodeChangeOutcome.Full)
+            LogMessages.Warning(log, $"Node {name} was skipped: the limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
     });
 
     /// <summary>Reconfigures a node from the configuration if it is rejecting requests.</summary>
@@ -120,18 +122,7 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     /// <summary>
     /// Removes a node that came from the configuration. A node added by command is kept, with its current settings.
     /// </summary>
-    public Task RemoveAsync(string name) => TryAsync(name, async () =>
-    {
-        if (await grains.GetNode(name).GetReport() is not { IsConfigured: true }) return;
-        if (await grains.GetNode(name).GetOverrides() is { WasAddedByCommand: true } node)
-        {
-            await grains.GetNode(name).Configure(node.Setup with { IsConfigured = false });
-            return;
-        }
-
-        await grains.GetNode(name).Remove();
-        await grains.GetNodeRegistry().Remove(name);
-    });
+    public Task RemoveAsync(string name) => TryAsync(name, () => _nodes.DeleteAsync(name, NodeOrigin.File));
 
     private async Task TryAsync(string node, Func<Task> change)
     {

@@ -22,12 +22,23 @@ internal sealed class ClusterMonitor(
     /// <summary>A late database probe runs on for this long, so that it can fail over to another database host.</summary>
     private static readonly TimeSpan StoreCallTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>
+    /// The grain directory can lose entries when the membership changes. The next call from a silo without a cached entry then
+    /// creates a second activation. Each silo calls each node within seconds, and a call times out after 30 s.
+    /// </summary>
+    private static readonly TimeSpan DirectorySettleTime = TimeSpan.FromMinutes(1);
+
     private volatile ClusterHealth _current = new();
+    private volatile bool _hasRecentMembershipChange;
+    private (MembershipVersion Version, long SeenAt) _membership;
     private bool _hasStoreResponded;   // since the previous round, also to a late probe
 
     public ClusterHealth Current => _current;
 
     public bool IsStopping => lifetime.ApplicationStopping.IsCancellationRequested;
+
+    /// <summary>True for a while after a silo has joined or left. Never true outside a cluster.</summary>
+    public bool HasRecentMembershipChange => _hasRecentMembershipChange;
 
     public SiloProbeReport DescribeSelf()
     {
@@ -50,6 +61,7 @@ internal sealed class ClusterMonitor(
 
     private async Task ProbeAsync(CancellationToken stop)
     {
+        TrackMembership();
         Task store = ProbeStoreAsync(stop);
         SiloObservation[] others = await Task.WhenAll(membership.CurrentSnapshot.Members.Values
             .Where(m => m.Status == SiloStatus.Active && !m.SiloAddress.Equals(self.SiloAddress))
@@ -61,6 +73,13 @@ internal sealed class ClusterMonitor(
         if (!next.IsIsolated && _current.IsIsolated) Log.SiloReconnected(log);
         _current = next;
         ExitIfEvicted();
+    }
+
+    private void TrackMembership()
+    {
+        ClusterMembershipSnapshot table = membership.CurrentSnapshot;
+        if (table.Version != _membership.Version) _membership = (table.Version, time.GetTimestamp());
+        _hasRecentMembershipChange = table.Members.Count > 1 && time.GetElapsedTime(_membership.SeenAt) < DirectorySettleTime;
     }
 
     /// <summary>

@@ -18,6 +18,10 @@ internal sealed class NodePlacement(
 
     public bool IsIsolated => cluster.Current.IsIsolated;
 
+    /// <summary>A stopping silo ends its activations anyway, and a write in flight would delay their migration.</summary>
+    public bool MayHaveDuplicates => cluster is { HasRecentMembershipChange: true, IsStopping: false }
+        && cluster.Current is { HasStore: true, HasMissedStoreProbe: false };
+
     public async Task<SiloAddress?> FindAssignedSiloAsync(string node, Uri url)
     {
         SiloObservation? best = RankOthers(node).FirstOrDefault(static s => s.IsSettled);

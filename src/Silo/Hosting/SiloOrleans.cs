@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Npgsql;
+using OpSync.Contracts;
 using OpSync.Grains;
 using OpSync.Silo.Cluster;
 using OpSync.Storage.GrainStorage;
@@ -66,6 +67,7 @@ internal static class SiloOrleans
         else builder.Services.AddPostgresGrainStorage(GrainStorageNames.OpSync, DatabaseOf(settings));
         builder.UseOrleans(silo =>
         {
+            silo.AddOutgoingGrainCallFilter<FailedCallFilter>();
             join(silo);
             silo.Configure<GrainDirectoryOptions>(static o => o.CacheSize = DirectoryCacheSize);
 

@@ -20,6 +20,7 @@ internal sealed class DnsNodeDiscovery(
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
 
+    private readonly NodeCatalog _catalog = new(grains);
     private readonly DnsMembershipTracker _membership = new();
     private readonly NodeGroupResolver _resolver = new(group, resolve);
     private Dictionary<string, IPAddress> _applied = [];
@@ -131,21 +132,12 @@ internal sealed class DnsNodeDiscovery(
         && IPAddress.TryParse(url.Host, out IPAddress? address)
         && resolved?.ContainsValue(address) == true;
 
-    private async Task<bool> IsAddedByCommandAsync(string node) =>
-        await grains.GetNode(node).GetOverrides().ConfigureAwait(false) is { Setup.IsConfigured: false };
-
     private async Task SetUpAsync(string node, NodeSetup setup)
     {
-        if (await IsAddedByCommandAsync(node).ConfigureAwait(false)) return;
-        if (!await grains.GetNodeRegistry().Add(node).ConfigureAwait(false))
+        NodeChangeResult change = await _catalog.PutAsync(node, NodeOrigin.Dns, setup).ConfigureAwait(false);
+        if (change.Outcome == NodeChangeOutcome.Full)
             throw new IOException($"There are {INodeRegistryGrain.NodesMax} nodes already.");
-        await grains.GetNode(node).Configure(setup).ConfigureAwait(false);
     }
 
-    private async Task RemoveAsync(string node)
-    {
-        if (await IsAddedByCommandAsync(node).ConfigureAwait(false)) return;
-        await grains.GetNode(node).Remove().ConfigureAwait(false);
-        await grains.GetNodeRegistry().Remove(node).ConfigureAwait(false);
-    }
+    private Task<NodeChangeResult> RemoveAsync(string node) => _catalog.DeleteAsync(node, NodeOrigin.Dns);
 }

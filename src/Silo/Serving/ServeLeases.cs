@@ -95,7 +95,7 @@ internal sealed class ServeLeases(
                 .Lease(new ServeLeaseRequest(id, wanted, waitMax, options.PeerRate, options.PeerBurst))
                 .WaitAsync(CallWait, time, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception e) when (!TransientErrors.IsCancellation(e))
+        catch (Exception e) when (e is not OperationCanceledException)
         {
             // Peers must not wait for an unavailable cluster, whatever the cause.
             Log.LeaseFailed(log, e.Message);

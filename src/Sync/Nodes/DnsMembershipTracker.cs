@@ -10,6 +10,8 @@ namespace OpSync.Sync.Nodes;
 /// fails               unreachable    10 min
 /// fails               responds       never
 /// </code>
+/// After a new address has appeared, caches can still return the previous response. A client that reappears then does not show
+/// that lookups return subsets, and neither does an unreachable one.
 /// </remarks>
 public sealed class DnsMembershipTracker
 {
@@ -18,8 +20,15 @@ public sealed class DnsMembershipTracker
 
     public static readonly TimeSpan RemoveAfter = TimeSpan.FromMinutes(10);
 
+    /// <summary>Twice the TTL of CoreDNS in Kubernetes, because a node-local cache adds its own.</summary>
+    private static readonly TimeSpan CacheTime = TimeSpan.FromMinutes(1);
+
     private readonly HashSet<string> _done = [];
     private readonly Dictionary<string, TimeSpan> _missedSince = [];
+    private readonly Dictionary<string, TimeSpan> _resolvedAt = [];   // entries expire after RemoveAfter
+    private readonly HashSet<string> _wereUnresponsive = [];   // when they were last missing
+    private HashSet<string> _newest = [];   // the nodes that first appeared at _changedAt
+    private TimeSpan? _changedAt;
     private TimeSpan? _cameBackAt;
 
     /// <summary>Handles the result of one lookup.</summary>
@@ -33,16 +42,17 @@ public sealed class DnsMembershipTracker
     {
         _done.IntersectWith(nodes);
         foreach (string missed in _missedSince.Keys.Where(n => !nodes.Contains(n)).ToArray()) _missedSince.Remove(missed);
+        _wereUnresponsive.IntersectWith(_missedSince.Keys);
+        if (resolved is not null) RecordLookup(resolved, now);
         foreach (string node in nodes)
         {
-            bool isResolved = resolved?.Contains(node) == true;
-            if (!isResolved && (resolved is not null || unresponsive.Contains(node))) _missedSince.TryAdd(node, now);
-            else if (_missedSince.Remove(node) && isResolved) _cameBackAt = now;
+            if (resolved?.Contains(node) == true) OnResolved(node, now);
+            else if (resolved is not null || unresponsive.Contains(node)) OnMissed(node, unresponsive.Contains(node), now);
+            else _missedSince.Remove(node);
         }
 
-        return (
-            resolved is null ? [] : [.. resolved.Except(_done)],
-            [.. _missedSince.Where(m => now - m.Value >= GracePeriodFor(m.Key)).Select(static m => m.Key)]);
+        IEnumerable<string> expired = _missedSince.Where(m => now - m.Value >= GracePeriodFor(m.Key)).Select(static m => m.Key);
+        return resolved is null ? ([], [.. expired]) : ([.. resolved.Except(_done)], [.. expired.Except(resolved)]);
 
         TimeSpan GracePeriodFor(string node)
         {
@@ -53,4 +63,34 @@ public sealed class DnsMembershipTracker
 
     /// <summary>Records that a node was configured. Until then, every lookup returns it again.</summary>
     public void Done(string node) => _done.Add(node);
+
+    private void RecordLookup(IReadOnlySet<string> resolved, TimeSpan now)
+    {
+        HashSet<string> added = [.. resolved.Except(_resolvedAt.Keys)];
+        if (added.Count > 0 && _resolvedAt.Count > 0)
+        {
+            _newest = added;
+            _changedAt = now;
+        }
+
+        foreach (string node in resolved) _resolvedAt[node] = now;
+        foreach (string old in _resolvedAt.Keys.Where(n => now - _resolvedAt[n] > RemoveAfter).ToArray()) _resolvedAt.Remove(old);
+    }
+
+    private void OnMissed(string node, bool isUnresponsive, TimeSpan now)
+    {
+        _missedSince.TryAdd(node, now);
+        if (isUnresponsive) _wereUnresponsive.Add(node);
+        else _wereUnresponsive.Remove(node);
+    }
+
+    private void OnResolved(string node, TimeSpan now)
+    {
+        bool mayBeCached = now - _changedAt < CacheTime;
+        bool wasUnresponsive = _wereUnresponsive.Contains(node);
+
+        // A cached response must not restart the grace period of a replaced address.
+        if (mayBeCached && wasUnresponsive && !_newest.Contains(node)) return;
+        if (_missedSince.Remove(node) && !mayBeCached && !wasUnresponsive) _cameBackAt = now;
+    }
 }

@@ -35,7 +35,7 @@ internal static class StubGrains
         : grain == typeof(ISyncRangeGrain) ? Of<ISyncRangeGrain>(
             RangeOf(arguments.OfType<string>().Single().Contains(Full, StringComparison.Ordinal)))
         : grain == typeof(IPeerGrain) ? Of<IPeerGrain>(PeerOf((string)arguments[0]!), true)
-        : grain == typeof(INodeGrain) ? Of<INodeGrain>(NodeOf((string)arguments[0]!), true)
+        : grain == typeof(INodeGrain) ? NodeGrainOf(NodeOf((string)arguments[0]!))
         : grain == typeof(INodeRegistryGrain) ? Of<INodeRegistryGrain>(new[] { "engine-1", "node-2" }, true)
         : grain == typeof(IFleetGrain) ? Of<IFleetGrain>(Turn, true)
         : grain == typeof(IStateSyncGrain)
@@ -96,6 +96,13 @@ internal static class StubGrains
             return typeof(Task).GetMethod(nameof(Task.FromResult), BindingFlags.Public | BindingFlags.Static)!
                 .MakeGenericMethod(type).Invoke(null, [answer]);
         });
+
+    private static INodeGrain NodeGrainOf(NodeReport node)
+    {
+        NodeSetup setup =
+            new() { ChainId = node.ChainId, Kind = node.Kind, Url = node.Address, IsConfigured = node.IsConfigured };
+        return Of<INodeGrain>(node, new NodeOverrides { Setup = setup }, true);
+    }
 
     private static RangeReport RangeOf(bool isFull)
     {

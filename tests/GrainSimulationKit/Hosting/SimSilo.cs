@@ -39,7 +39,7 @@ public sealed class SimSilo
     static SimSilo() => AppDomain.CurrentDomain.FirstChanceException += static (_, thrown) =>
     {
         bool isOutage = thrown.Exception is TimeoutException or OrleansException or IOException or OperationCanceledException
-            or ActivationEndedException;
+            or ActivationEndedException or System.Data.DBConcurrencyException;
         if (!isOutage) s_running?.Fail(thrown.Exception);
     };
 

@@ -1,5 +1,7 @@
 using System.Text;
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts;
+using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Serving;
 using OpSync.SiloKit;
 using Orleans.Serialization;
@@ -22,7 +24,7 @@ public sealed class TransientErrorsTests
     {
         byte[] runtime = File.ReadAllBytes(typeof(Orleans.Runtime.Silo).Assembly.Location);
 
-        Assert.NotEqual(-1, runtime.AsSpan().IndexOf(Encoding.Unicode.GetBytes(TransientErrors.PlacementExpired)));
+        Assert.NotEqual(-1, runtime.AsSpan().IndexOf(Encoding.Unicode.GetBytes(FailedCallFilter.PlacementExpired)));
     }
 
     [Fact]
@@ -45,9 +47,36 @@ public sealed class TransientErrorsTests
         await using SiloWorld world = await SiloWorld.StartAsync();
         world.ExpectFaults();
 
-        Exception lacking = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => world.Grains.GetReader(TestChain.Id + 1).GetHead());
+        await Assert.ThrowsAsync<OrleansException>(() => world.Grains.GetReader(TestChain.Id + 1).GetHead());
+    }
 
-        Assert.True(TransientErrors.IsTransient(lacking));
+    [Fact]
+    public async Task Call_fails_with_an_Orleans_exception_only_if_the_cluster_caused_the_failure()
+    {
+        FailingNodes nodes = new();
+        await using SiloWorld world = await SiloWorld.StartAsync(
+            new WorldOptions { Services = services => services.AddSingleton<IIncomingGrainCallFilter>(nodes) });
+        world.ExpectFaults();
+        IGrainRuntime runtime = world.Service<IGrainRuntime>();
+
+        Assert.IsType<OrleansException>(await CallAsync(() => _ = runtime.TimerRegistry));
+        Assert.IsType<OrleansException>(
+            await CallAsync(static () => throw new OperationCanceledException(FailedCallFilter.PlacementExpired)));
+        Assert.IsType<InvalidOperationException>(await CallAsync(static () => new Queue<int>().Peek()));
+        Assert.IsType<OperationCanceledException>(await CallAsync(static () => throw new OperationCanceledException()));
+
+        async Task<Exception?> CallAsync(Action fail)
+        {
+            nodes.Failure = Record.Exception(fail);
+            return await Record.ExceptionAsync(world.Grains.GetNode("a").Poke);
+        }
+    }
+
+    private sealed class FailingNodes : IIncomingGrainCallFilter
+    {
+        public Exception? Failure { get; set; }
+
+        public Task Invoke(IIncomingGrainCallContext context) =>
+            context.Grain is INodeGrain && Failure is { } failure ? Task.FromException(failure) : context.Invoke();
     }
 }

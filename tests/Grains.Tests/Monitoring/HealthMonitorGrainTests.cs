@@ -136,6 +136,17 @@ public sealed class HealthMonitorGrainTests
     }
 
     [Fact]
+    public async Task Name_left_by_an_interrupted_command_is_removed_and_its_incident_resolves()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        await monitor.World.Grains.GetNodeRegistry().Add("left");
+
+        await monitor.UntilAsync("nodeUnknown resolved");
+
+        Assert.Empty(await monitor.World.Grains.GetNodeRegistry().List());
+    }
+
+    [Fact]
     public async Task Status_is_not_healthy_while_the_node_list_is_unreadable()
     {
         ShiftedTime time = new();

@@ -79,6 +79,19 @@ public sealed class PairHealthRulesTests
     }
 
     [Fact]
+    public void Different_addresses_of_a_node_are_only_a_notice_unless_more_differs()
+    {
+        NodeReport remote = Node with { Address = "http://10.0.0.21:8551" };
+
+        Assert.Equal(Severity.Notice, LevelOf(Reachable, remote));
+        Assert.Equal(Severity.Warning, LevelOf(Reachable, remote with { KeptAt = "safe" }));
+        Assert.Equal(Severity.Warning, LevelOf(Reachable with { ChainDifferences = ["chain 10"] }, remote));
+
+        static Severity LevelOf(PairReport other, NodeReport remote) =>
+            Assert.Single(Evaluate(other, ViewOf(remote), Node)).Level;
+    }
+
+    [Fact]
     public void Node_with_two_differences_is_named_once()
     {
         NodeReport observed = Node with { Address = "http://a:8545", Driver = NodeSetup.Observe };

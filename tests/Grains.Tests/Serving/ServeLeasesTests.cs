@@ -79,10 +79,10 @@ public sealed class ServeLeasesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Peer_request_is_admitted_if_Orleans_cancels_the_lease_call()
+    public async Task Peer_request_is_admitted_if_the_lease_call_fails()
     {
         IGrainFactory grains = StubProxy.Of<IGrainFactory>(
-            static (_, _) => throw new OperationCanceledException(TransientErrors.PlacementExpired));
+            static (_, _) => throw new OrleansException(FailedCallFilter.PlacementExpired));
         ServeLeases leases = new(grains, _options, _time, NullLogger<ServeLeases>.Instance);
 
         Assert.Equal(default, await leases.TakeAsync(_peer, Token));

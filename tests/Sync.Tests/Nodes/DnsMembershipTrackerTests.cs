@@ -41,6 +41,29 @@ public sealed class DnsMembershipTrackerTests
         Assert.Contains(Node(1), _nodes);
     }
 
+    /// <param name="lookups">The address of a recreated pod in each lookup: old, new or none.</param>
+    [Theory]
+    [InlineData("non")]
+    [InlineData("nnon")]
+    [InlineData("nnnnon")]
+    [InlineData("nonononon")]
+    [InlineData("-o-n")]
+    public void Old_address_is_removed_promptly_although_caches_return_it_again(string lookups)
+    {
+        const int stable = 1, old = 2, replacement = 3;
+        Step(Set(stable, old), Set());
+        int lookupsListed = 0;
+
+        foreach (char lookup in lookups + new string('n', 20))
+        {
+            Step(lookup switch { 'o' => Set(stable, old), 'n' => Set(stable, replacement), _ => Set(stable) }, Set(old));
+            lookupsListed = _nodes.Contains(Node(old)) ? lookupsListed + 1 : 0;
+            Assert.InRange(lookupsListed * Pause.TotalSeconds, 0, 14);   // an unreachable node alerts after 15 s
+        }
+
+        Assert.Equal(Set(stable, replacement), _nodes);
+    }
+
     /// <summary>Some DNS servers return a different subset of the addresses each time.</summary>
     [Fact]
     public void Nodes_are_kept_when_DNS_returns_rotating_subsets()
