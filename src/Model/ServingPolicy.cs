@@ -63,9 +63,14 @@ public static class ServingPolicy
         if (status is not (ServingStatus.Serving or ServingStatus.Behind)) return Verdict(status);
 
         ReplicaHead head = HeadOf(replica)!;
+        string distance = head.Behind switch
+        {
+            null => "",
+            0 when status == ServingStatus.Behind => ", and OpSync has received no newer block",
+            { } blocks => $" and {Plural.Of(blocks, "block")} behind",
+        };
         return new ServingVerdict(status, string.Create(
-            CultureInfo.InvariantCulture,
-            $"The node's head is {head.LagSeconds ?? 0:F0} s old and {Plural.Of(head.Behind ?? 0, "block")} behind."));
+            CultureInfo.InvariantCulture, $"The node's head is {head.LagSeconds ?? 0:F0} s old{distance}."));
     }
 
     /// <summary>

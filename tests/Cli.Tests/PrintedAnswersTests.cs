@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -87,6 +88,23 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
         string url = _gateway.Urls.Single();
         (await Opsync.RunAsync("nodes", "add", "node-2", "--engine", url, "--driver", "opsync", "--gateway", url)).ExpectExit(0);
         Assert.Equal("opsync", JsonElement.Parse(_posted).GetProperty("driver").GetString());
+    }
+
+    [Fact]
+    public async Task Nodes_add_shows_that_a_sole_driver_has_only_one_gossip_peer()
+    {
+        JsonNode status = JsonNode.Parse(_answers["GET /v1/status"].Body)!;
+        status["verdict"] = JsonNode.Parse("""
+            {"ok":true,"text":"All is well.","count":0,"troubles":[{"id":1,"code":"gossipSinglePeer","level":"notice",
+            "chainId":7735701,"text":"One peer.","advice":"Add another.","began":"2026-12-01T00:00:00Z"}]}
+            """);
+        _answers["GET /v1/status"] = (200, status.ToJsonString());
+        string url = _gateway.Urls.Single();
+
+        Opsync.Result result =
+            await Opsync.RunAsync("nodes", "add", "node-2", "--engine", url, "--driver", "opsync", "--gateway", url);
+
+        Assert.Contains("One peer. Add another.", result.ExpectExit(0).Error, StringComparison.Ordinal);
     }
 
     [Fact]

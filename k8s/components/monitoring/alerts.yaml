@@ -123,7 +123,7 @@ spec:
           labels: { code: nodeDiverged }
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node follows a non-canonical branch."
-            description: "Restart the client's op-node, or stop it so that OpSync reorgs the client."
+            description: "After a reorg by the sequencer, the client's op-node follows once the batch is on L1. Otherwise restart the op-node, or stop it so that OpSync reorgs the client."
             runbook_url: docs/runbooks/wrong-branch.md
         - alert: OpSyncNodeFinalityConflict
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeFinalityConflict"}[1m]))
@@ -151,7 +151,14 @@ spec:
           labels: { code: nodeRpcMismatch }
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node's rpc URL and its Engine API reported different heads."
-            description: "Set nodes[].rpc to this client's own port. If the URL is correct, remove the setting and add it again."
+            description: "Set nodes[].rpc to this client's own port. The incident resolves once the port has agreed for 5 minutes."
+            runbook_url: docs/runbooks/config-error.md
+        - alert: OpSyncNodeRpcUnknown
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeRpcUnknown"}[1m]))
+          labels: { code: nodeRpcUnknown }
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node's rpc URL has given no result for 5 minutes, so health checks cannot test it."
+            description: "Check the client's HTTP flags, nodes[].rpc and any firewall. If OpSync must not reach that port, remove nodes[].rpc."
             runbook_url: docs/runbooks/config-error.md
         - alert: OpSyncNodeLags
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeBehind"}[1m]))
@@ -216,6 +223,13 @@ spec:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}No new blocks are arriving."
             description: "If a block explorer shows newer blocks, check the peers, the trusted source and the network. Otherwise the sequencer has stopped."
             runbook_url: docs/runbooks/no-new-blocks.md
+        - alert: OpSyncNoReplicaServing
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="noReplicaServing"}[1m]))
+          labels: { code: noReplicaServing }
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}All replicas of a chain fail their health checks, or pass only by failing open."
+            description: "Users get old blocks or errors. Run 'opsync nodes list', and resume, undrain or repair a replica."
+            runbook_url: docs/runbooks/no-replica.md
         - alert: OpSyncChainBehind
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="chainBehind"}[1m]))
           labels: { code: chainBehind }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -7,7 +6,6 @@ using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Devp2p.Records;
 using OpSync.Hosting.Configuration;
-using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Http;
@@ -22,9 +20,6 @@ namespace OpSync.Cli.Diagnostics;
 /// <param name="isReadOnly">Returns true for a URL that must not even receive an empty payload call.</param>
 internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri, bool> isReadOnly)
 {
-    /// <summary>Maximum number of peers reported per node.</summary>
-    private const int PeersMax = 16;
-
     /// <summary>Maximum displayed length of a version string.</summary>
     private const int VersionLengthMax = 40;
 
@@ -229,8 +224,8 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
     private static async Task<(string? Reached, string? Closed)> FindPeerAsync(
         Uri url, JsonElement self, CancellationToken cancellationToken)
     {
-        if (!TryReadPeer(self, out PeerId? id)) return (null, null);
-        Multiaddr[] advertised = [.. AddressesOf(self)];
+        if (OpNodePeers.IdOf(self) is not { } id) return (null, null);
+        Multiaddr[] advertised = [.. OpNodePeers.AddressesOf(self)];
         string host = url.HostNameType switch { UriHostNameType.IPv4 => "ip4", UriHostNameType.IPv6 => "ip6", _ => "dns4" };
         IEnumerable<string> here = advertised.Select(static a => a.TcpPort).OfType<int>().Distinct().Select(
             port => string.Create(CultureInfo.InvariantCulture, $"/{host}/{url.IdnHost.Trim('[', ']')}/tcp/{port}/p2p/{id}"));
@@ -246,23 +241,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
     private static async Task<IReadOnlyList<string>> FindConnectedPeersAsync(NodeRpc node)
     {
         (JsonElement response, NodeRpcResponse? problem) = await node.CallAsync("opp2p_peers", "[true]");
-        if (problem is not null || !response.TryGetProperty("peers", out JsonElement peers)
-            || peers.ValueKind != JsonValueKind.Object)
-        {
-            return [];
-        }
-
-        List<string> others = [];
-        foreach (JsonProperty peer in peers.EnumerateObject().Take(PeersMax))
-        {
-            if (peer.Value.ValueKind == JsonValueKind.Object && TryReadPeer(peer.Value, out PeerId? id)
-                && AddressesOf(peer.Value).FirstOrDefault() is { } address)
-            {
-                others.Add(address.WithPeerId(id).ToString());
-            }
-        }
-
-        return others;
+        return problem is null ? [.. OpNodePeers.List(response).Select(static peer => peer.Address)] : [];
     }
 
     /// <summary>Identifies the implementation by its libp2p user agent.</summary>
@@ -282,23 +261,4 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
 
     private static (ulong, DateTimeOffset)? HeadOf(ulong number, ulong seconds) =>
         seconds <= RollupConfig.TimeMax ? (number, DateTimeOffset.FromUnixTimeSeconds((long)seconds)) : null;
-
-    private static bool TryReadPeer(JsonElement json, [NotNullWhen(true)] out PeerId? id)
-    {
-        id = null;
-        return json.Member("peerID").Text() is { } text && PeerId.TryParse(text, out id);
-    }
-
-    private static IEnumerable<Multiaddr> AddressesOf(JsonElement json)
-    {
-        if (!json.TryGetProperty("addresses", out JsonElement list) || list.ValueKind != JsonValueKind.Array) yield break;
-        foreach (JsonElement item in list.EnumerateArray().Take(PeersMax))
-        {
-            if (item.Text() is { } text && Multiaddr.TryParse(text, out Multiaddr? address)
-                && address.TcpPort is not null)
-            {
-                yield return address;
-            }
-        }
-    }
 }

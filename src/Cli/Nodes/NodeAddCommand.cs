@@ -3,6 +3,7 @@ using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
 using OpSync.Codec.Json;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
 using OpSync.Hosting;
@@ -19,6 +20,9 @@ internal static class NodeAddCommand
     private const int PollsMax = 6;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The service caches its health status for this long.</summary>
+    private static readonly TimeSpan HealthAgeMax = TimeSpan.FromSeconds(1);
 
     public static Command Create(RemoteOptions remote)
     {
@@ -79,6 +83,7 @@ internal static class NodeAddCommand
                     node, edit, parsed.GetValue(secret), parsed.GetValue(save), cancellationToken);
             if (isRunning) added = await AwaitFirstResponseAsync(client, added, cancellationToken);
             WarnIfStillObserved(added, edit);
+            if (isRunning && edit.Driver == NodeSetup.SoleDriver) await ShowGossipNoticeAsync(client, added, cancellationToken);
             if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(added));
             else NodesCommand.Print([added]);
         });
@@ -114,6 +119,23 @@ internal static class NodeAddCommand
         Terminal.WriteError(
             $"Node '{node.Name}' is still only observed, because the service has the setting 'observe'. Remove that setting"
             + (node.IsConfigured ? "." : ", and repeat this command."));
+    }
+
+    /// <summary>Shows whether a node that has just lost its op-node depends on a single gossip peer.</summary>
+    private static async Task ShowGossipNoticeAsync(GatewayClient client, NodeReport node, CancellationToken cancellationToken)
+    {
+        await Task.Delay(HealthAgeMax, cancellationToken);
+        try
+        {
+            StatusJson status = await client.GetAsync<StatusJson>("/v1/status", cancellationToken);
+            Incident? notice = Array.Find(
+                status.Verdict?.Troubles ?? [], i => i.Code == Conditions.GossipSinglePeer.Code && i.ChainId == node.ChainId);
+            if (notice is not null) Terminal.WriteError(Terminal.Clean($"{notice.Text} {notice.Advice}"));
+        }
+        catch (RemoteException)
+        {
+            // The node is saved, so the command has succeeded. 'opsync status' shows the notice too.
+        }
     }
 
     /// <summary>Rejects an edit that would erase the URL or JWT secret on a service that cannot merge settings.</summary>

@@ -40,7 +40,8 @@ public static class Conditions
 
     public static readonly Condition NodeDiverged = Add(new(
         "nodeDiverged", Critical, "A node follows a non-canonical branch.",
-        "Restart the client's op-node, or stop it so that OpSync reorgs the client."));
+        "After a reorg by the sequencer, the client's op-node follows once the batch is on L1. Otherwise restart the op-node, or "
+            + "stop it so that OpSync reorgs the client."));
 
     public static readonly Condition NodeFinalityConflict = Add(new(
         "nodeFinalityConflict", Critical, "A client and OpSync have finalized different blocks at the same height.",
@@ -57,7 +58,11 @@ public static class Conditions
 
     public static readonly Condition NodeRpcMismatch = Add(new(
         "nodeRpcMismatch", Warning, "A node's rpc URL and its Engine API reported different heads.",
-        "Set nodes[].rpc to this client's own port. If the URL is correct, remove the setting and add it again."));
+        "Set nodes[].rpc to this client's own port. The incident resolves once the port has agreed for 5 minutes."));
+
+    public static readonly Condition NodeRpcUnknown = Add(new(
+        "nodeRpcUnknown", Warning, "A node's rpc URL has given no result for 5 minutes, so health checks cannot test it.",
+        "Check the client's HTTP flags, nodes[].rpc and any firewall. If OpSync must not reach that port, remove nodes[].rpc."));
 
     public static readonly Condition NodeDrained = Add(new(
         "nodeDrained", Notice, "A node is drained and fails its health check.",
@@ -133,6 +138,11 @@ public static class Conditions
         "If a block explorer shows newer blocks, check the peers, the trusted source and the network. Otherwise the "
             + "sequencer has stopped.")
     { Alert = "OpSyncChainStandsStill", IsShared = true });
+
+    public static readonly Condition NoReplicaServing = Add(new(
+        "noReplicaServing", Critical, "All replicas of a chain fail their health checks, or pass only by failing open.",
+        "Users get old blocks or errors. Run 'opsync nodes list', and resume, undrain or repair a replica.")
+    { IsShared = true });
 
     public static readonly Condition ChainBehind = Add(new(
         "chainBehind", Critical, "Blocks below the tip are missing, and the backfill is not progressing.",
@@ -234,6 +244,10 @@ public static class Conditions
         "gossipSilent", Warning, "A chain with gossip receives no blocks by gossip, so it depends on its trusted sources.",
         "Run 'opsync doctor'. Add an op-node of the chain to chains[].peers, or allow outbound TCP and UDP for discovery.")
     { NoticeWhen = "it has lasted less than 10 minutes" });
+
+    public static readonly Condition GossipSinglePeer = Add(new(
+        "gossipSinglePeer", Notice, "The trusted source is the only gossip peer, and some nodes have no op-node.",
+        "Add another op-node to chains[].peers."));
 
     public static readonly Condition NoPeers = Add(new(
         "noPeers", Critical, "Blocks are needed, but no peer or RPC endpoint is usable.",

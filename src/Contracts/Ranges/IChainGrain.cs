@@ -204,6 +204,9 @@ public readonly record struct PeerProblem(
 {
     /// <summary>True if the peer is connected but does not have this chain.</summary>
     public bool IsOtherChain => Problem == PeerAvailabilityUpdate.OtherChain;
+
+    /// <summary>True if OpSync has disconnected the peer, because it cannot serve the peer's requests.</summary>
+    public bool NeedsUnstoredBlocks => Problem.StartsWith(PeerAvailabilityUpdate.UnstoredBlocks, StringComparison.Ordinal);
 }
 
 /// <summary>A state change of a range.</summary>
@@ -245,6 +248,9 @@ public sealed record PeerAvailabilityUpdate(
 {
     /// <summary>The <see cref="Problem"/> of a peer that is connected but does not have this chain.</summary>
     public const string OtherChain = "does not serve this chain";
+
+    /// <summary>The start of the <see cref="Problem"/> of a client that requests blocks below the oldest stored one.</summary>
+    public const string UnstoredBlocks = "was disconnected by OpSync, which does not store the blocks that it requested";
 
     /// <summary>True for a healthy peer that is unusable only because it serves no old blocks.</summary>
     [Id(11)] public bool IsGossipOnly { get; init; }

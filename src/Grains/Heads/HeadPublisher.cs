@@ -81,6 +81,7 @@ internal sealed class HeadPublisher(
     {
         FollowStatus status = EvaluateStatus(time.GetUtcNow());
         ForkChoiceResult choice = View.ForkChoice ?? new();
+        string? wait = DescribeFinalityWait(choice, isLive: status.State == FollowState.Live);
         return new HeadsReport
         {
             ChainId = chain.ChainId,
@@ -110,8 +111,8 @@ internal sealed class HeadPublisher(
             FinalityHold = source.DescribeHold(choice.Hold),
             UnknownSigner = silos.UnknownSigner,
             Excluded = _excluded,
-            FinalityWait = choice.IsAwaitingBatch ? null : DescribeFinalityWait(choice),
-            FinalityNotice = DescribeFinalityNotice(choice) ?? source.ParentCheckNotice,
+            FinalityWait = choice.IsAwaitingBatch ? null : wait,
+            FinalityNotice = DescribeFinalityNotice(choice, wait) ?? source.ParentCheckNotice,
             ClaimedSafe = choice.NeedsProof ? choice.Claimed.Safe : null,
             ClaimedFinalized = choice.NeedsProof ? choice.Claimed.Finalized : null,
             IsAwaitingBatch = source.IsAnyResponding && MayNeedBatch(choice),
@@ -140,20 +141,20 @@ internal sealed class HeadPublisher(
         }
     }
 
-    private string? DescribeFinalityNotice(ForkChoiceResult choice)
+    private static string? DescribeFinalityNotice(ForkChoiceResult choice, string? wait)
     {
         string? unproven = choice is { NeedsProof: false, Finalized: not null } ? ForkChoiceTexts.UnprovenFinality : null;
-        return choice.IsAwaitingBatch ? DescribeFinalityWait(choice) ?? unproven : unproven;
+        return choice.IsAwaitingBatch ? wait ?? unproven : unproven;
     }
 
     /// <summary>Every new finalized block waits a few seconds for its proof, which is not worth a message.</summary>
-    private string? DescribeFinalityWait(ForkChoiceResult choice)
+    private string? DescribeFinalityWait(ForkChoiceResult choice, bool isLive)
     {
         bool isLasting = View.Finalized is null || choice.FinalityWait == FinalityWait.Supernode
             || time.GetElapsedTime(_finalityMovedAt) >= StallThresholdMin;
         if (!isLasting || !source.HasSources) return null;
         bool isRecent = time.GetElapsedTime(_finalityMovedAt) < FinalityAdviceDelay;
-        if (View.ProofMissing == 0 && isRecent) return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait);
+        if (View.ProofMissing == 0 && isRecent) return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait, isLive);
         if (View.ProofMissing == 0) return ForkChoiceTexts.Describe(choice.FinalityWait);
         string backfill = ForkChoiceTexts.Describe(FinalityWait.Link)!;
         return string.Create(CultureInfo.InvariantCulture, $"{backfill} The backfill has {View.ProofMissing:N0} blocks left.");

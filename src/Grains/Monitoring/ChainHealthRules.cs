@@ -237,11 +237,12 @@ internal static class ChainHealthRules
 
     /// <summary>
     /// Reports unusable peers that the operator configured. Public peers are expected to come and go, and a rate-limited endpoint
-    /// is still usable.
+    /// is still usable. A client that OpSync itself disconnects has no fault to repair.
     /// </summary>
     private static IEnumerable<HealthFinding> CheckPeers(ChainReport chain, bool isReported) => isReported ? []
-        : (chain.PeerProblems ?? []).Where(t => t.IsOperators && !chain.UsablePeerIds.Contains(t.PeerId)).Select(static t =>
-            new HealthFinding(Conditions.PeerUnreachable, $"Peer {t.PeerId} {t.Problem}.")
+        : (chain.PeerProblems ?? [])
+            .Where(t => t is { IsOperators: true, NeedsUnstoredBlocks: false } && !chain.UsablePeerIds.Contains(t.PeerId))
+            .Select(static t => new HealthFinding(Conditions.PeerUnreachable, $"Peer {t.PeerId} {t.Problem}.")
             {
                 Peer = t.PeerId,
                 GracePeriod = StallGracePeriod,

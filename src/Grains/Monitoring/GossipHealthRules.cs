@@ -1,13 +1,18 @@
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
+using OpSync.Sync.Heads;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Detects that a chain with gossip receives none, and explains why.</summary>
+/// <summary>Detects that a chain with gossip receives none, or receives it only from its trusted source.</summary>
 internal static class GossipHealthRules
 {
+    /// <summary>Maximum number of a source's peers that are suggested.</summary>
+    private const int SuggestedPeersMax = 3;
+
     /// <summary>Gossip is silent after this time plus one block time.</summary>
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(30);
 
@@ -32,6 +37,32 @@ internal static class GossipHealthRules
         // A stalled chain, clock skew and a signer on which several peers agree have their own incidents.
         bool isOnlyProblem = heads is { State: FollowState.Live, ClockProblem: null, UnknownSigner: null };
         return isSilent && isOnlyProblem ? finding : finding with { GracePeriod = HealthFinding.KeepOpenOnly };
+    }
+
+    /// <summary>
+    /// Reports that nodes without an op-node depend on a trusted source for gossip. A block that the source misses during a
+    /// restart then reaches them only with its batch.
+    /// </summary>
+    public static IEnumerable<HealthFinding> CheckRedundancy(ChainSnapshot snapshot, IHeadSourcePoller? sources)
+    {
+        if (sources is null || snapshot is not { Chain: { } chain, Heads: { } heads, Nodes.Count: > 0 }) yield break;
+        if (FindExpected(heads)?.Peers.Subscribers.DefaultIfEmpty().Max() != 1) yield break;
+
+        // The sources are read before any node depends on them, so that the notice appears together with that change.
+        SourcePeers? source = sources.FindSourcePeers(chain.ChainId).FirstOrDefault(
+            s => chain.UsablePeerIds.Contains(s.PeerId) || chain.GossipOnlyPeerIds?.Contains(s.PeerId) == true);
+        if (source is null || !snapshot.Nodes.Any(static n => n.Driver == NodeSetup.SoleDriver)) yield break;
+
+        string others = string.Join(", ", source.Peers.Take(SuggestedPeersMax));
+        string suggestion = others.Length > 0 ? $" The source's other peers include {others}." : "";
+        string text = $"The trusted source {source.Host} is the only gossip peer. When it restarts, the nodes without an op-node "
+            + "can stall until the next batch.";
+        yield return new HealthFinding(Conditions.GossipSinglePeer, text)
+        {
+            Advice = Conditions.GossipSinglePeer.Advice + suggestion,
+            ChainId = chain.ChainId,
+            GracePeriod = TimeSpan.Zero,
+        };
     }
 
     /// <summary>Returns the reason why gossip cannot deliver blocks; null if none is known, or gossip is not in use.</summary>

@@ -50,7 +50,10 @@ internal sealed record HealthFinding(Condition Condition, string Text)
     /// </summary>
     public bool IsDelay { get; init; }
 
-    /// <summary>True if maintenance explains the finding. It then opens an incident only after its own grace period.</summary>
+    /// <summary>
+    /// True if the finding is expected for a while, as in maintenance. It is not shown during its grace period, and another
+    /// finding with the same cause does not shorten that.
+    /// </summary>
     public bool IsPlanned { get; init; }
 
     /// <summary>Findings with the same key are the same problem, regardless of their texts.</summary>

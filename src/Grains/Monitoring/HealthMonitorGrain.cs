@@ -9,6 +9,7 @@ using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
 using OpSync.Grains.Nodes;
+using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Monitoring;
@@ -18,7 +19,7 @@ namespace OpSync.Grains.Monitoring;
 internal sealed class HealthMonitorGrain(
     [PersistentState("watch", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log,
-    IClusterStatus? clusterStatus = null, PairView? pairView = null)
+    IClusterStatus? clusterStatus = null, PairView? pairView = null, IHeadSourcePoller? sources = null)
     : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain
 {
     /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
@@ -46,6 +47,8 @@ internal sealed class HealthMonitorGrain(
     private readonly CertificateExpiryRules _certificates = new();
     private readonly ConfigReloadRules _configuration = new();
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
+    private readonly MaintenanceTracker _maintenance = new();
+    private readonly ChainServingRules _serving = new();
     private readonly long _activatedAt = time.GetTimestamp();
     private IncidentTracker _tracker = null!;   // these three are set on activation, once the document is loaded
     private HeadAgeRules _headAges = null!;
@@ -87,16 +90,19 @@ internal sealed class HealthMonitorGrain(
             [.. (await snapshots).Select(c => c with { Nodes = [.. nodes.Where(n => n.ChainId == c.Spec.ChainId)] })];
         _rollingRestart = await restart;
         PairReport? other = await pair;
-        PairHealthRules pairRules = new(other, pairView?.GetSnapshot() ?? default, nodes, nodes.Length == fleet?.Length);
         MissingInputs missing = new(chains, fleet, _rollingRestart, time.GetElapsedTime(_activatedAt));
+        PairHealthRules pairRules = new(other, pairView?.GetSnapshot() ?? default, nodes, missing.HasAllNodes);
         _evaluatedCluster = _cluster;
         DateTimeOffset now = time.GetUtcNow();
         HashSet<long> wereOpen = [.. Document.Incidents.Where(static i => i.Ended is null).Select(static i => i.Id)];
+        HealthFinding[] ofChains = _maintenance.Apply(
+            chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)), nodes, _rollingRestart,
+            time.GetElapsedTime(0));
         List<Incident> update = _tracker.Update(
             [
                 .. ClusterHealthRules.Evaluate(_cluster),
-                .. MaintenanceRules.Apply(
-                    chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)), nodes, _rollingRestart),
+                .. ofChains,
+                .. missing.HasAllNodes ? EvaluateServing(chains, ofChains) : [],
                 .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
                 .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
                 .. _configuration.Evaluate(time.GetElapsedTime(0)), .. pairRules.Evaluate(Document.Incidents, now),
@@ -144,25 +150,29 @@ internal sealed class HealthMonitorGrain(
     private IEnumerable<HealthFinding> EvaluateChain(ChainSnapshot chain, DateTimeOffset now, bool isPaired)
     {
         bool isLate = chain.Heads is not { State: FollowState.Live or FollowState.Off };
-        NodeReport[] inService = [.. chain.Nodes.Where(n => _rollingRestart?.Restarts(n.Name) != true)];
         IEnumerable<HealthFinding> ofChain = _cluster.IsDatabaseDown ? [] : ChainHealthRules.Evaluate(chain, now);
         return ofChain.Concat(_headAges.Evaluate(chain, time.GetElapsedTime(0)))
             .Select(f => f with { ChainId = chain.Spec.ChainId })
-            .Concat(chain.Nodes.Select(n => _rollingRestart?.Restarts(n.Name) == true
-                ? NodeHealthRules.InRollingRestart(n)
-                : NodeHealthRules.Evaluate(n, isLate, chain.Ranges))
-                .OfType<HealthFinding>())
-            .Concat(inService.SelectMany(
+            .Concat(chain.Nodes.Select(n => NodeHealthRules.Evaluate(n, isLate, chain.Ranges)).OfType<HealthFinding>())
+            .Concat(chain.Nodes.SelectMany(
                 n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired, _rollingRestart?.PlannedRestarts)))
-            .Concat(inService.SelectMany(n => NodeServingRules.Evaluate(n, _rollingRestart)))
-            .Concat(inService.SelectMany(n => NodeObservationRules.Evaluate(n, now)))
+            .Concat(chain.Nodes.SelectMany(n => NodeServingRules.Evaluate(n, _rollingRestart)))
+            .Concat(chain.Nodes.SelectMany(n => NodeObservationRules.Evaluate(n, now)))
             .Concat(ObservedDuplicateRules.Evaluate(chain.Nodes))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(SourceHealthRules.Evaluate(chain, now))
+            .Concat(GossipHealthRules.CheckRedundancy(chain, sources))
             .Concat(InteropSourceRules.Evaluate(chain, now))
             .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now, Document.Incidents))
             .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
     }
+
+    private IEnumerable<HealthFinding> EvaluateServing(ChainSnapshot[] chains, HealthFinding[] findings) =>
+        from chain in chains
+        let others = findings.Where(f => f.ChainId == chain.Spec.ChainId)
+        let found = _serving.Evaluate(chain, _rollingRestart, others, _tracker.Summary.Troubles)
+        where found is not null
+        select found;
 
     /// <summary>
     /// Evaluates nodes that belong to no served chain: their encryption keys are lost, their chain was removed, or their status

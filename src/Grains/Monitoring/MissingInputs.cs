@@ -5,13 +5,16 @@ namespace OpSync.Grains.Monitoring;
 
 /// <summary>Determines which incidents an evaluation cannot check, because a report is unavailable or inconclusive.</summary>
 /// <param name="fleet">All nodes; null if the node registry is unavailable.</param>
-/// <param name="restart">The current rolling restart, if any.</param>
+/// <param name="restart">The rolling restart and the drains; null if they are unavailable.</param>
 /// <param name="uptime">Time since the health monitor was activated.</param>
 internal sealed class MissingInputs(
     ChainSnapshot[] chains, (string Name, NodeReport? Report)[]? fleet, RollingRestartReport? restart, TimeSpan uptime)
 {
     /// <summary>Each process reports its certificates at this interval.</summary>
     private static readonly TimeSpan CertificateReportInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>False if the registry or any node did not respond.</summary>
+    public bool HasAllNodes { get; } = fleet?.All(static n => n.Report is not null) == true;
 
     public bool Affect(Incident incident)
     {
@@ -22,12 +25,12 @@ internal sealed class MissingInputs(
             (string? name, NodeReport? report) = fleet?.FirstOrDefault(n => n.Name == node) ?? default;
             return fleet is null || (name is not null && report is null)
                 || (condition == Conditions.NodeBehind && chain is { Heads: null })
-                || (condition == Conditions.NodeUnreachable && report is { HasSlowCall: true, BlocksPerSecond: 0 })
-                || (condition == Conditions.NodeFailover && restart?.Restarts(node) == true);
+                || (condition == Conditions.NodeUnreachable && report is { HasSlowCall: true, BlocksPerSecond: 0 });
         }
 
         if (condition == Conditions.CertificateEnds) return uptime < CertificateReportInterval;
-        if (HardforkReadinessRules.Opened(incident)) return fleet?.Any(static n => n.Report is null) != false;
+        if (HardforkReadinessRules.Opened(incident)) return !HasAllNodes;
+        if (condition == Conditions.NoReplicaServing) return !HasAllNodes || restart is null;
         return chain is { IsComplete: false };
     }
 }

@@ -72,11 +72,11 @@ internal static class NodeStabilityRules
 
     /// <summary>
     /// In an HA pair, a client with the driver <c>opsync</c> is on standby while its op-node runs. That op-node is expected to
-    /// stop.
+    /// stop, also before it has been identified. If the other instance stopped instead, it is reported as unreachable.
     /// </summary>
     private static FailoverReport? FindReportedFailover(NodeReport node, DateTimeOffset now) => node switch
     {
-        { Failover.IsFromPair: true } or { Failover.IsFromPair: false, Driver: NodeSetup.SoleDriver } => null,
+        { Failover.IsFromPair: true } or { Driver: NodeSetup.SoleDriver } => null,
         { Failover: { } failover } when now - (failover.FailbackAt ?? now) < FailbackShown => failover,
         _ => null,
     };

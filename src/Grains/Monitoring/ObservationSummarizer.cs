@@ -32,7 +32,10 @@ internal static class ObservationSummarizer
         int total = all.Count(n => n.ChainId == chainId);
         string chain = total < all.Length ? $" of chain {chainId}" : "";
         string text = $"Observe mode is on for {observed.Length} of {Plural.Of(total, "node")}{chain}.";
-        if (clients.Length > 0)
+
+        // The source and its client stay observed after the trial, when the results no longer inform a decision.
+        bool isTrial = observed.Length == total || clients.Any(static n => !n.TakesNoTraffic);
+        if (clients.Length > 0 && isTrial)
             text += $" {DescribeStalls(stalls.Length, seconds)} {DescribeFinality(clients, confirming.Length, height)}";
         return new ObservationReport
         {

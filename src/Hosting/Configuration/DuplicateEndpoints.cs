@@ -17,7 +17,7 @@ internal static class DuplicateEndpoints
         IReadOnlyList<T> nodes, Func<T, Uri?> urlOf, Func<T, object> kindOf, CancellationToken cancellationToken)
         where T : class
     {
-        NodeEndpointResolver servers = new();
+        NodeEndpointResolver servers = new(TimeProvider.System);
         Dictionary<(ResolvedNodeEndpoint, string Path, object Kind), T> firsts = [];
         T?[] found = new T?[nodes.Count];
         for (int i = 0; i < found.Length; i++)

@@ -5,6 +5,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
 using OpSync.Devp2p.Rlpx;
@@ -215,23 +216,30 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
         ConnectResult? result = await network.DialAsync(member, urls[0].PublicKey, addresses, Stopped).ConfigureAwait(false);
         _redialDelay = addresses.Max(network.CooldownOf);
         if (result is null) return null;
-        if (result.Peer is not null) return Find();
-        _problem = Describe(result.End!);
+        if (result.Peer is not null && Find() is { } connected) return connected;
+
+        // A client that requests unstored blocks can be disconnected before the dial returns.
+        if ((result.End ?? result.Peer?.End) is not { } end) return null;
+        _problem = Describe(end);
         Log.DialFailed(Logger, Key.Value, _problem);
-        if (result.End!.Cause == EndCause.OtherChain) _chainGuess++;
+        if (end.Cause == EndCause.OtherChain) _chainGuess++;
         return null;
     }
 
-    private static string Describe(ConnectionEnd end) => end switch
+    /// <summary>The reason may be one that OpSync sent, so only the cause shows which side ended the connection.</summary>
+    internal static string Describe(ConnectionEnd end) => end switch
     {
-        { Reason: DisconnectReason.TooManyPeers } => "has too many peers; OpSync will retry later",
+        { Cause: EndCause.Disconnected, Reason: DisconnectReason.TooManyPeers } => "has too many peers; OpSync will retry later",
+        { Cause: EndCause.Disconnected, Reason: { } reason } => $"hung up: {reason}",
+        { Cause: EndCause.Disconnected or EndCause.HungUp } => "hung up",
+        { Cause: EndCause.AskedTooFarBack } => PeerAvailabilityUpdate.UnstoredBlocks,
+        { Cause: EndCause.NoPlace } => "was disconnected by OpSync, which has no free slot",
         { Cause: EndCause.Unreachable } => "is unreachable",
         { Cause: EndCause.TooSlow } => "timed out",
         { Cause: EndCause.BadHandshake } => "failed the devp2p handshake: check the enode URL's key and port",
         { Cause: EndCause.NoCommonProtocol } => "does not support eth/69",
         { Cause: EndCause.OtherChain } => "serves a different chain",
         { Cause: EndCause.OtherForks } => "has a different hardfork schedule: either this client or OpSync needs an upgrade",
-        { Reason: { } reason } => $"hung up: {reason}",
-        _ => $"hung up: {end.Cause}",
+        _ => $"was disconnected by OpSync: {end.Cause}",
     };
 }

@@ -28,6 +28,7 @@ internal sealed class HeadSourcePoller(
     private static readonly TimeSpan GossipDelayMax = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<ulong, PolledChain> _polled = new();
+    private readonly SourcePeerReader _peers = new(client, time);
     private readonly CancellationTokenSource _stopping = new();
 
     private sealed class PolledChain
@@ -79,6 +80,9 @@ internal sealed class HeadSourcePoller(
 
     public Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken) =>
         Find(chainId) is { } chain ? signed.FindAsync(chain.Spec, number, cancellationToken) : Task.FromResult<BlockId?>(null);
+
+    public IReadOnlyList<SourcePeers> FindSourcePeers(ulong chainId) =>
+        _peers.Find(chainId, Find(chainId)?.Following.Sources ?? []);
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

@@ -26,11 +26,11 @@ internal sealed partial record IncidentPayload(
         Incident first = incidents[0];
         string? subject = OpSync.Contracts.Monitoring.Incidents.FormatNodes(incidents)
             ?? (first.ChainId is { } id ? settings.Chains.GetValueOrDefault(id, $"chain {id}") : null);
-        string problem = first.Ended is null ? first.Text : DescribeResolved(first);
+        string problem = first.Ended is null ? first.Text : $"The problem was: {DescribeResolved(first)}";
         string about = subject is null ? problem : $"{subject}: {problem}";
         string? removed = OpSync.Contracts.Monitoring.Incidents.FormatNodes(incidents.Where(static i => i.NodeRemoved));
         string outcome = removed is null ? "resolved" : "closed";
-        string result = removed is null ? health.DisplayText : $"Removed, not repaired: {removed}.";
+        string result = removed is null ? $"Current status: {health.DisplayText}" : $"Removed, not repaired: {removed}.";
         string text = first.Ended is { } ended
             ? $"{settings.Service}, {outcome} after {TextOf(ended - first.Began)} ({first.Code}): {about} {result}"
             : $"{settings.Service}, {EnumText<Severity>.Of(first.Level)} ({first.Code}): {about} {first.Advice}".TrimEnd();

@@ -16,7 +16,7 @@ internal sealed class NodeLinks(
 {
     private readonly NodeSoftwareDetector _software = new(time);
 
-    private readonly NodeEndpointResolver _servers = new();
+    private readonly NodeEndpointResolver _servers = new(time);
 
     private readonly CanonicalReader _canonical = new();
 

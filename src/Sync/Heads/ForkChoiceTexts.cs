@@ -11,13 +11,18 @@ public static class ForkChoiceTexts
     private const string ForMocks = " For a static chain or a mock, set chains[].follow.finality to source.";
 
     /// <summary>Like <see cref="Describe"/>, but without advice for the waits that follow every start.</summary>
-    public static string? DescribeBriefly(FinalityWait wait) => wait switch
+    /// <param name="isLive">False if no new blocks arrive. The wait then does not end, so it is not called normal.</param>
+    public static string? DescribeBriefly(FinalityWait wait, bool isLive)
     {
-        FinalityWait.LaterBatch => "Finality waits for another batch, which is normal after a start.",
-        FinalityWait.Confirmation => "Finality waits for the next finalized batch, which is normal after a start.",
-        FinalityWait.Growth => "Finality waits for new blocks or batches, which is normal after a start.",
-        _ => Describe(wait),
-    };
+        string ending = isLive ? ", which is normal after a start." : ".";
+        return wait switch
+        {
+            FinalityWait.LaterBatch => "Finality waits for another batch" + ending,
+            FinalityWait.Confirmation => "Finality waits for the next finalized batch" + ending,
+            FinalityWait.Growth => "Finality waits for new blocks or batches" + ending,
+            _ => Describe(wait),
+        };
+    }
 
     /// <summary>Names the condition for which finality waits, and what ends the wait; null if it does not wait.</summary>
     public static string? Describe(FinalityWait wait) => wait switch
@@ -33,11 +38,13 @@ public static class ForkChoiceTexts
             + "check the source's L1 endpoint. After a start, this wait also lasts 10 minutes if optimism_rollupConfig fails."
             + ForMocks,
         FinalityWait.LaterBatch =>
-            "Finality waits until the trusted source derives another batch on top of its finalized block. This is normal "
-            + "after a start, and with an execution client as source. Some chains post a batch only every few hours." + ForMocks,
+            "Finality waits until the trusted source derives another batch on top of its finalized block. On a running chain, "
+            + "this is normal after a start, and with an execution client as source. Some chains post a batch only every few "
+            + "hours." + ForMocks,
         FinalityWait.Confirmation =>
-            "Finality waits until the trusted source finalizes its next batch. This is normal after a start, and after the "
-            + "source's execution-layer sync. If it takes more than 20 minutes, check the source's L1 endpoint." + ForMocks,
+            "Finality waits until the trusted source finalizes its next batch. On a running chain, this is normal after a "
+            + "start, and after the source's execution-layer sync. If it takes more than 20 minutes, check the source's L1 "
+            + "endpoint." + ForMocks,
         FinalityWait.RecentBatch =>
             "Finality waits until the trusted source's safe block is less than half a sequencing window old. Unless the source "
             + "is catching up, check that it has not diverged, and check the batcher and this machine's clock." + ForMocks,

@@ -24,4 +24,7 @@ public interface IHeadSourcePoller
     /// <summary>Requests from other OpSync peers the block that the chain's signer signed at a height.</summary>
     /// <returns>The block, or null if no peer has it with its signature.</returns>
     Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken);
+
+    /// <summary>Returns the last known peers of the configured sources, and refreshes old results in the background.</summary>
+    IReadOnlyList<SourcePeers> FindSourcePeers(ulong chainId) => [];
 }

@@ -237,6 +237,7 @@ public sealed class EngineDriver : NodeDriver
         if (_failover.IsStandby) SetStatus(NodeState.Standby, standbyText, now);
         else if (heads.Progress is not null) SetStatus(NodeState.Syncing, DescribeSync(now), now);
         else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
+        else if (!_failover.IsActive && Status.State == NodeState.Unreachable) SetStatus(NodeState.Starting, "", now);
         return _polls.PollEvery(_failover.PollInterval, wakesOnUpdate: false, now);
     }
 

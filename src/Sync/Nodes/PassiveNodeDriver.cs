@@ -88,10 +88,10 @@ public sealed class PassiveNodeDriver : NodeDriver
                 : (NodeState.Standby, "An op-supernode drives this client. OpSync only monitors it.");
         }
 
-        if (isStalled && _heads?.Progress is not null) return (NodeState.Syncing, "The client is in execution-layer sync.");
         bool isWaiting = _stalls is null ? isStalled : LatestStall is { EndedAt: null };
-        return isWaiting
-            ? (NodeState.Waiting, "The node is stalled, although newer blocks exist.")
+        if (isWaiting) return (NodeState.Waiting, "The node is stalled, although newer blocks exist.");
+        return isStalled && _heads?.Progress is not null
+            ? (NodeState.Syncing, "The client is in execution-layer sync.")
             : (NodeState.Standby, "In observe mode, OpSync sends only read-only calls.");
     }
 }

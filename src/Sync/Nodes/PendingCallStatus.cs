@@ -40,8 +40,13 @@ public static class PendingCallStatus
                 $"The node responds to queries, but a {(step is NodeStep.Push ? "payload" : "forkchoice")} call has been pending "
                     + $"{time}. Check its log and disk, and restart it if the call hangs.",
                 since),
+            NodeStep.Push { Buffered: not null } push => new NodeStatus(
+                NodeState.Syncing, $"The node has been executing block {push.First} {time}.", since),
             NodeStep.Push push => new NodeStatus(
-                NodeState.Syncing, $"The node has been working on blocks {push.First} to {push.Last} {time}.", since),
+                NodeState.Syncing,
+                $"OpSync has been sending blocks {push.First} to {push.Last} {time}. The node is executing them, or OpSync is "
+                    + "waiting for its store or for memory.",
+                since),
             NodeStep.UpdateForkchoice forkchoice => new NodeStatus(
                 NodeState.Syncing,
                 $"The node has been switching to block {forkchoice.Head.Number} {time}. A deep reorg takes minutes.",
@@ -56,14 +61,14 @@ public static class PendingCallStatus
     }
 
     /// <summary>
-    /// Returns the status of a node that has all stored blocks while the chain itself is lagging. The cause is reported for the
+    /// Returns the status of a node that has all stored blocks while OpSync lacks newer ones. The cause is reported for the
     /// chain.
     /// </summary>
     /// <param name="state">The chain's sync state.</param>
     /// <param name="due">Scheduled time of the first missing block.</param>
     public static NodeStatusView WithChainState(NodeStatusView status, FollowState state, DateTimeOffset due) =>
         status.State == NodeState.AtTip && state is FollowState.Behind or FollowState.CaughtUp
-            ? new NodeStatusView(NodeState.Waiting, "The node has all stored blocks, but the chain itself is lagging.", due)
+            ? new NodeStatusView(NodeState.Waiting, "The node has all stored blocks, and OpSync has no newer ones.", due)
             : status;
 
     /// <summary>Returns the age of a node's head, which measures its freshness regardless of its driver or target.</summary>

@@ -81,6 +81,6 @@ public sealed class ReplicaHealthTests
         (await fleet.NodesAsync("pause", "paused")).ExpectExit(0);
         fleet["paused"].IsOpNodeUp = false;
         (await fleet.NodesAsync("resume", "paused")).ExpectExit(0);
-        await fleet.UntilAsync("/v1/status", OK, "nodeFailover");
+        await fleet.UntilAsync("/v1/nodes/paused", OK, "\"failover\"");
     }
 }

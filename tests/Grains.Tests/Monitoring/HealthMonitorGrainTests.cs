@@ -324,6 +324,28 @@ public sealed class HealthMonitorGrainTests
     }
 
     [Fact]
+    public async Task Chain_whose_only_replica_is_drained_has_a_critical_incident_until_the_undrain()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        await monitor.World.Grains.GetNodeRegistry().Add("n");
+        await monitor.World.Grains.GetNode("n").Configure(
+            new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = engine.Url.ToString() });
+        monitor.Replace = static (_, result) => result switch
+        {
+            HeadsReport heads => heads with { State = FollowState.Live },
+            NodeReport node => node with { State = NodeState.AtTip, IsSilent = false, Head = new(1, default), LateSeconds = 0 },
+            _ => result,
+        };
+
+        await monitor.World.Grains.GetFleet().SetDrained("n", true);
+        await monitor.UntilAsync("noReplicaServing open");
+
+        await monitor.World.Grains.GetFleet().SetDrained("n", false);
+        await monitor.UntilAsync("noReplicaServing resolved");
+    }
+
+    [Fact]
     public async Task Database_outage_is_the_only_incident_is_published_without_a_write_and_is_stored_afterward()
     {
         await using TestMonitor monitor = await TestMonitor.StartAsync();

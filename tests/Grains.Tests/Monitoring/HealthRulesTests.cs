@@ -4,9 +4,14 @@ using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
+using OpSync.Devp2p.Rlpx;
 using OpSync.Grains.Monitoring;
+using OpSync.Silo.Fetching;
 using OpSync.Silo.Monitoring;
 using OpSync.SiloKit;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Sync.Nodes;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
@@ -107,6 +112,47 @@ public sealed class HealthRulesTests
         HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(Well with { Chain = chain }, Now));
         Assert.Equal("peerUnreachable", found.Code);
         Assert.Equal("b", found.Peer);
+    }
+
+    [Theory]
+    [InlineData(EndCause.Disconnected, "has too many peers", 1)]
+    [InlineData(EndCause.NoPlace, "was disconnected by OpSync", 1)]
+    [InlineData(EndCause.AskedTooFarBack, "was disconnected by OpSync", 0)]
+    public void Execution_client_is_described_by_which_side_hung_up_and_is_not_reported_for_requesting_old_blocks(
+        EndCause cause, string start, int findings)
+    {
+        string problem = ExecutionLink.Describe(new ConnectionEnd(cause, DisconnectReason.TooManyPeers));
+        ChainReport chain = s_chain with { PeerProblems = [new PeerProblem("b", $"{problem}, reconnecting", true)] };
+
+        Assert.StartsWith(start, problem, StringComparison.Ordinal);
+        Assert.Equal(findings, ChainHealthRules.Evaluate(Well with { Chain = chain }, Now).Count());
+    }
+
+    [Fact]
+    public void Node_that_waits_for_the_batch_after_a_reorg_gets_no_advice_to_restart()
+    {
+        NodeReport node = Node with { Driver = NodeSetup.Observe, IsOnExcludedBranch = true, IsReorgedOut = true };
+        string? advice = Assert.Single(NodeServingRules.Evaluate(node, fleet: null)).Advice;
+        Assert.Contains("once the batch is on L1", advice, StringComparison.Ordinal);
+        Assert.DoesNotContain("restart", advice, StringComparison.OrdinalIgnoreCase);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Wait_for_finality_is_called_normal_only_while_blocks_arrive(bool isLive) => Assert.Equal(
+        isLive, ForkChoiceTexts.DescribeBriefly(FinalityWait.Growth, isLive)!.Contains("normal", StringComparison.Ordinal));
+
+    [Fact]
+    public void Stale_node_with_all_stored_blocks_is_not_described_as_current_or_as_proof_of_a_halt()
+    {
+        NodeReport node = Node with { Head = new(9, default), Top = new(9, default), LagSeconds = 53 };
+        NodeStatusView status = PendingCallStatus.WithChainState(new(NodeState.AtTip, "", Now), FollowState.Behind, Now);
+
+        Assert.Equal(
+            "The node's head is 53 s old, and OpSync has received no newer block.",
+            ServingPolicy.Evaluate(node.ToObservation()).Reason);
+        Assert.DoesNotContain("chain", status.Text, StringComparison.Ordinal);
     }
 
     /// <summary>The problem's message includes its cause.</summary>
@@ -311,7 +357,7 @@ public sealed class HealthRulesTests
 
     [Theory]
     [InlineData(false, "closed after .* Removed, not repaired: n")]
-    [InlineData(true, "resolved after .* Healthy")]
+    [InlineData(true, "resolved after .* The problem was: .* Current status: Healthy")]
     public void Notification_says_that_a_node_was_removed_unless_it_recovered_first(bool hasRecovered, string text)
     {
         IncidentTracker tracker = new(new HealthMonitorDocument());

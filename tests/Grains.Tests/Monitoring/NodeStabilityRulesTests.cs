@@ -55,10 +55,12 @@ public sealed class NodeStabilityRulesTests
         Assert.Equal(incidents, tracker.Update([found], s_at.AddSeconds(seconds), TimeSpan.FromSeconds(seconds)).Count);
     }
 
-    [Fact]
-    public void Stop_of_an_op_node_is_no_incident_in_an_HA_pair_that_is_the_sole_driver()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(null)]   // the instance has just started, and has not identified the driver
+    public void Stop_of_an_op_node_is_no_incident_in_an_HA_pair_that_is_the_sole_driver(bool? isFromPair)
     {
-        NodeReport node = Node with { Driver = NodeSetup.SoleDriver, Failover = s_failover with { IsFromPair = false } };
+        NodeReport node = Node with { Driver = NodeSetup.SoleDriver, Failover = s_failover with { IsFromPair = isFromPair } };
 
         Assert.Empty(NodeStabilityRules.Evaluate(node, [node], s_at, isPaired: true));
     }

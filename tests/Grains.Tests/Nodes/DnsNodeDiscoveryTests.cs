@@ -126,7 +126,8 @@ public sealed class DnsNodeDiscoveryTests
         {
             NodeReport? report =
                 await TestTime.UntilAsync(world.Grains.GetNode(node).GetReport, static r => r!.State == NodeState.Unreachable);
-            return NodeHealthRules.Evaluate(report!, isChainLate: false)!.GracePeriod;
+            HealthFinding found = NodeHealthRules.Evaluate(report!, isChainLate: false)!;
+            return new MaintenanceTracker().Apply([found], [report!], fleet: null, TimeSpan.Zero)[0].GracePeriod;
         }
     }
 

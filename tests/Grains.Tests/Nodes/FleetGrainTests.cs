@@ -81,7 +81,7 @@ public sealed class FleetGrainTests
         await FeedAsync(world, "stuck", stuck);
         await SiloWorld.UntilAsync(
             async () => well.Head == 50
-                && (await ReportAsync()).Note?.Contains("working on blocks", StringComparison.Ordinal) == true,
+                && (await ReportAsync()).Note?.Contains("sending blocks", StringComparison.Ordinal) == true,
             "It does not work on a block.");
         IFleetGrain turn = world.Grains.GetFleet();
         Assert.False(await turn.MustRestart("stuck"));

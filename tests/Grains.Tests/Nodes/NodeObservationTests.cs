@@ -126,6 +126,15 @@ public sealed class NodeObservationTests
     }
 
     [Fact]
+    public void Summary_is_one_sentence_once_only_the_source_is_observed()
+    {
+        NodeReport driven = new() { Name = "a", ChainId = 10, Address = "", Kind = NodeKind.Engine };
+        NodeReport source = driven with { Name = "b", Driver = NodeSetup.Observe, TakesNoTraffic = true };
+
+        Assert.Equal("Observe mode is on for 1 of 2 nodes.", ObservationSummarizer.Summarize([driven, source], [], Now)![0].Text);
+    }
+
+    [Fact]
     public void Summary_has_the_exact_duration_of_stalls_that_ended_between_two_evaluations()
     {
         IncidentTracker tracker = new(new HealthMonitorDocument());

@@ -63,8 +63,8 @@ public sealed class WebhookTests
                     + "Start it. https://page.example/",
                 "fleet-1, warning (nodeUnreachable): op-mainnet: Reports &lt;!channel&gt; &amp; fails. "
                     + "Start it. https://page.example/",
-                "fleet-1, resolved after 5 min (nodeUnreachable): node-1: Reports &lt;!channel&gt; &amp; fails. "
-                    + "Healthy. https://page.example/",
+                "fleet-1, resolved after 5 min (nodeUnreachable): node-1: The problem was: Reports &lt;!channel&gt; &amp; fails. "
+                    + "Current status: Healthy. https://page.example/",
             ],
             notes.Select(static n => (string?)n["text"]));
         JsonNode incident = notes[0]["incident"]!;
@@ -117,7 +117,7 @@ public sealed class WebhookTests
     {
         Incident open = IncidentOf(1) with { Code = code, Text = text };
         IncidentPayload payload = IncidentPayload.Of([open with { Ended = open.Began }], Verdict, new WebhookSettings());
-        Assert.EndsWith($"{ending} Healthy.", payload.Text, StringComparison.Ordinal);
+        Assert.EndsWith($"{ending} Current status: Healthy.", payload.Text, StringComparison.Ordinal);
         Assert.Null(payload.Incident.Advice);
     }
 

@@ -14,6 +14,7 @@ public sealed class PendingCallStatusTests
     public static TheoryData<NodeStep, NodeState, string> Steps => new()
     {
         { new NodeStep.Push(459, 460, null), NodeState.Syncing, "blocks 459 to 460 for 12 s" },
+        { new NodeStep.Push(459, 460, null), NodeState.Syncing, "or OpSync is waiting for its store or for memory" },
         { new NodeStep.UpdateForkchoice(Block, null, null), NodeState.Syncing, "block 460 for 12 s" },
         { new NodeStep.GetHeads(), NodeState.Unreachable, "poll of the node has been pending for 12 s" },
         { new NodeStep.Compare(400), NodeState.Unreachable, "poll of the node has been pending for 12 s" },

@@ -20,8 +20,13 @@ public sealed class StallDetectorTests
     public void Halted_chain_is_no_stall() => Assert.Null(Run(static s => new NodeHeads(BlockAt(Math.Min(s, 10))), haltsAt: 10));
 
     [Fact]
-    public void Execution_layer_sync_is_no_stall() =>
-        Assert.Null(Run(static _ => new NodeHeads(BlockAt(0), Progress: "headers")));
+    public void Execution_layer_sync_that_progresses_is_no_stall() =>
+        Assert.Null(Run(static s => new NodeHeads(BlockAt(0), Progress: $"headers {s / 3}")));
+
+    [Fact]
+    public void Restarted_op_reth_without_its_op_node_is_stalled_although_it_lists_sync_stages() => Assert.Equal(
+        new NodeStall(5, At(10), At(40)),
+        Run(static s => s is >= 10 and < 40 ? new NodeHeads(BlockAt(10), Progress: "stages") : new NodeHeads(BlockAt(s))));
 
     [Fact]
     public void Stall_ends_when_the_client_becomes_unreachable() =>
