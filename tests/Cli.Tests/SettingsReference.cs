@@ -29,7 +29,7 @@ internal static class SettingsReference
         foreach ((string title, _) in Groups)
         {
             page.Append("\n### ").Append(title);
-            page.Append("\n\n| Setting | Default | Description | Reload |\n|---|---|---|---|\n");
+            page.Append("\n\n| Setting | Default | Description |\n|---|---|---|\n");
             page.AppendJoin("", settings[title].Select(Row));
         }
 
@@ -51,6 +51,6 @@ internal static class SettingsReference
     {
         string fallback = setting.Default is not null || setting.HasDefaultKeyword
             ? $"`{setting.DefaultText}`" : setting.DefaultText;
-        return $"| `{setting.Path}` | {fallback} | {setting.Help} | {(setting.IsLive ? "yes" : "no")} |\n";
+        return $"| `{setting.Path}` | {fallback} | {setting.Help}{(setting.IsLive ? "" : "†")} |\n";
     }
 }
