@@ -107,7 +107,7 @@ public sealed class BlockDecodeLimitTests
             {
                 BlocksMax = places,
                 CallerBlocksMax = places,
-                TurnTimeout = timeout ?? TestTime.Max,
+                QueueTimeout = timeout ?? TestTime.Max,
             });
             IGrainFactory grains = DispatchProxy.Create<IGrainFactory, Reader>();
             Reader = (Reader)grains;

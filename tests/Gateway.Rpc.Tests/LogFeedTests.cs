@@ -118,7 +118,7 @@ public sealed class LogFeedTests : IAsyncDisposable
         const long room = 1 << 20;
         await _host.StartAsync(
             1,
-            new RpcLimits { AnswersBytesMax = room, CallerAnswersBytesMax = room, TurnTimeout = TimeSpan.FromMilliseconds(1) });
+            new RpcLimits { AnswersBytesMax = room, CallerAnswersBytesMax = room, QueueTimeout = TimeSpan.FromMilliseconds(1) });
         string filter = await _host.NewFilterAsync(Query);
         string heads = (string)(await _host.Rpc.ResultAsync(Chain, "eth_newBlockFilter", "[]"))!;
         await _host.GrowAsync(2, Last);

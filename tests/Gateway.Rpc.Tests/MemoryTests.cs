@@ -27,7 +27,7 @@ public sealed class MemoryTests
     {
         RealBlock block = RealBlock.Load("op-sepolia-26207962");
         RpcLimits limits =
-            new() { AnswersBytesMax = 2 << 20, CallerAnswersBytesMax = 1 << 20, TurnTimeout = TimeSpan.FromSeconds(2) };
+            new() { AnswersBytesMax = 2 << 20, CallerAnswersBytesMax = 1 << 20, QueueTimeout = TimeSpan.FromSeconds(2) };
         await using RpcHost host = await RpcHost.StartAsync(
             new GatewaySettings { Chains = [RpcHost.Chain(block.Chain) with { TrustPostedBlocks = true }], RpcLimits = limits });
         await host.ResultAsync(

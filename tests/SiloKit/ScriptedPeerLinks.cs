@@ -71,7 +71,7 @@ internal sealed class ScriptedPeerLinks(
 
     public Task<PeerResponse> SendAsync(PeerKey source, ulong chainId, PeerRequest question, long epoch) =>
         _epochs.Observe(source, epoch) && _connected.TryGetValue(source, out ScriptedPeer? scripted)
-            ? asker.AskAsync(SourceOf(scripted), chainId, question) : Task.FromResult(new PeerResponse(FetchOutcome.NotAsked));
+            ? asker.QueryAsync(SourceOf(scripted), chainId, question) : Task.FromResult(new PeerResponse(FetchOutcome.NotAsked));
 
     public int CountOpen(PeerKey peer) => peers.Find(peer)?.Open ?? 0;
 

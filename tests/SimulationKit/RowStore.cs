@@ -86,7 +86,7 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
     public ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken)
     {
         Before(nameof(GetHeadAsync), 0);
-        return new(rows.Islands(new BlockRange(0, ulong.MaxValue), rankMin) is [.., var run]
+        return new(rows.Runs(new BlockRange(0, ulong.MaxValue), rankMin) is [.., var run]
             ? new BlockId(run.Range.Last, run.LastHash) : null);
     }
 
@@ -94,7 +94,7 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         Before(nameof(GetIslandsAsync), range.First);
-        return new(rows.Islands(range, rankMin));
+        return new(rows.Runs(range, rankMin));
     }
 
     public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)

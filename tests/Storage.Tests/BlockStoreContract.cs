@@ -223,9 +223,9 @@ public abstract class BlockStoreContract : IAsyncLifetime
             Assert.True(TestChain.Same(Chain.Block(number), await Store.GetAsync(Chain.Hash(number), Token)));
         }
 
-        Assert.Equal(fork.Hash(9), Assert.Single(await Islands(Everything, TrustRank.Signed)).LastHash);
+        Assert.Equal(fork.Hash(9), Assert.Single(await Runs(Everything, TrustRank.Signed)).LastHash);
         Assert.True(await Store.SetCanonicalAsync([.. Chain.Items(7, 9).Select(i => i.Block.Id)], TrustRank.Signed, Token));
-        Assert.Equal(Chain.Hash(9), Assert.Single(await Islands(Everything, TrustRank.Signed)).LastHash);
+        Assert.Equal(Chain.Hash(9), Assert.Single(await Runs(Everything, TrustRank.Signed)).LastHash);
         Assert.Equal(8, await Store.CountAsync(Token));
     }
 
@@ -342,11 +342,11 @@ public abstract class BlockStoreContract : IAsyncLifetime
         // Appended in neither ascending nor descending order.
         await Store.AppendAsync(
             [.. Chain.Items(30, 34), .. Chain.Items(10, 12).Reverse(), .. Chain.Items(13, 15), Chain.Item(20)], Token);
-        Assert.Equal([Linked(10, 15), Linked(20, 20), Linked(30, 34)], await Islands(Everything));
-        Assert.Equal([Linked(11, 14)], await Islands(new BlockRange(11, 14)));
-        Assert.Equal([Linked(14, 15), Linked(20, 20), Linked(30, 31)], await Islands(new BlockRange(14, 31)));
-        Assert.Empty(await Islands(new BlockRange(16, 19)));
-        Assert.Empty(await Islands(new BlockRange(ulong.MaxValue, ulong.MaxValue)));
+        Assert.Equal([Linked(10, 15), Linked(20, 20), Linked(30, 34)], await Runs(Everything));
+        Assert.Equal([Linked(11, 14)], await Runs(new BlockRange(11, 14)));
+        Assert.Equal([Linked(14, 15), Linked(20, 20), Linked(30, 31)], await Runs(new BlockRange(14, 31)));
+        Assert.Empty(await Runs(new BlockRange(16, 19)));
+        Assert.Empty(await Runs(new BlockRange(ulong.MaxValue, ulong.MaxValue)));
     }
 
     [Fact]
@@ -355,7 +355,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         // These do not link, so they are unconfirmed.
         await Store.AppendAsync([.. Chain.Items(10, 12), .. Fork.Items(13, 15)], Token);
         Assert.Equal(
-            [Linked(10, 12), new BlockRun(new BlockRange(13, 15), Fork.Hash(15), Fork.Hash(12))], await Islands(Everything));
+            [Linked(10, 12), new BlockRun(new BlockRange(13, 15), Fork.Hash(15), Fork.Hash(12))], await Runs(Everything));
     }
 
     [Fact]
@@ -363,10 +363,10 @@ public abstract class BlockStoreContract : IAsyncLifetime
     {
         await Store.AppendAsync(
             [.. Chain.Items(10, 12, TrustRank.Safe), .. Chain.Items(13, 14, TrustRank.Caller), .. Chain.Items(15, 16)], Token);
-        Assert.Equal([Linked(10, 16)], await Islands(Everything, TrustRank.Caller));
-        Assert.Equal([Linked(10, 12), Linked(15, 16)], await Islands(Everything, TrustRank.Signed));
-        Assert.Equal([Linked(10, 12)], await Islands(Everything, TrustRank.Safe));
-        Assert.Empty(await Islands(Everything, TrustRank.Finalized));
+        Assert.Equal([Linked(10, 16)], await Runs(Everything, TrustRank.Caller));
+        Assert.Equal([Linked(10, 12), Linked(15, 16)], await Runs(Everything, TrustRank.Signed));
+        Assert.Equal([Linked(10, 12)], await Runs(Everything, TrustRank.Safe));
+        Assert.Empty(await Runs(Everything, TrustRank.Finalized));
     }
 
     [Fact]
@@ -374,7 +374,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     {
         await Store.AppendAsync([.. Chain.Items(10, 20, TrustRank.Caller), Chain.Item(14, TrustRank.Finalized)], Token);
         await Store.RaiseRankAsync(new Anchor(18, Chain.Hash(18), TrustRank.Safe), 12, Token);
-        Assert.Equal([Linked(12, 18)], await Islands(Everything, TrustRank.Safe));
+        Assert.Equal([Linked(12, 18)], await Runs(Everything, TrustRank.Safe));
         Assert.Equal(TrustRank.Finalized, (await Store.GetCanonicalAsync(14, Token))?.Rank);
         Assert.Equal(TrustRank.Caller, (await Store.GetCanonicalAsync(11, Token))?.Rank);
         Assert.Equal(TrustRank.Caller, (await Store.GetCanonicalAsync(19, Token))?.Rank);
@@ -386,10 +386,10 @@ public abstract class BlockStoreContract : IAsyncLifetime
         await Store.AppendAsync([.. Fork.Items(10, 12), .. Chain.Items(13, 15), .. Chain.Items(17, 18)], Token);
         await Store.RaiseRankAsync(new Anchor(15, Chain.Hash(15), TrustRank.Safe), 0, Token);
         await Store.RaiseRankAsync(new Anchor(18, Chain.Hash(18), TrustRank.Safe), 0, Token);
-        Assert.Equal([Linked(17, 18)], await Islands(Everything, TrustRank.Safe));   // 13 to 15 do not link to the visible chain
+        Assert.Equal([Linked(17, 18)], await Runs(Everything, TrustRank.Safe));   // 13 to 15 do not link to the visible chain
         await Store.LowerRankAsync(new BlockRange(12, 12), TrustRank.None, Token);
         await Store.RaiseRankAsync(new Anchor(15, Chain.Hash(15), TrustRank.Safe), 0, Token);
-        Assert.Equal([Linked(13, 15), Linked(17, 18)], await Islands(Everything, TrustRank.Safe));
+        Assert.Equal([Linked(13, 15), Linked(17, 18)], await Runs(Everything, TrustRank.Safe));
     }
 
     [Fact]
@@ -401,8 +401,8 @@ public abstract class BlockStoreContract : IAsyncLifetime
         await Store.RaiseRankAsync(new Anchor(12, Chain.Hash(12), TrustRank.Safe), 13, Token);
         await Store.RaiseRankAsync(new Anchor(ulong.MaxValue, Chain.Hash(12), TrustRank.Safe), 0, Token);
         await Store.RaiseRankAsync(new Anchor(12, Chain.Hash(12), TrustRank.Caller), 0, Token);
-        Assert.Equal([Linked(10, 12)], await Islands(Everything, TrustRank.Configured));
-        Assert.Empty(await Islands(Everything, TrustRank.Safe));
+        Assert.Equal([Linked(10, 12)], await Runs(Everything, TrustRank.Configured));
+        Assert.Empty(await Runs(Everything, TrustRank.Safe));
     }
 
     [Fact]
@@ -431,7 +431,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     {
         await Store.AppendAsync(Chain.Items(10, 14, TrustRank.Signed), Token);
         await Store.LowerRankAsync(new BlockRange(12, ulong.MaxValue), TrustRank.None, Token);
-        Assert.Equal([Linked(10, 11)], await Islands(Everything, TrustRank.Caller));
+        Assert.Equal([Linked(10, 11)], await Runs(Everything, TrustRank.Caller));
         Assert.Equal(Chain.Block(11).Id, await Store.GetHeadAsync(TrustRank.Caller, Token));
 
         // A writer that appends them again, or trusts a descendant, may not know of the rejection yet.
@@ -447,7 +447,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         await Store.AppendAsync([fork.Item(12, TrustRank.Signed), fork.Item(13, TrustRank.Caller)], Token);
         Assert.Equal(fork.Hash(12), (await Store.GetAsync(12, TrustRank.Signed, Token))?.Hash);
         Assert.True(await Store.SetCanonicalAsync([.. Chain.Items(12, 14).Select(i => i.Block.Id)], TrustRank.Signed, Token));
-        Assert.Equal([Linked(10, 15)], await Islands(Everything, TrustRank.Signed));
+        Assert.Equal([Linked(10, 15)], await Runs(Everything, TrustRank.Signed));
     }
 
     [Fact]
@@ -461,8 +461,8 @@ public abstract class BlockStoreContract : IAsyncLifetime
         }
 
         await Store.LowerRankAsync(new BlockRange(100, ulong.MaxValue), TrustRank.Signed, Token);
-        Assert.Equal(new BlockRange(0, 99), Assert.Single(await Islands(Everything, TrustRank.Safe)).Range);
-        Assert.Equal(new BlockRange(0, 2_499), Assert.Single(await Islands(Everything, TrustRank.Signed)).Range);
+        Assert.Equal(new BlockRange(0, 99), Assert.Single(await Runs(Everything, TrustRank.Safe)).Range);
+        Assert.Equal(new BlockRange(0, 2_499), Assert.Single(await Runs(Everything, TrustRank.Signed)).Range);
     }
 
     private async Task<TrustRank[]> Ranks(ulong first, ulong last)
@@ -488,10 +488,10 @@ public abstract class BlockStoreContract : IAsyncLifetime
             await Store.AppendAsync([.. items.Select(i => i with { Block = i.Block with { Wire = new byte[] { 1 } } })], Token);
         }
         await Store.RaiseRankAsync(new Anchor(last, chain.Hash(last), TrustRank.Signed), first, Token);
-        Assert.Equal(new BlockRange(first, last), Assert.Single(await Islands(Everything, TrustRank.Signed)).Range);
+        Assert.Equal(new BlockRange(first, last), Assert.Single(await Runs(Everything, TrustRank.Signed)).Range);
 
         Assert.Equal((long)last - 100, await Store.PruneBelowAsync(last - 100, Token));
-        Assert.Equal(new BlockRange(last - 100, last), Assert.Single(await Islands(Everything)).Range);
+        Assert.Equal(new BlockRange(last - 100, last), Assert.Single(await Runs(Everything)).Range);
     }
 
     [Fact]
@@ -505,11 +505,11 @@ public abstract class BlockStoreContract : IAsyncLifetime
         Assert.Null(await Store.GetAsync(Chain.Hash(14), Token));
         Assert.Null(await Store.GetAsync(Fork.Hash(11), Token));
         Assert.NotNull(await Store.GetAsync(Fork.Hash(15), Token));
-        Assert.Equal([Linked(15, 20)], await Islands(Everything));
+        Assert.Equal([Linked(15, 20)], await Runs(Everything));
 
         Assert.Equal(0, await Store.PruneBelowAsync(15, Token));
         Assert.True(Assert.Single(await Store.AppendAsync([Chain.Item(14)], Token)).Inserted);
-        Assert.Equal([Linked(14, 20)], await Islands(Everything));
+        Assert.Equal([Linked(14, 20)], await Runs(Everything));
     }
 
     [Fact]
@@ -540,7 +540,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         }));
         do
         {
-            foreach (BlockRun island in await Islands(Everything))
+            foreach (BlockRun island in await Runs(Everything))
             {
                 Assert.Equal(0ul, island.Range.First % size);
                 Assert.Equal(size - 1ul, island.Range.Last % size);
@@ -548,7 +548,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         }
         while (!writing.IsCompleted);
         await writing;
-        Assert.Equal([Linked(0, (groups * size) - 1)], await Islands(Everything));
+        Assert.Equal([Linked(0, (groups * size) - 1)], await Runs(Everything));
     }
 
     [Fact]
@@ -569,7 +569,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     private BlockRun Linked(ulong first, ulong last) =>
         new(new BlockRange(first, last), Chain.Hash(last), first == 0 ? default : Chain.Hash(first - 1));
 
-    private async Task<IReadOnlyList<BlockRun>> Islands(BlockRange range, TrustRank rankMin = TrustRank.None) =>
+    private async Task<IReadOnlyList<BlockRun>> Runs(BlockRange range, TrustRank rankMin = TrustRank.None) =>
         await Store.GetIslandsAsync(range, rankMin, Token);
 
     private async Task<IEnumerable<ulong>> ReadNumbers(BlockRange range, int countMax, long bytesMax) =>

@@ -89,7 +89,7 @@ public static class LongChainBench
         await ReportAsync("by hash, the oldest", Rounds, i => store.GetAsync(HashOf((ulong)i), default).AsTask());
         await ReportAsync("by hash, not stored", Rounds, i => store.GetAsync(HashOf(~(ulong)i), default).AsTask());
 
-        LookBench heads = new(store, tip, HashOf);
+        ReconcileBench heads = new(store, tip, HashOf);
         await ReportAsync("first look at the heads", Rounds, _ => heads.BeginAsync());
         await ReportAsync("look at the heads", Rounds, _ => heads.LookAsync());
 

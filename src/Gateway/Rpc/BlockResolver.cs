@@ -209,7 +209,7 @@ internal sealed class BlockResolver(
     public async ValueTask<IDisposable> EnterAsync(RpcCall call, string what = "concurrent block reads")
     {
         IDisposable? slot = await _slots.TakeAsync(
-            call.Caller.Id, 1, settings.CurrentValue.RpcLimits.TurnTimeout, time, call.Caller.Aborted);
+            call.Caller.Id, 1, settings.CurrentValue.RpcLimits.QueueTimeout, time, call.Caller.Aborted);
         if (slot is null) metrics.Refused(nameof(RpcLimits.BlocksMax));
         return slot ?? throw new RpcException(RpcError.Busy(what));
     }

@@ -49,7 +49,7 @@ public sealed record RpcLimits
 
     /// <summary>
     /// Memory budget for responses that callers have not read yet. When it is exhausted, a result waits up to
-    /// <see cref="TurnTimeout"/>. The first 8 KiB of each response are exempt.
+    /// <see cref="QueueTimeout"/>. The first 8 KiB of each response are exempt.
     /// </summary>
     public long AnswersBytesMax { get; init; } = 96L << 20;
 
@@ -89,7 +89,7 @@ public sealed record RpcLimits
     public int PostsMax { get; init; } = 2;
 
     /// <summary>Timeout for acquiring a slot or memory budget, after which the call is rejected.</summary>
-    public TimeSpan TurnTimeout { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan QueueTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Timeout for a posted block to become durable.</summary>
     public TimeSpan PostTimeout { get; init; } = TimeSpan.FromSeconds(10);

@@ -122,7 +122,7 @@ internal sealed class RpcServer(
             if (response.RequiredBytes is > 0 and int size)
             {
                 response.Truncate(start);
-                bool isReserved = await response.ReserveAsync(size, settings.RpcLimits.TurnTimeout, time, caller.Aborted);
+                bool isReserved = await response.ReserveAsync(size, settings.RpcLimits.QueueTimeout, time, caller.Aborted);
                 if (!isReserved) metrics.Refused(nameof(RpcLimits.AnswersBytesMax));
                 else error = await WriteResultAsync(chain, request, id, response, caller);
                 if (!isReserved || response.RequiredBytes > 0) error = RpcError.Busy(ResponsesBusyText);

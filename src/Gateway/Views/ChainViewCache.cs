@@ -16,7 +16,7 @@ namespace OpSync.Gateway.Views;
 /// <summary>A chain's report and its contiguous runs.</summary>
 /// <param name="Heads">The head grain's report, or null if unavailable.</param>
 /// <param name="IsStale">True if the report or the runs are the last known ones. Other grains may then hang too.</param>
-internal sealed record ChainView(ChainReport Report, BlockRun[] Islands, HeadsReport? Heads, ChainJson Chain, bool IsStale);
+internal sealed record ChainView(ChainReport Report, BlockRun[] Runs, HeadsReport? Heads, ChainJson Chain, bool IsStale);
 
 /// <summary>
 /// Caches chain snapshots, refreshing each at most once per second. Every wait is bounded, so that the status works while the

@@ -13,13 +13,13 @@ public sealed class SourceFailoverClient(IGrainFactory grains, TimeProvider time
     /// Tries the data sources in sequence and yields each response. The caller stops enumerating at the first acceptable one.
     /// </summary>
     /// <param name="sources">The data sources, best first.</param>
-    public IAsyncEnumerable<(PeerKey Source, PeerResponse Answer)> SendAsync(
+    public IAsyncEnumerable<(PeerKey Source, PeerResponse Response)> SendAsync(
         ulong chainId, PeerRequest request, SourceRetryOptions options, IEnumerable<PeerKey> sources,
         CancellationToken cancellationToken = default) =>
         SendAsync(chainId, request, options, _ => Task.FromResult(sources), cancellationToken);
 
     /// <summary>Tries the data sources in sequence, looking them up again for each retry round.</summary>
-    public async IAsyncEnumerable<(PeerKey Source, PeerResponse Answer)> SendAsync(
+    public async IAsyncEnumerable<(PeerKey Source, PeerResponse Response)> SendAsync(
         ulong chainId, PeerRequest request, SourceRetryOptions options, Func<SourceRetryPolicy, Task<IEnumerable<PeerKey>>> find,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {

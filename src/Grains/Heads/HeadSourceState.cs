@@ -18,7 +18,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     /// <summary>A little more than the longest poll interval.</summary>
     private static readonly TimeSpan FreshAge = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<string, Answer> _responses = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Response> _responses = new(StringComparer.Ordinal);
     private BlockId? _localSafe;
     private bool _waitsForOtherChains;
     private (byte[] Status, Head? Safe, Head? Finalized, byte[] Shown)? _sanitized;
@@ -76,13 +76,13 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         update = update with { Kind = update.Kind ?? endpoint?.Kind };
         if (update.Problem is not null)
         {
-            Answer before = _responses.GetValueOrDefault(key) ?? new Answer(null, null);
+            Response before = _responses.GetValueOrDefault(key) ?? new Response(null, null);
             _responses[key] = before with { Problem = update.Problem, IsWrongChain = update.IsWrongChain };
             quorum.OnResponse(key, null, steady.Now);
             return;
         }
 
-        _responses[key] = new Answer(update, steady.Now);
+        _responses[key] = new Response(update, steady.Now);
         _localSafe = update.LocalSafe?.Timestamp >= update.TrustedBefore ? null : update.LocalSafe?.Id;
         _waitsForOtherChains = _localSafe != update.Safe?.Id;
         quorum.OnResponse(key, ToHeads(update), steady.Now);
@@ -117,7 +117,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     /// <summary>Returns the status of each trusted source, for display.</summary>
     public SourceReport[] ReportEach() => [.. Endpoints.Select(e =>
     {
-        Answer? response = _responses.GetValueOrDefault(e.Key);
+        Response? response = _responses.GetValueOrDefault(e.Key);
         (string? code, string? problem) = Explain(e, response);
         BlockId? safe = problem is null ? response?.Last?.Safe?.Id : null;
         return new SourceReport(
@@ -138,7 +138,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         SourceEndpoint? good = Endpoints.FirstOrDefault(e => HealthOf(e) == SourceHealth.Healthy)
             ?? Endpoints.FirstOrDefault(IsResponding);
         SourceEndpoint shown = good ?? first;
-        Answer? response = _responses.GetValueOrDefault(shown.Key);
+        Response? response = _responses.GetValueOrDefault(shown.Key);
 
         // Older silos and gateways support only two kinds.
         SourceKind kind = (response?.Last?.Kind ?? shown.Kind) == SourceKind.Execution ? SourceKind.Execution : SourceKind.OpNode;
@@ -218,7 +218,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     private SourceHealth HealthOf(SourceEndpoint endpoint) => _responses.GetValueOrDefault(endpoint.Key) is { IsWrongChain: true }
         ? SourceHealth.WrongChain : quorum.HealthOf(endpoint.Key, steady.Now);
 
-    private (string? Trouble, string? Problem) Explain(SourceEndpoint endpoint, Answer? response) => HealthOf(endpoint) switch
+    private (string? Trouble, string? Problem) Explain(SourceEndpoint endpoint, Response? response) => HealthOf(endpoint) switch
     {
         SourceHealth.Unresponsive => (
             Conditions.SourceSilent.Code,
@@ -240,14 +240,14 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     };
 
     /// <summary>Uses a timestamp instead of a duration, because the text is stored and a duration would go stale.</summary>
-    private string FormatLastResponse(Answer? response) =>
+    private string FormatLastResponse(Response? response) =>
         ReceivedAt(response) is { } at
             ? string.Create(CultureInfo.InvariantCulture, $"since {at:yyyy-MM-dd HH:mm:ss} UTC")
             : "yet";
 
-    private DateTimeOffset? ReceivedAt(Answer? response) => response?.At is { } at ? steady.TimeOfDay(at) : null;
+    private DateTimeOffset? ReceivedAt(Response? response) => response?.At is { } at ? steady.TimeOfDay(at) : null;
 
-    private static string FailureReason(Answer? response) => response?.Problem ?? "it has not been polled yet";
+    private static string FailureReason(Response? response) => response?.Problem ?? "it has not been polled yet";
 
     /// <summary>
     /// Returns a source's sync status with OpSync's own safe and finalized heads, because the source's may be non-canonical.
@@ -275,5 +275,5 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     /// <param name="Last">The last successful response; null if there was none.</param>
     /// <param name="At">The time of that response.</param>
     /// <param name="Problem">Reason why the last request failed; null if it succeeded.</param>
-    private sealed record Answer(SourceUpdate? Last, Instant? At, string? Problem = null, bool IsWrongChain = false);
+    private sealed record Response(SourceUpdate? Last, Instant? At, string? Problem = null, bool IsWrongChain = false);
 }

@@ -50,7 +50,7 @@ internal static class GossipHealthRules
 
         // The sources are read before any node depends on them, so that the notice appears together with that change.
         SourcePeers? source = sources.FindSourcePeers(chain.ChainId).FirstOrDefault(
-            s => chain.UsablePeerIds.Contains(s.PeerId) || chain.GossipOnlyPeerIds?.Contains(s.PeerId) == true);
+            s => chain.UsablePeerIds.Contains(s.PeerId) || chain.GossipOnlyPeerIds.Contains(s.PeerId));
         if (source is null || !snapshot.Nodes.Any(static n => n.Driver == NodeSetup.SoleDriver)) yield break;
 
         string others = string.Join(", ", source.Peers.Take(SuggestedPeersMax));

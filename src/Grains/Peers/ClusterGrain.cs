@@ -34,7 +34,7 @@ internal sealed class ClusterGrain(
 
     private static readonly TimeSpan FullWarningInterval = TimeSpan.FromMinutes(1);
 
-    private readonly Dictionary<string, (SiloPresence Silo, long AskedAt)> _silos = new(StringComparer.Ordinal);   // by peer id
+    private readonly Dictionary<string, (SiloPresence Silo, long SeenAt)> _silos = new(StringComparer.Ordinal);   // by peer id
     private readonly List<PeerBanUpdate> _pendingUpdates = [];   // in arrival order
     private ClusterBlocklist _blocklist = null!;
     private IGrainTimer? _timer;
@@ -53,7 +53,7 @@ internal sealed class ClusterGrain(
     public Task<BlocklistDelta> Read(long known, SiloPresence self)
     {
         RemoveExpiredSilos();
-        if (_silos.Count >= SilosMax && !_silos.ContainsKey(self.PeerId)) _silos.Remove(_silos.MinBy(s => s.Value.AskedAt).Key);
+        if (_silos.Count >= SilosMax && !_silos.ContainsKey(self.PeerId)) _silos.Remove(_silos.MinBy(s => s.Value.SeenAt).Key);
         _silos[self.PeerId] = (self, time.GetTimestamp());
         (bool isFullList, IReadOnlyList<BlocklistEntry> entries) = _blocklist.Since(known, time.GetUtcNow());
         return Task.FromResult(new BlocklistDelta(_blocklist.Version, isFullList, [.. entries.Select(ToMessage)]));
@@ -180,7 +180,7 @@ internal sealed class ClusterGrain(
 
     private void RemoveExpiredSilos()
     {
-        foreach (string expired in _silos.Where(s => time.GetElapsedTime(s.Value.AskedAt) > BlocklistOptions.SiloSilenceMax)
+        foreach (string expired in _silos.Where(s => time.GetElapsedTime(s.Value.SeenAt) > BlocklistOptions.SiloSilenceMax)
             .Select(s => s.Key).ToArray())
         {
             _silos.Remove(expired);

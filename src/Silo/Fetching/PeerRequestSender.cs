@@ -35,7 +35,7 @@ internal sealed class PeerRequestSender(
     public int Open => _requests.Count;
 
     /// <summary>Sends a request. Does not throw on source or network failures.</summary>
-    public async Task<PeerResponse> AskAsync(IFetchSource source, ulong chainId, PeerRequest request)
+    public async Task<PeerResponse> QueryAsync(IFetchSource source, ulong chainId, PeerRequest request)
     {
         ReadReservation reservation = new(budget, urgent: false, priority: 0, options.Value, time);
         using Deadline deadline = new(

@@ -353,12 +353,12 @@ internal sealed class RpcSyncClient(
     /// </summary>
     /// <param name="calls">Serialized calls, with IDs starting at 0.</param>
     /// <returns>The responses and the number of calls sent.</returns>
-    public Task<(RpcBlocks Answers, int Count)> SendSomeAsync(
+    public Task<(RpcBlocks Blocks, int Count)> SendSomeAsync(
         IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken) =>
         SendSomeAsync(calls, WaitMax, budget, cancellationToken);
 
     /// <summary>Sends as many of the calls as fit in one batch, with a custom maximum wait for the token bucket.</summary>
-    public async Task<(RpcBlocks Answers, int Count)> SendSomeAsync(
+    public async Task<(RpcBlocks Blocks, int Count)> SendSomeAsync(
         IReadOnlyList<string> calls, TimeSpan waitMax, IReadBudget budget, CancellationToken cancellationToken)
     {
         while (true)

@@ -24,7 +24,7 @@ internal abstract class SourceLink : IFetchSource
     private readonly LinkContext _context;
     private readonly CancellationTokenSource _stop;
     private readonly Lock _lock = new();
-    private readonly Dictionary<(ulong ChainId, string RangeId), AskingRange> _ranges = [];
+    private readonly Dictionary<(ulong ChainId, string RangeId), ActiveRange> _ranges = [];
     private readonly AsyncSignal _wake = new();
     private int _begun;
     private long _useCounter;
@@ -43,7 +43,7 @@ internal abstract class SourceLink : IFetchSource
         Stopped = _stop.Token;
     }
 
-    private sealed record AskingRange(long Generation, CancellationTokenSource Source)
+    private sealed record ActiveRange(long Generation, CancellationTokenSource Source)
     {
         public long LastUsed { get; set; }
     }
@@ -116,7 +116,7 @@ internal abstract class SourceLink : IFetchSource
         lock (_lock)
         {
             if (Stopped.IsCancellationRequested) return Stopped;
-            AskingRange? known = _ranges.GetValueOrDefault((range.ChainId, range.RangeId));
+            ActiveRange? known = _ranges.GetValueOrDefault((range.ChainId, range.RangeId));
 
             // A stale activation of the range resumed after a freeze. Cancel its requests, but not those of its successor.
             if (known?.Generation > range.Generation) return new CancellationToken(canceled: true);
@@ -124,7 +124,7 @@ internal abstract class SourceLink : IFetchSource
             if (known?.Generation != range.Generation)
             {
                 previous ??= known?.Source;
-                known = new AskingRange(range.Generation, CancellationTokenSource.CreateLinkedTokenSource(Stopped));
+                known = new ActiveRange(range.Generation, CancellationTokenSource.CreateLinkedTokenSource(Stopped));
                 _ranges[(range.ChainId, range.RangeId)] = known;
             }
 
@@ -139,7 +139,7 @@ internal abstract class SourceLink : IFetchSource
     /// <summary>Cancels a range's requests of this and all earlier generations.</summary>
     public void Cancel(RangeKey range)
     {
-        AskingRange? known;
+        ActiveRange? known;
         lock (_lock)
         {
             known = _ranges.GetValueOrDefault((range.ChainId, range.RangeId));
@@ -282,7 +282,7 @@ internal abstract class SourceLink : IFetchSource
 
     private CancellationTokenSource TakeOldest()
     {
-        KeyValuePair<(ulong ChainId, string RangeId), AskingRange> oldest = _ranges.MinBy(static r => r.Value.LastUsed);
+        KeyValuePair<(ulong ChainId, string RangeId), ActiveRange> oldest = _ranges.MinBy(static r => r.Value.LastUsed);
         _ranges.Remove(oldest.Key);
         return oldest.Value.Source;
     }

@@ -64,11 +64,11 @@ internal sealed class JsonRpcClient(
     /// <param name="bytesMax">Maximum response size.</param>
     /// <param name="budget">The budget to reserve the response from, or null.</param>
     /// <returns>The response, which the caller disposes, or the error.</returns>
-    public Task<(UntrustedJsonDocument? Answer, CallProblem? Problem)> SendAsync(
+    public Task<(UntrustedJsonDocument? Response, CallProblem? Problem)> SendAsync(
         SourceEndpoint endpoint, string body, int bytesMax, IReadBudget? budget, CancellationToken cancellationToken) =>
         SendAsync(endpoint, RequestBody.Of(body), bytesMax, budget, Timeout, cancellationToken);
 
-    private async Task<(UntrustedJsonDocument? Answer, CallProblem? Problem)> SendAsync(
+    private async Task<(UntrustedJsonDocument? Response, CallProblem? Problem)> SendAsync(
         SourceEndpoint endpoint, RequestBody body, int bytesMax, IReadBudget? budget, TimeSpan timeout,
         CancellationToken cancellationToken)
     {

@@ -13,7 +13,7 @@ namespace OpSync.Silo.Nodes;
 /// </summary>
 /// <remarks>
 /// <code>
-/// Acquire ──► empty ── Fill, FillInTurnAsync ──► in use ── last Release ──► idle ── evicted (LRU) or expired ──► freed
+/// Acquire ──► empty ── Fill, FillExclusiveAsync ──► in use ── last Release ──► idle ── evicted (LRU) or expired ──► freed
 ///               └── Fail ──► freed                  ▲────────── Acquire ──────┘
 /// </code>
 /// Thread-safe. Calls use at most half of the budget, because a backfill usually runs while nodes catch up. Two exceptions
@@ -28,7 +28,7 @@ internal sealed class PayloadCallCache : IDisposable
     private readonly Lock _lock = new();
     private readonly Dictionary<(Hash32 Block, PayloadForm Form), Call> _calls = [];
     private readonly LinkedList<Call> _idle = [];   // least recently used first
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _fillLock = new(1);
     private readonly IByteBudget _budget;
     private readonly TimeProvider _time;
     private readonly ITimer _expiry;
@@ -100,10 +100,10 @@ internal sealed class PayloadCallCache : IDisposable
 
     /// <summary>Serializes a block once there is memory for it. Callers are served in order of arrival.</summary>
     /// <exception cref="InvalidDataException">The stored block is corrupt.</exception>
-    public async Task FillInTurnAsync(Call call, ChainSpec chain, StoredBlock block, CancellationToken cancellationToken)
+    public async Task FillExclusiveAsync(Call call, ChainSpec chain, StoredBlock block, CancellationToken cancellationToken)
     {
         int size = BufferSizeFor(block);
-        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _fillLock.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             while (true)
@@ -122,7 +122,7 @@ internal sealed class PayloadCallCache : IDisposable
         }
         finally
         {
-            _turn.Release();
+            _fillLock.Release();
         }
 
         Write(call, chain, block);

@@ -85,7 +85,7 @@ internal sealed class PayloadProvider(
         try
         {
             if (IsAtTip(block)) cache.Fill(call, chain.Spec, buffered ?? await ReadAsync(block, new()).ConfigureAwait(false));
-            else await LoadInTurnAsync(call, block, buffered).ConfigureAwait(false);
+            else await LoadExclusiveAsync(call, block, buffered).ConfigureAwait(false);
         }
         catch (OperationCanceledException e)
         {
@@ -103,12 +103,12 @@ internal sealed class PayloadProvider(
         }
     }
 
-    private async Task LoadInTurnAsync(PayloadCallCache.Call call, BlockId block, StoredBlock? buffered)
+    private async Task LoadExclusiveAsync(PayloadCallCache.Call call, BlockId block, StoredBlock? buffered)
     {
         using CancellationTokenSource deadline = new(LoadTimeout, time);
         if (buffered is not null)
         {
-            await cache.FillInTurnAsync(call, chain.Spec, buffered, deadline.Token).ConfigureAwait(false);
+            await cache.FillExclusiveAsync(call, chain.Spec, buffered, deadline.Token).ConfigureAwait(false);
             return;
         }
 
@@ -121,7 +121,7 @@ internal sealed class PayloadProvider(
             using (buffers)
             using (BudgetLease.TryTake(budget, stored.Wire.Length, urgent: false))
             {
-                await cache.FillInTurnAsync(call, chain.Spec, stored, deadline.Token).ConfigureAwait(false);
+                await cache.FillExclusiveAsync(call, chain.Spec, stored, deadline.Token).ConfigureAwait(false);
             }
         }
         finally

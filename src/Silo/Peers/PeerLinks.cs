@@ -166,7 +166,7 @@ internal sealed class PeerLinks(
     {
         if (!epochs.Observe(source, epoch)) return new PeerResponse(FetchOutcome.OurFault);
         if (_links.TryGetValue(source, out SourceLink? link))
-            return await sender.AskAsync(link, chainId, request).ConfigureAwait(false);
+            return await sender.QueryAsync(link, chainId, request).ConfigureAwait(false);
         PeerResponse response = new(FetchOutcome.NotAsked);
         if (request.MustReport(response.Outcome)) reports.ReportEnded(source, chainId, request, response);
         return response;

@@ -72,7 +72,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     {
         if (anchor.Number > StoreRules.NumberMax || first > anchor.Number) return;
         BlockId above = new(anchor.Number, anchor.Hash);
-        IReadOnlyList<StoredRun> runs = await GetRunsAsync(
+        IReadOnlyList<StoredRun> runs = await ReadRunsAsync(
             new BlockRange(first, anchor.Number), cancellationToken).ConfigureAwait(false);
         foreach (StoredRun run in runs.Reverse())
         {
@@ -93,7 +93,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     public async ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken)
     {
         if (!StoreRules.TryClip(range, out BlockRange clipped)) return;
-        IReadOnlyList<StoredRun> runs = await GetRunsAsync(clipped, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<StoredRun> runs = await ReadRunsAsync(clipped, cancellationToken).ConfigureAwait(false);
         foreach (StoredRun run in runs.Reverse())
         {
             if (run.Rank <= most || run.Rank is <= TrustRank.Caller or TrustRank.Finalized) continue;
@@ -221,13 +221,13 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         if (!StoreRules.TryClip(range, out BlockRange clipped)) return [];
-        return StoredRun.Islands(await GetRunsAsync(clipped, cancellationToken).ConfigureAwait(false), rankMin);
+        return StoredRun.Join(await ReadRunsAsync(clipped, cancellationToken).ConfigureAwait(false), rankMin);
     }
 
     public async ValueTask<long> CountAsync(CancellationToken cancellationToken)
     {
         BlockRange all = new(0, StoreRules.NumberMax);
-        IReadOnlyList<StoredRun> runs = await GetRunsAsync(all, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<StoredRun> runs = await ReadRunsAsync(all, cancellationToken).ConfigureAwait(false);
         return runs.Sum(r => (long)r.Range.Count * r.Blocks);
     }
 
@@ -314,7 +314,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     }
 
     /// <summary>Returns the runs in a range, ascending and clipped to it.</summary>
-    private async Task<IReadOnlyList<StoredRun>> GetRunsAsync(BlockRange part, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<StoredRun>> ReadRunsAsync(BlockRange part, CancellationToken cancellationToken)
     {
         for (bool canStore = true; ;)
         {

@@ -16,7 +16,7 @@ internal readonly record struct StoredRun(BlockRange Range, TrustRank Rank, int 
     /// <summary>Maximal linked spans of runs that have a rank, ascending.</summary>
     /// <param name="runs">Ascending.</param>
     /// <param name="rankMin">Blocks below this rank count as absent.</param>
-    public static List<BlockRun> Islands(IEnumerable<StoredRun> runs, TrustRank rankMin)
+    public static List<BlockRun> Join(IEnumerable<StoredRun> runs, TrustRank rankMin)
     {
         List<BlockRun> islands = [];
         StoredRun? last = null;

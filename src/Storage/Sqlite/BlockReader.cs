@@ -99,7 +99,7 @@ internal sealed class BlockReader : IDisposable
         return [.. headers.TakeWhile((h, i) => h.Id.Number == from - (ulong)i)];
     }
 
-    public IReadOnlyList<BlockRun> GetIslands(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
+    public IReadOnlyList<BlockRun> GetRuns(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         List<Run> runs = _queries.Runs.Bind(1, (long)range.First).Bind(2, (long)range.Last).Bind(3, (long)rankMin).List(r =>
         {

@@ -148,7 +148,7 @@ public sealed class SqliteBlockStore : IBlockStore
     public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
         StoreRules.TryClip(range, out BlockRange clipped)
-            ? _threads.ReadAsync(r => r.GetIslands(clipped, rankMin, cancellationToken), cancellationToken)
+            ? _threads.ReadAsync(r => r.GetRuns(clipped, rankMin, cancellationToken), cancellationToken)
             : new ValueTask<IReadOnlyList<BlockRun>>([]);
 
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) =>

@@ -56,7 +56,7 @@ internal sealed class FairShare
     {
         Served,
         New,
-        InVain,
+        Unproductive,
     }
 
     /// <summary>Returns how many requests the claimant may send immediately.</summary>
@@ -105,10 +105,10 @@ internal sealed class FairShare
 
         int Count(int granted)
         {
-            if (self.Rank != Rank.InVain) _sinceLast = Math.Min(LastOneIn, _sinceLast + granted);
+            if (self.Rank != Rank.Unproductive) _sinceLast = Math.Min(LastOneIn, _sinceLast + granted);
             if (self.Rank == Rank.Served) _forNew = Math.Min(NewTurnsMax * NewOneIn, _forNew + granted);
             if (granted == 0) return 0;
-            if (self.Rank == Rank.New) self.Rank = Rank.InVain;   // until it receives a block
+            if (self.Rank == Rank.New) self.Rank = Rank.Unproductive;   // until it receives a block
             self.IsNew = false;
             return granted;
         }
@@ -120,7 +120,7 @@ internal sealed class FairShare
     {
         if (!isSpare) return false;
         if (_claimants.GetValueOrDefault(requester) is { IsNew: false, Rank: Rank.Served }) return true;
-        bool isOutranked = _claimants.Any(c => c.Key != requester && c.Value.Rank != Rank.InVain && c.Value.IsActive(now));
+        bool isOutranked = _claimants.Any(c => c.Key != requester && c.Value.Rank != Rank.Unproductive && c.Value.IsActive(now));
         return !isOutranked || TryTakeLowestTurn();
     }
 
@@ -145,7 +145,7 @@ internal sealed class FairShare
     /// <summary>Takes a turn for a lower-class claimant, if one is due.</summary>
     private bool TryTakeTurn(Claimant self)
     {
-        if (self.Rank == Rank.InVain) return TryTakeLowestTurn();
+        if (self.Rank == Rank.Unproductive) return TryTakeLowestTurn();
         if (_forNew < NewOneIn) return false;
         _forNew -= NewOneIn;
         return true;
@@ -186,7 +186,7 @@ internal sealed class FairShare
 
         int priority = requester.OwnPriority;
         if (!requester.IsUnproductive || (claimant.IsNew && priority > 0)) claimant.Rank = Rank.Served;
-        else claimant.Rank = claimant.IsNew ? Rank.New : Rank.InVain;
+        else claimant.Rank = claimant.IsNew ? Rank.New : Rank.Unproductive;
         claimant.Stride = Math.Pow(4, -Math.Clamp(priority, -PriorityMax, PriorityMax));
         return claimant;
     }

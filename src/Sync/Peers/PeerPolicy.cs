@@ -103,7 +103,7 @@ public sealed class PeerPolicy
     /// <param name="limit">Requests per second; null for none.</param>
     public void SetLimit(double? limit, TimeSpan now)
     {
-        if (_options.SaysLimits) _rateController.SetLimit(limit, now);
+        if (_options.ReportsLimits) _rateController.SetLimit(limit, now);
     }
 
     /// <summary>Admits requests. Granted requests count as in flight until their outcome is reported.</summary>
@@ -375,12 +375,12 @@ public sealed class PeerPolicy
     private PeerSanction Record(FetchOutcome outcome, TimeSpan now, DateTimeOffset wall, ProvenMisbehavior? misbehavior)
     {
         Advance(wall);
-        if (outcome == FetchOutcome.RateLimited) _rateController.Owe(_options.SaysLimits ? 0 : RateLimitedDebt, now);
+        if (outcome == FetchOutcome.RateLimited) _rateController.Owe(_options.ReportsLimits ? 0 : RateLimitedDebt, now);
         else if (SyncPeerScorer.CounterFor(outcome) == ScoreCounter.ResponseErrors) _rateController.Owe(ErrorDebt, now);
         _ledger.Record(outcome, _scorer.On(outcome, misbehavior?.ChainId ?? 0), _wall);
         if (!SyncPeerScorer.IsRejected(outcome)) return PeerSanction.None;
 
-        bool isBanned = _counters[ScoreCounter.RejectedPayloads] > _options.BanLies - 1
+        bool isBanned = _counters[ScoreCounter.RejectedPayloads] > _options.RejectedPayloadsPerBan - 1
             || _scorer.ScoreForBan < _options.BanScore;
         PeerSanction sanction = _bans.OnMisbehavior(misbehavior, isBanned);
         if (sanction == PeerSanction.Banned) _ledger.Record(LedgerAction.Banned, _wall);
@@ -439,7 +439,7 @@ public sealed class PeerPolicy
     private void SlowDownIfRefused(FetchOutcome outcome, TimeSpan now)
     {
         if (outcome == FetchOutcome.Failed) _failures++;
-        bool isTooFast = outcome == FetchOutcome.RateLimited && !_options.SaysLimits;
+        bool isTooFast = outcome == FetchOutcome.RateLimited && !_options.ReportsLimits;
         if (!isTooFast && _failures < FailuresMin) return;
         _failures = 0;
         _rateController.OnRefused(now);

@@ -13,7 +13,7 @@ public sealed record PeerPolicyOptions
     /// Whether the server rejects excess requests immediately. An op-node delays them instead. For such a server, the transport
     /// detects the limit (<see cref="EndpointRateController"/>) and passes it to <see cref="PeerPolicy.SetLimit"/>.
     /// </summary>
-    public bool SaysLimits { get; init; }
+    public bool ReportsLimits { get; init; }
 
     /// <summary>
     /// Maximum learned rate for another OpSync instance, which may allow more than op-node. Applies only if rate learning is
@@ -29,7 +29,7 @@ public sealed record PeerPolicyOptions
 
     /// <summary>
     /// Initial in-flight limit for a new peer, at least 1. A malicious peer can send this many invalid responses before the first
-    /// is detected, so it should not exceed <see cref="BanLies"/>.
+    /// is detected, so it should not exceed <see cref="RejectedPayloadsPerBan"/>.
     /// </summary>
     public int InFlightStart { get; init; } = 3;
 
@@ -45,7 +45,7 @@ public sealed record PeerPolicyOptions
     public static readonly TimeSpan MisbehaviorCooldown = TimeSpan.FromMinutes(10);
 
     /// <summary>A peer is banned after this many offenses within about one <see cref="MisbehaviorHalfLife"/>.</summary>
-    public int BanLies { get; init; } = 3;
+    public int RejectedPayloadsPerBan { get; init; } = 3;
 
     /// <summary>A peer is banned if its score falls below this value.</summary>
     public double BanScore { get; init; } = -100;
@@ -86,6 +86,6 @@ public sealed record PeerPolicyOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(Burst, 1, nameof(Burst));
         ArgumentOutOfRangeException.ThrowIfLessThan(InFlightMax, 1, nameof(InFlightMax));
         ArgumentOutOfRangeException.ThrowIfLessThan(InFlightStart, 1, nameof(InFlightStart));
-        ArgumentOutOfRangeException.ThrowIfLessThan(BanLies, 1, nameof(BanLies));
+        ArgumentOutOfRangeException.ThrowIfLessThan(RejectedPayloadsPerBan, 1, nameof(RejectedPayloadsPerBan));
     }
 }

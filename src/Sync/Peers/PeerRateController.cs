@@ -75,7 +75,7 @@ internal sealed class PeerRateController
     /// </summary>
     public TimeSpan WaitForNext(TimeSpan now)
     {
-        double some = _options.SaysLimits ? _bucket.Rate / EndpointRateController.RequestsPerSecond : 1;
+        double some = _options.ReportsLimits ? _bucket.Rate / EndpointRateController.RequestsPerSecond : 1;
         return _bucket.WaitFor((int)Math.Clamp(some, 1, (_bucket.Burst + 1) / 2), now);
     }
 

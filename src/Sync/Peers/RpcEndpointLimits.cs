@@ -34,7 +34,7 @@ public sealed record RpcEndpointLimits
         {
             Rate = rate,
             LearnsRate = false,
-            SaysLimits = true,
+            ReportsLimits = true,
             Burst = (int)Math.Clamp(rate, 1, InFlightMax),
             InFlightMax = InFlightMax,
             InFlightStart = Math.Min(32, InFlightMax),

@@ -24,7 +24,7 @@ internal sealed class TrieRequest(StateItemKey key, TriePosition position)
         Wanted,
 
         /// <summary>It was returned to the caller to be requested.</summary>
-        Asked,
+        Requested,
 
         /// <summary>It has been received and is waiting for its children.</summary>
         Here,

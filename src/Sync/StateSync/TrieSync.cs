@@ -151,7 +151,7 @@ public sealed class TrieSync
             if (request.State == TrieRequest.Stage.Wanted)
             {
                 if (!HasCapacity(request)) return;
-                request.State = TrieRequest.Stage.Asked;
+                request.State = TrieRequest.Stage.Requested;
                 Requested++;
                 _reserved += ReservationFor(request);
                 items.Add(request.Key);
@@ -164,7 +164,7 @@ public sealed class TrieSync
 
     /// <summary>Returns true if an item has been requested and is still needed.</summary>
     public bool IsRequested(StateItemKey key) =>
-        _requests.TryGetValue(key.StoreKey, out TrieRequest? request) && request.State == TrieRequest.Stage.Asked;
+        _requests.TryGetValue(key.StoreKey, out TrieRequest? request) && request.State == TrieRequest.Stage.Requested;
 
     /// <summary>Processes a received item.</summary>
     /// <param name="hash">Keccak-256 hash of the bytes, computed by the caller.</param>
@@ -225,7 +225,7 @@ public sealed class TrieSync
     {
         if (!request.Key.IsCode && !_reader.TryRead(bytes.Span, request.Position)) return false;
         if (request.State == TrieRequest.Stage.Looking) _pendingLookups--;
-        if (request.State == TrieRequest.Stage.Asked)
+        if (request.State == TrieRequest.Stage.Requested)
         {
             Requested--;
             _reserved -= ReservationFor(request);

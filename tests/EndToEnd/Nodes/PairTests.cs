@@ -63,13 +63,13 @@ public sealed class PairTests : IDisposable
 
             // Both instances get a rolling restart. They run in sequence, or the second is rejected with a reason.
             string script = $"mkdir {_temp["away"]} && echo $OPSYNC_NODE >> {_temp["done"]} && rmdir {_temp["away"]}";
-            Opsync.Result[] turns = await Task.WhenAll(services.Select((s, i) => Opsync.RunApartAsync(
+            Opsync.Result[] restarts = await Task.WhenAll(services.Select((s, i) => Opsync.RunApartAsync(
                 ["nodes", "turn", i == 0 ? "a" : "b", "--settle", "1s", .. Remote(s), "--", "sh", "-c", script])));
-            Assert.Contains(turns, static t => t.ExitCode == 0);
+            Assert.Contains(restarts, static t => t.ExitCode == 0);
             Assert.All(
-                turns.Where(static t => t.ExitCode != 0),
+                restarts.Where(static t => t.ExitCode != 0),
                 static t => Assert.Contains("other instance", t.Error, StringComparison.Ordinal));
-            Assert.Equal(turns.Count(static t => t.ExitCode == 0), File.ReadLines(_temp["done"]).Count());
+            Assert.Equal(restarts.Count(static t => t.ExitCode == 0), File.ReadLines(_temp["done"]).Count());
 
             // One instance is killed. The other continues alone and sends it the new decisions after the restart.
             await services[0].KillAsync();

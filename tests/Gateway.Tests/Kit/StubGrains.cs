@@ -37,7 +37,7 @@ internal static class StubGrains
         : grain == typeof(IPeerGrain) ? Of<IPeerGrain>(PeerOf((string)arguments[0]!), true)
         : grain == typeof(INodeGrain) ? NodeGrainOf(NodeOf((string)arguments[0]!))
         : grain == typeof(INodeRegistryGrain) ? Of<INodeRegistryGrain>(new[] { "engine-1", "node-2" }, true)
-        : grain == typeof(IFleetGrain) ? Of<IFleetGrain>(Turn, true)
+        : grain == typeof(IFleetGrain) ? Of<IFleetGrain>(RollingRestart, true)
         : grain == typeof(IStateSyncGrain)
             ? Of<IStateSyncGrain>(new[] { Running, Kept }, new StateSyncPostResult(Running), true)
         : grain == typeof(IHeadGrain) ? Of<IHeadGrain>(Heads)
@@ -75,7 +75,7 @@ internal static class StubGrains
             new PrunePostResult(1, null))
         : null;
 
-    private static readonly RollingRestartReport Turn = new()
+    private static readonly RollingRestartReport RollingRestart = new()
     {
         IsHeld = true,
         Nodes =

@@ -29,11 +29,11 @@ public sealed class FleetGrainTests
                 async () => (await world.Grains.GetNode(name).GetReport())!.State == NodeState.AtTip, $"{name} lags.");
         }
 
-        Assert.Equal("There is no node 'c'.", (await Turn().BeginRollingRestart(Post with { Nodes = ["c"] })).Refusal);
-        Assert.Null((await Turn().BeginRollingRestart(Post)).Refusal);
+        Assert.Equal("There is no node 'c'.", (await Fleet().BeginRollingRestart(Post with { Nodes = ["c"] })).Refusal);
+        Assert.Null((await Fleet().BeginRollingRestart(Post)).Refusal);
         RollingRestartReport report = await UntilAsync("first", [], "away waiting");
         Assert.Equal((TestChain.Right.IdAt(50), true, false), (report.Nodes[0].Head, report.IsOut("a"), report.IsOut("b")));
-        Assert.NotNull((await Turn().BeginRollingRestart(Post with { Command = "second" })).Refusal);
+        Assert.NotNull((await Fleet().BeginRollingRestart(Post with { Command = "second" })).Refusal);
         await SiloWorld.UntilAsync(
             async () => (await world.Grains.GetHealthMonitor().Evaluate())
                 .Troubles.Any(static t => (t.Code, t.Node) == ("nodeInTurn", "a")),
@@ -41,27 +41,27 @@ public sealed class FleetGrainTests
 
         await world.KillAsync();
         await world.StartSiloAsync();
-        Assert.True((await Turn().GetReport()).IsOut("a"));
+        Assert.True((await Fleet().GetReport()).IsOut("a"));
         await UntilAsync("first", new() { ["a"] = 0 }, "done away");
         Assert.Contains(
             "exited with code 3", (await UntilAsync("first", new() { ["b"] = 3 }, "done failed")).Note, StringComparison.Ordinal);
 
-        Assert.Null((await Turn().BeginRollingRestart(Post with { Command = "second" })).Refusal);
-        Assert.NotNull((await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "first" })).Refusal);
+        Assert.Null((await Fleet().BeginRollingRestart(Post with { Command = "second" })).Refusal);
+        Assert.NotNull((await Fleet().StepRollingRestart(new RollingRestartStepPost { Command = "first" })).Refusal);
         await UntilAsync("second", [], "done away");
-        Assert.Contains("b", (await Turn().GetReport()).PlannedRestarts!);
+        Assert.Contains("b", (await Fleet().GetReport()).PlannedRestarts!);
         Assert.False(
-            (await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "second", Ends = true })).IsOut("b"));
+            (await Fleet().StepRollingRestart(new RollingRestartStepPost { Command = "second", Ends = true })).IsOut("b"));
 
-        IFleetGrain Turn() => world.Grains.GetFleet();
+        IFleetGrain Fleet() => world.Grains.GetFleet();
 
         async Task<RollingRestartReport> UntilAsync(string command, Dictionary<string, int?> scripts, string stages)
         {
-            RollingRestartReport last = await Turn().GetReport();
+            RollingRestartReport last = await Fleet().GetReport();
             await SiloWorld.UntilAsync(
                 async () =>
                 {
-                    last = await Turn().StepRollingRestart(new RollingRestartStepPost { Command = command, Scripts = scripts });
+                    last = await Fleet().StepRollingRestart(new RollingRestartStepPost { Command = command, Scripts = scripts });
                     return StagesOf(last) == stages;
                 },
                 () => $"{StagesOf(last)}: {last.Refusal} {last.Note}");

@@ -94,7 +94,7 @@ internal sealed class ProfileWorld : IDisposable
     /// <summary>The fraction of the sequencing window for which the oldest unsafe block has waited.</summary>
     public double WindowUsed => (Now - Chain.Spec.TimeOf(Source.Safe)) / Chain.Profile.BatchWindowTime;
 
-    public BlockRange? Stored => Follower.Rows.Islands(new BlockRange(0, ulong.MaxValue)) is [_, ..] runs
+    public BlockRange? Stored => Follower.Rows.Runs(new BlockRange(0, ulong.MaxValue)) is [_, ..] runs
         ? new BlockRange(runs[0].Range.First, runs[^1].Range.Last) : null;
 
     public async Task StepAsync()

@@ -177,7 +177,7 @@ public sealed class GossipRpcTests
         rpc.Grafts.Count, rpc.Prunes.Count, rpc.IDontWants.Count,
     ];
 
-    private static GossipCommand.Tell Command(string name) => name switch
+    private static GossipCommand.Notify Command(string name) => name switch
     {
         "subscribe" => new GossipCommand.Subscription(Peer(1), "/t", IsOn: true),
         "graft" => new GossipCommand.Graft(Peer(1), "/t"),
@@ -187,7 +187,7 @@ public sealed class GossipRpcTests
         _ => new GossipCommand.IDontWant(Peer(1), Short),
     };
 
-    private static byte[] Write(GossipCommand.Tell command)
+    private static byte[] Write(GossipCommand.Notify command)
     {
         GossipRpcWriter writer = new();
         writer.Add(command);

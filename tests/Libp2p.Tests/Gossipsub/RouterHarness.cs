@@ -89,5 +89,5 @@ internal sealed class RouterHarness(GossipsubOptions? options = null, int seed =
 
     /// <summary>Peers that get commands of one kind.</summary>
     public static int[] ToldBy<T>(IEnumerable<GossipCommand> commands)
-        where T : GossipCommand.Tell => [.. commands.OfType<T>().Select(static c => NumberOf(c.Peer)).Order()];
+        where T : GossipCommand.Notify => [.. commands.OfType<T>().Select(static c => NumberOf(c.Peer)).Order()];
 }

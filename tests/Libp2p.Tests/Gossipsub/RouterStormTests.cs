@@ -34,7 +34,7 @@ public sealed class RouterStormTests
         for (int step = 0; step < Rounds.Of(20_000, 400_000); step++)
         {
             IReadOnlyList<GossipCommand> commands = storm.Step();
-            foreach (GossipCommand.Tell command in commands.OfType<GossipCommand.Tell>())
+            foreach (GossipCommand.Notify command in commands.OfType<GossipCommand.Notify>())
                 Assert.Contains(NumberOf(command.Peer), storm.Connected);
             Assert.All(ReceiversOf(commands), peer => Assert.Contains(peer, storm.Connected));
             storm.Check();

@@ -43,7 +43,7 @@ internal sealed class ScriptedGossip : IAsyncDisposable
         return open.Stream;
     }
 
-    public static ValueTask SendAsync(Libp2pStream stream, GossipCommand.Tell command)
+    public static ValueTask SendAsync(Libp2pStream stream, GossipCommand.Notify command)
     {
         GossipRpcWriter writer = new();
         writer.Add(command);

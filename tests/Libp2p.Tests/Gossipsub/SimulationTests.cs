@@ -70,7 +70,7 @@ public sealed class SimulationTests
             {
                 if (command is GossipCommand.Send send)
                     underWay.Add(new Parcel(from, NumberOf(send.Peer), null, send.Message));
-                else if (command is GossipCommand.Tell tell)
+                else if (command is GossipCommand.Notify tell)
                     underWay.Add(new Parcel(from, NumberOf(tell.Peer), Pass(tell), null));
             }
         }
@@ -105,7 +105,7 @@ public sealed class SimulationTests
         }
     }
 
-    private static GossipRpc Pass(GossipCommand.Tell command)
+    private static GossipRpc Pass(GossipCommand.Notify command)
     {
         GossipRpcWriter writer = new();
         writer.Add(command);

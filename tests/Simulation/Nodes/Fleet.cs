@@ -12,7 +12,7 @@ internal static class Fleet
 
     extension(GrainWorld world)
     {
-        public IFleetGrain Turn => world.Grains.GetFleet();
+        public IFleetGrain FleetGrain => world.Grains.GetFleet();
 
         public NodeReport? Node(string name) => world.Wait(world.Grains.GetNode(name).GetReport());
 

@@ -47,12 +47,12 @@ public sealed class PairTests
         IsCut = false;
         AreAtBoth(false, false);
 
-        _one.Wait(_one.Turn.PauseAll(DateTimeOffset.MaxValue, "The network is rebuilt."));
+        _one.Wait(_one.FleetGrain.PauseAll(DateTimeOffset.MaxValue, "The network is rebuilt."));
         AreAtBoth(true, true);
         Assert.EndsWith("The network is rebuilt.", _other.Node("b")!.Note, StringComparison.Ordinal);
         _one.Pause("a", false);   // by name, while all are paused
         AreAtBoth(false, true);
-        _other.Wait(_other.Turn.ResumeAll());
+        _other.Wait(_other.FleetGrain.ResumeAll());
         AreAtBoth(false, false);
 
         _other.RemoveNode("b");
@@ -71,7 +71,7 @@ public sealed class PairTests
         IsCut = true;
         _one.Pause("a", false);
         if (secondsBetween > 0) _one.Pass(secondsBetween);
-        _one.Wait(_one.Turn.PauseAll(DateTimeOffset.MaxValue, ""));
+        _one.Wait(_one.FleetGrain.PauseAll(DateTimeOffset.MaxValue, ""));
         _one.Pass(10);
         IsCut = false;
 
@@ -91,7 +91,7 @@ public sealed class PairTests
         IsCut = true;
         if (secondsLater < 0) _other.Pause("a", false);
         _one.Pass(Math.Max(0, -secondsLater));
-        _one.Wait(_one.Turn.PauseAll(DateTimeOffset.MaxValue, ""));
+        _one.Wait(_one.FleetGrain.PauseAll(DateTimeOffset.MaxValue, ""));
         _one.Pass(Math.Max(0, secondsLater));
         if (secondsLater >= 0) _other.Pause("a", false);
         IsCut = false;
@@ -119,8 +119,8 @@ public sealed class PairTests
                 (int instance, int command, string node) = (random.Next(2), random.Next(6), random.Next(2) == 0 ? "a" : "b");
                 int seconds = random.GetItems([0, 0, 1, 3, 15], 1)[0];
                 GrainWorld world = Both[instance];
-                if (command < 2) world.Wait(world.Turn.PauseAll(DateTimeOffset.MaxValue, $"{command}"));
-                else if (command == 2) world.Wait(world.Turn.ResumeAll());
+                if (command < 2) world.Wait(world.FleetGrain.PauseAll(DateTimeOffset.MaxValue, $"{command}"));
+                else if (command == 2) world.Wait(world.FleetGrain.ResumeAll());
                 else world.Pause(node, command == 3);
                 history.Add($"instance {instance}, command {command}, node {node}, then {seconds} s");
                 _one.Pass(seconds);
@@ -195,15 +195,15 @@ public sealed class PairTests
         one.AddNode("a");
         AreAtBoth(false, null);
         RollingRestartPost post = new() { Command = "first", Drain = 0, Settle = 0 };
-        Assert.Null(one.Wait(one.Turn.BeginRollingRestart(post)).Refusal);
+        Assert.Null(one.Wait(one.FleetGrain.BeginRollingRestart(post)).Refusal);
 
         one.Until(() =>
         {
-            one.Wait(one.Turn.StepRollingRestart(new RollingRestartStepPost { Command = "first" }));
-            return other.Wait(other.Turn.GetReport()).Restarts("a");
+            one.Wait(one.FleetGrain.StepRollingRestart(new RollingRestartStepPost { Command = "first" }));
+            return other.Wait(other.FleetGrain.GetReport()).Restarts("a");
         });
 
-        Assert.NotNull(other.Wait(other.Turn.BeginRollingRestart(post with { Command = "second" })).Refusal);
+        Assert.NotNull(other.Wait(other.FleetGrain.BeginRollingRestart(post with { Command = "second" })).Refusal);
     }
 
     [Theory]
@@ -216,19 +216,20 @@ public sealed class PairTests
         {
             world.AddNode("a");
             Assert.Null(
-                world.Wait(world.Turn.BeginRollingRestart(new RollingRestartPost { Command = "x", Drain = drain })).Refusal);
+                world.Wait(world.FleetGrain.BeginRollingRestart(new() { Command = "x", Drain = drain })).Refusal);
         }
 
         IsCut = false;
-        RollingRestartReport[] turns = [];
+        RollingRestartReport[] restarts = [];
         for (int second = 0; second < 20; second++)
         {
             _one.Pass(1);
-            turns = [.. Both.Select(static w => w.Wait(w.Turn.StepRollingRestart(new RollingRestartStepPost { Command = "x" })))];
-            Assert.InRange(turns.Count(static t => t.Nodes.Any(static n => n.Stage == RollingRestartStage.Away)), 0, 1);
+            RollingRestartStepPost step = new() { Command = "x" };
+            restarts = [.. Both.Select(w => w.Wait(w.FleetGrain.StepRollingRestart(step)))];
+            Assert.InRange(restarts.Count(static t => t.Nodes.Any(static n => n.Stage == RollingRestartStage.Away)), 0, 1);
         }
 
-        Assert.Single(turns.SelectMany(static t => t.Nodes), static n => n.IsOut);
+        Assert.Single(restarts.SelectMany(static t => t.Nodes), static n => n.IsOut);
     }
 
     /// <summary>
@@ -262,17 +263,17 @@ public sealed class PairTests
     public void Drain_replicates_and_an_undrain_during_a_partition_wins()
     {
         _one.AddNode("a");
-        _one.Wait(_one.Turn.SetDrained("a", true));
+        _one.Wait(_one.FleetGrain.SetDrained("a", true));
         _one.Pass(10);
-        Assert.All(Both, static world => Assert.True(world.Wait(world.Turn.GetReport()).IsDrained("a")));
+        Assert.All(Both, static world => Assert.True(world.Wait(world.FleetGrain.GetReport()).IsDrained("a")));
         AreAtBoth(false, null);
 
         IsCut = true;
-        _other.Wait(_other.Turn.SetDrained("a", false));
+        _other.Wait(_other.FleetGrain.SetDrained("a", false));
         _one.Pass(10);
         IsCut = false;
         _one.Pass(10);
-        Assert.All(Both, static world => Assert.False(world.Wait(world.Turn.GetReport()).IsDrained("a")));
+        Assert.All(Both, static world => Assert.False(world.Wait(world.FleetGrain.GetReport()).IsDrained("a")));
     }
 
     /// <summary>Waits, then asserts on both instances whether nodes a and b are paused (null: the node does not exist).</summary>

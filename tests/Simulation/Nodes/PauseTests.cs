@@ -27,7 +27,7 @@ public sealed class PauseTests
         _world.Time.Set = TimeSpan.FromHours(set);
         if (own < 0) _world.Pause("a", true);
         else if (own is { } minutes) _world.Wait(Node.PauseUntil(_world.Now.AddMinutes(minutes), "Its disk is moved."));
-        _world.Wait(_world.Turn.PauseAll(_world.Now.AddMinutes(10), "The network is rebuilt."));
+        _world.Wait(_world.FleetGrain.PauseAll(_world.Now.AddMinutes(10), "The network is rebuilt."));
 
         _world.Pass(590);
         Assert.True(_world.IsPaused("a"));
@@ -39,11 +39,11 @@ public sealed class PauseTests
     public void Fleet_pause_covers_new_nodes_and_resuming_preserves_individual_pauses()
     {
         _world.Wait(Node.PauseUntil(DateTimeOffset.MaxValue, "Its disk is moved."));
-        _world.Wait(_world.Turn.PauseAll(DateTimeOffset.MaxValue, "The network is rebuilt."));
+        _world.Wait(_world.FleetGrain.PauseAll(DateTimeOffset.MaxValue, "The network is rebuilt."));
         _world.AddNode("b");
         _world.Until(() => _world.IsPaused("b") == true);
 
-        _world.Wait(_world.Turn.ResumeAll());
+        _world.Wait(_world.FleetGrain.ResumeAll());
 
         Assert.Equal((true, false), (_world.IsPaused("a"), _world.IsPaused("b")));
         Assert.EndsWith("Its disk is moved.", _world.Node("a")!.Note, StringComparison.Ordinal);
@@ -71,7 +71,7 @@ public sealed class PauseTests
     public void Node_removed_and_added_again_keeps_the_fleet_pause(bool isConfigured, int secondsAbsent)
     {
         _world.AddNode("b", isConfigured);
-        _world.Wait(_world.Turn.PauseAll(DateTimeOffset.MaxValue, ""));
+        _world.Wait(_world.FleetGrain.PauseAll(DateTimeOffset.MaxValue, ""));
 
         _world.RemoveNode("b");
         _world.Pass(secondsAbsent);
@@ -83,13 +83,13 @@ public sealed class PauseTests
     [Fact]
     public void Fleet_pause_ended_while_a_node_is_removed_does_not_return_with_it()
     {
-        _world.Wait(_world.Turn.PauseAll(DateTimeOffset.MaxValue, ""));
+        _world.Wait(_world.FleetGrain.PauseAll(DateTimeOffset.MaxValue, ""));
         _world.RemoveNode("a");
         _world.AddNode("b");
         _world.Pass(10);
-        _world.Wait(_world.Turn.PauseAll(DateTimeOffset.MaxValue, "Extended."));
+        _world.Wait(_world.FleetGrain.PauseAll(DateTimeOffset.MaxValue, "Extended."));
 
-        _world.Wait(_world.Turn.ResumeAll());
+        _world.Wait(_world.FleetGrain.ResumeAll());
         _world.AddNode("a");
 
         Assert.False(_world.IsPaused("a"));
@@ -113,19 +113,19 @@ public sealed class PauseTests
     public void Abandoned_rolling_restart_expires_within_70_seconds_and_another_can_begin()
     {
         RollingRestartPost post = new() { Command = "first", Drain = 0, Settle = 0 };
-        RollingRestartReport begun = _world.Wait(_world.Turn.BeginRollingRestart(post));
+        RollingRestartReport begun = _world.Wait(_world.FleetGrain.BeginRollingRestart(post));
         Assert.Equal((true, false), (begun.Restarts("a"), begun.IsOut("a")));   // not drained: it is the only node serving reads
 
         _world.Pass(70);
 
-        Assert.False(_world.Wait(_world.Turn.GetReport()).Restarts("a"));
-        Assert.Null(_world.Wait(_world.Turn.BeginRollingRestart(post with { Command = "second" })).Refusal);
+        Assert.False(_world.Wait(_world.FleetGrain.GetReport()).Restarts("a"));
+        Assert.Null(_world.Wait(_world.FleetGrain.BeginRollingRestart(post with { Command = "second" })).Refusal);
     }
 
     [Fact]
     public void Fleet_pause_is_reported_with_its_reason_as_a_sentence()
     {
-        _world.Wait(_world.Turn.PauseAll(_world.Now.AddMinutes(10), "trial"));
+        _world.Wait(_world.FleetGrain.PauseAll(_world.Now.AddMinutes(10), "trial"));
 
         NodeReport node = _world.Node("a")!;
 

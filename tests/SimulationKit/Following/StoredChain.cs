@@ -162,10 +162,10 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     }
 
     /// <summary>Canonical runs, ascending, hash-linked.</summary>
-    public List<BlockRun> Islands(BlockRange span, TrustRank rankMin = TrustRank.Signed)
+    public List<BlockRun> Runs(BlockRange span, TrustRank rankMin = TrustRank.Signed)
     {
         List<BlockRun> islands = [];
-        foreach (BlockRun run in Runs(rankMin))
+        foreach (BlockRun run in AllRuns(rankMin))
         {
             if (!run.Range.Overlaps(span)) continue;
             ulong first = Math.Max(run.Range.First, span.First), last = Math.Min(run.Range.Last, span.Last);
@@ -188,7 +188,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     }
 
     /// <summary>Returns the contiguous runs of the whole chain.</summary>
-    private List<BlockRun> Runs(TrustRank rankMin)
+    private List<BlockRun> AllRuns(TrustRank rankMin)
     {
         (int version, List<BlockRun> runs) = _runs.TryGetValue(rankMin, out var known) ? known : (0, []);
         if (version == _written.Count) return runs;

@@ -76,7 +76,7 @@ public sealed class PeerPolicyTests
     [Fact]
     public void Failed_requests_lower_the_score_but_do_not_count_toward_the_ban_threshold()
     {
-        PeerPolicy policy = Policy(Options with { BanLies = 20, BanScore = -45 });
+        PeerPolicy policy = Policy(Options with { RejectedPayloadsPerBan = 20, BanScore = -45 });
         for (int i = 0; i < 9; i++) Report(policy, FetchOutcome.Failed);
         Lie(policy, 2);
         Assert.Equal((-49, null), (Snapshot(policy).Score, Snapshot(policy).BannedUntil));

@@ -56,7 +56,7 @@ internal sealed class Lookup
     {
         if (_inFlight == InFlightMax || _queried == QueriedMax) return null;
         if (Waiting.FirstOrDefault(c => canRequest(c.Node.Key.Id)) is not { } next) return null;
-        next.State = CandidateState.Asked;
+        next.State = CandidateState.Requested;
         _queried++;
         _inFlight++;
         return next.Node;
@@ -66,7 +66,7 @@ internal sealed class Lookup
     public void End(Hash32 node, bool hasResponse)
     {
         if (!_candidates.TryGetValue(NodeDistance.Between(node, _target), out Candidate? candidate)) return;
-        if (candidate.State != CandidateState.Asked) return;
+        if (candidate.State != CandidateState.Requested) return;
         candidate.State = hasResponse ? CandidateState.Answered : CandidateState.Failed;
         _inFlight--;
     }
@@ -82,7 +82,7 @@ internal sealed class Lookup
     private enum CandidateState : byte
     {
         Waiting = 0,
-        Asked,
+        Requested,
         Answered,
         Failed,
     }

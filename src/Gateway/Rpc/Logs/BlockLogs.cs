@@ -42,7 +42,7 @@ internal sealed class BlockLogs(
     public async ValueTask<IDisposable?> EnterAsync(RpcCall call)
     {
         IDisposable? place = await _slots.TakeAsync(
-            call.Caller.Id, 1, 2 * settings.RpcLimits.TurnTimeout, time, call.Caller.Aborted);
+            call.Caller.Id, 1, 2 * settings.RpcLimits.QueueTimeout, time, call.Caller.Aborted);
         if (place is null) metrics.Refused(nameof(RpcLimits.ReceiptReadsMax));
         return place;
     }

@@ -28,7 +28,7 @@ internal sealed class AdminMethods(
         if (call.Method != "admin_postUnsafePayload") return false;
         if (!await call.Caller.MayChange(call.Method)) throw RpcException.Unauthorized(call.Method);
         using IDisposable? slot = await _slots.TakeAsync(
-            call.Caller.Id, 1, settings.RpcLimits.TurnTimeout, time, call.Caller.Aborted);
+            call.Caller.Id, 1, settings.RpcLimits.QueueTimeout, time, call.Caller.Aborted);
         if (slot is null)
         {
             metrics.Refused(nameof(RpcLimits.PostsMax));

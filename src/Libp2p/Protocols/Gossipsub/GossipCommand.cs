@@ -5,25 +5,25 @@ namespace OpSync.Libp2p.Protocols.Gossipsub;
 /// <summary>An action that the router requests. Commands are executed immediately and in order.</summary>
 internal abstract record GossipCommand
 {
-    internal abstract record Tell(PeerId Peer) : GossipCommand;
+    internal abstract record Notify(PeerId Peer) : GossipCommand;
 
     /// <summary>We subscribed to a topic, or left it.</summary>
-    internal sealed record Subscription(PeerId Peer, string Topic, bool IsOn) : Tell(Peer);
+    internal sealed record Subscription(PeerId Peer, string Topic, bool IsOn) : Notify(Peer);
 
     /// <summary>The peer is in our mesh from now on.</summary>
-    internal sealed record Graft(PeerId Peer, string Topic) : Tell(Peer);
+    internal sealed record Graft(PeerId Peer, string Topic) : Notify(Peer);
 
     /// <summary>Removes the peer from our mesh; it must not graft during the backoff.</summary>
-    internal sealed record Prune(PeerId Peer, string Topic, TimeSpan Backoff) : Tell(Peer);
+    internal sealed record Prune(PeerId Peer, string Topic, TimeSpan Backoff) : Notify(Peer);
 
     /// <summary>Messages that we have.</summary>
-    internal sealed record IHave(PeerId Peer, string Topic, IReadOnlyList<GossipId> Ids) : Tell(Peer);
+    internal sealed record IHave(PeerId Peer, string Topic, IReadOnlyList<GossipId> Ids) : Notify(Peer);
 
     /// <summary>Messages that we ask for.</summary>
-    internal sealed record IWant(PeerId Peer, IReadOnlyList<GossipId> Ids) : Tell(Peer);
+    internal sealed record IWant(PeerId Peer, IReadOnlyList<GossipId> Ids) : Notify(Peer);
 
     /// <summary>A message that we have, so that the peer need not send it.</summary>
-    internal sealed record IDontWant(PeerId Peer, GossipId Id) : Tell(Peer);
+    internal sealed record IDontWant(PeerId Peer, GossipId Id) : Notify(Peer);
 
     internal sealed record Send(PeerId Peer, GossipFrame Message) : GossipCommand;
 

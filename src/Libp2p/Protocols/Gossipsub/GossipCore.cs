@@ -245,7 +245,7 @@ internal sealed class GossipCore(
                     if (_links.TryGetValue(send.Peer, out GossipLink? receiver))
                         receiver.Queue.TryAdd(frame, OutboundLane.Bulk, Now);
                     break;
-                case GossipCommand.Tell control:
+                case GossipCommand.Notify control:
                     if (_links.TryGetValue(control.Peer, out GossipLink? link))
                     {
                         link.Pack(control);

@@ -42,7 +42,7 @@ internal sealed class GossipLink(
     public void Stop() => _stop.Cancel();
 
     /// <summary>Adds a command to the next frame. Call under the core's lock.</summary>
-    public void Pack(GossipCommand.Tell command)
+    public void Pack(GossipCommand.Notify command)
     {
         OutboundLane lane = command switch
         {

@@ -22,7 +22,7 @@ internal sealed class GossipRpcWriter
     /// <summary>Whether the next command belongs into another frame.</summary>
     public bool IsFull => _subscriptions.WrittenCount + _control.WrittenCount >= FullSize;
 
-    public void Add(GossipCommand.Tell command)
+    public void Add(GossipCommand.Notify command)
     {
         ArrayBufferWriter<byte> part = new(64);
         ProtobufWriter fields = new(part);

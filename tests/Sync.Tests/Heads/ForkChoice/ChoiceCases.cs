@@ -264,7 +264,7 @@ public sealed class ChoiceCases
         world.Run(4);
         world.AwayUntil = world.Now + 20;
         world.Run(24);
-        Assert.Equal(block.Number - 1, world.Rows.Islands(new BlockRange(1, ulong.MaxValue))[^1].Range.Last);
+        Assert.Equal(block.Number - 1, world.Rows.Runs(new BlockRange(1, ulong.MaxValue))[^1].Range.Last);
         Assert.Equal(block.Number - 1, world.Look.Heads.ContiguousHead?.Number);
     }
 

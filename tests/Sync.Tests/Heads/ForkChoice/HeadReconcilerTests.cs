@@ -56,7 +56,7 @@ public sealed class HeadReconcilerTests
         L2BlockRef other = _tree.Extend(_tree.Ancestor(tip, 10).Id);
         reconciler.Report(new SourceHeads(other, other, null), TimeOf(tip));
         await reconciler.TickAsync(TimeOf(tip));
-        BlockRun run = Assert.Single(_rows.Islands(new BlockRange(1, ulong.MaxValue)));
+        BlockRun run = Assert.Single(_rows.Runs(new BlockRange(1, ulong.MaxValue)));
         Assert.Equal((new BlockRange(1, Length), tip.Id.Hash), (run.Range, run.LastHash));
     }
 
@@ -283,7 +283,7 @@ public sealed class HeadReconcilerTests
         _rows.Lower(new BlockRange(90, ulong.MaxValue), TrustRank.None);
         for (int i = 1; i < 9; i++)
             await Assert.ThrowsAsync<IOException>(async () => await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromSeconds(i)));
-        Assert.Equal(89UL, _rows.Islands(new BlockRange(1, ulong.MaxValue))[^1].Range.Last);
+        Assert.Equal(89UL, _rows.Runs(new BlockRange(1, ulong.MaxValue))[^1].Range.Last);
     }
 
     /// <summary>Thousands of non-canonical blocks are restored, even where another branch occupies their heights.</summary>
