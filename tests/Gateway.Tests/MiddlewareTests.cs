@@ -3,11 +3,12 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Routing.Patterns;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -61,7 +62,7 @@ public sealed class MiddlewareTests
     public async Task Audit_log_records_only_mutating_REST_requests_and_JSON_RPC_calls(
         string method, bool isRpc, bool changed, string? line)
     {
-        Lines<AuditLog> log = new();
+        FakeLogger<AuditLog> log = new();
         DefaultHttpContext context = new();
         context.Request.Method = method;
         context.Request.Path = "/v1/some";
@@ -78,18 +79,18 @@ public sealed class MiddlewareTests
 
         await middleware.InvokeAsync(context);
 
-        Assert.Equal(line is null ? [] : [line], log.All);
+        Assert.Equal(line is null ? [] : [line], log.Messages());
     }
 
     [Fact]
     public async Task OTLP_export_log_omits_the_endpoints_secrets()
     {
-        Lines<OtlpExport> log = new();
+        FakeLogger<OtlpExport> log = new();
         using OtlpExport export = new(new Uri("http://user:secret@127.0.0.1:1/secret?key=secret"), "1", log);
 
         await export.StartingAsync(TestContext.Current.CancellationToken);
 
-        Assert.EndsWith("http://127.0.0.1:1", Assert.Single(log.All), StringComparison.Ordinal);
+        Assert.EndsWith("http://127.0.0.1:1", Assert.Single(log.Messages()), StringComparison.Ordinal);
     }
 
     private sealed class DatabaseAway : DbException;
@@ -106,19 +107,5 @@ public sealed class MiddlewareTests
     private sealed class Started : HttpResponseFeature
     {
         public override bool HasStarted => true;
-    }
-
-    private sealed class Lines<T> : ILogger<T>
-    {
-        public List<string> All { get; } = [];
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            All.Add(formatter(state, exception));
     }
 }

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
 using OpSync.Silo.Cluster;
@@ -21,7 +22,7 @@ public sealed class NodeMigrationTests
     [Fact]
     public async Task Stopping_silo_hands_over_its_nodes_with_their_last_report_while_the_store_and_its_shutdown_hang()
     {
-        LogLines<SiloEvacuator> log = new();
+        FakeLogger<SiloEvacuator> log = new();
         await using FleetCluster fleet = new()
         {
             ConfigureServices = s => s.AddHostedService<SlowStoppingService>().AddSingleton<ILogger<SiloEvacuator>>(log),
@@ -42,7 +43,7 @@ public sealed class NodeMigrationTests
         NodeReport after = (await fleet.Grains.GetNode(Node).GetReport())!;
         Assert.InRange(after.Head!.Value.Number, before.Head!.Value.Number, fleet.Tip);
         await UntilAsync(
-            () => log.All.Any(static line => line.StartsWith("Stopping without the database", StringComparison.Ordinal)),
+            () => log.Messages().Any(static line => line.StartsWith("Stopping without the database", StringComparison.Ordinal)),
             "The silo did not log the outage.");
         Assert.False(stop.IsCompleted);
         await shutdown.CancelAsync();

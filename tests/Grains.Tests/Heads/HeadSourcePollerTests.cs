@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
@@ -39,7 +40,7 @@ public sealed class HeadSourcePollerTests : IDisposable
         _endpoint.Known = ["/ optimism_syncStatus"];
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
         IHeadGrain heads = StubProxy.Of<IHeadGrain>(static (_, _) => Task.CompletedTask);
-        LogLines<HeadSourcePoller> log = new();
+        FakeLogger<HeadSourcePoller> log = new();
         ShiftedTime time = new();
         DateTimeOffset lagoon = DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value);
         time.SkipWall(lagoon.AddDays(isBeforeLagoon ? -1 : 1) - time.GetUtcNow());
@@ -60,7 +61,7 @@ public sealed class HeadSourcePollerTests : IDisposable
         await watch.StopAsync(Token);
         Assert.Equal(1, CountOf("is not an op-supernode"));
 
-        int CountOf(string words) => log.All.Count(l => l.Contains(words, StringComparison.Ordinal));
+        int CountOf(string words) => log.Messages().Count(l => l.Contains(words, StringComparison.Ordinal));
 
         Task SaysAsync(string words, int times = 1) => SiloWorld.UntilAsync(
             () =>
@@ -68,7 +69,7 @@ public sealed class HeadSourcePollerTests : IDisposable
                 watch.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);
                 return Task.FromResult(CountOf(words) >= times);
             },
-            () => string.Join('\n', log.All));
+            () => string.Join('\n', log.Messages()));
     }
 
     [Theory]
@@ -93,7 +94,7 @@ public sealed class HeadSourcePollerTests : IDisposable
         using HeadSourcePoller poller = new(
             _client, new ChainRegistry([chain]), null!, StubProxy.Of<IGrainFactory>((_, _) => heads),
             new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(10) }, TimeProvider.System,
-            new LogLines<HeadSourcePoller>());
+            new FakeLogger<HeadSourcePoller>());
         poller.KeepPolling(10, []);
         await polled.Task.WaitAsync(Token);
         Assert.False(reloaded.Task.IsCompleted);
@@ -124,7 +125,7 @@ public sealed class HeadSourcePollerTests : IDisposable
             _client,
             new ChainRegistry([new ServedChain(Networks.OpMainnet, null!) { Options = new() { Following = following } }]), null!,
             StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(), TimeProvider.System,
-            new LogLines<HeadSourcePoller>());
+            new FakeLogger<HeadSourcePoller>());
         poller.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);
         Assert.Equal(nameof(IHeadGrain.ReportSourceHeads), await firstCall.Task.WaitAsync(Token));
         await poller.StopAsync(Token);

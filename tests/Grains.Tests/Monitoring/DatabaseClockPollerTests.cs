@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging.Testing;
 using Npgsql;
 using OpSync.Silo.Monitoring;
 using OpSync.SiloKit;
@@ -45,11 +46,11 @@ public sealed class DatabaseClockPollerTests
         await AllowAsync(false);
         FakeTime time = new();
         ClockSkewMonitor clock = new(time);
-        LogLines<DatabaseClockPoller> log = new();
+        FakeLogger<DatabaseClockPoller> log = new();
         using DatabaseClockPoller comparison = new(database, clock, time, log);
 
         await comparison.StartAsync(Token);
-        await SiloWorld.UntilAsync(() => Task.FromResult(log.All.Length > 0), "The refusal was not logged.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(log.Messages().Length > 0), "The refusal was not logged.");
         await AllowAsync(true);
         await SiloWorld.UntilAsync(
             () =>

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Monitoring;
 using OpSync.SiloKit;
@@ -76,14 +77,14 @@ public sealed class NodeStabilityRulesTests
     [Fact]
     public void Each_failover_and_failback_is_logged_once()
     {
-        LogLines<HealthEventLog> log = new();
+        FakeLogger<HealthEventLog> log = new();
         HealthEventLog events = new(log);
         FailoverReport second = Failback with { Count = 2, Block = 2_000, FailbackBlock = 2_001 };
         foreach (FailoverReport? report in (FailoverReport?[])[null, s_failover, s_failover, Failback, Failback, second])
             events.LogNodeChanges([Node with { Failover = report }], ["n"]);
         Assert.Equal(
             ["Failover 1055", "Failback 1056", "Failover 2000", "Failback 2001"],
-            log.All.Select(static l => $"{l.Split(':')[0]} {l.Split(' ')[^1]}"));
+            log.Messages().Select(static l => $"{l.Split(':')[0]} {l.Split(' ')[^1]}"));
     }
 
     private static HealthFinding? Find(

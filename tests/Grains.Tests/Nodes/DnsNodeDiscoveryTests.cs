@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Threading.Channels;
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Monitoring;
 using OpSync.Silo.Http;
@@ -277,7 +278,7 @@ public sealed class DnsNodeDiscoveryTests
         public Name(NodeGroup group, IGrainFactory grains)
         {
             _host = group.Host;
-            _finder = new DnsNodeDiscovery(group, ResolveAsync, grains, _time, new LogLines<DnsNodeDiscovery>());
+            _finder = new DnsNodeDiscovery(group, ResolveAsync, grains, _time, new FakeLogger<DnsNodeDiscovery>());
             _finder.StartAsync(Token);
         }
 

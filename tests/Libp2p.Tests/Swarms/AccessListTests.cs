@@ -1,5 +1,5 @@
 using System.Net;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Swarms;
 using OpSync.TestKit;
@@ -147,16 +147,16 @@ public sealed class AccessListTests
     [Fact]
     public void Full_list_is_logged_once_a_minute_regardless_of_evictions()
     {
-        Lines log = new();
+        FakeLogger log = new();
         AccessList list = new(_time, rulesMax: 2, log);
         DateTimeOffset end = _time.GetUtcNow() + TimeSpan.FromDays(1);
         for (int i = 1; i <= 5; i++) list.BlockNetwork(IPNetwork.Parse($"10.{i}.0.0/16"), end);
-        Assert.Single(log.Said);
-        Assert.Contains("2 rules", log.Said[0], StringComparison.Ordinal);
+        Assert.Equal(1, log.Collector.Count);
+        Assert.Contains("2 rules", log.LatestRecord.Message, StringComparison.Ordinal);
 
         _time.Advance(TimeSpan.FromMinutes(1));
         list.BlockNetwork(IPNetwork.Parse("10.6.0.0/16"), end);
-        Assert.Equal(2, log.Said.Count);
+        Assert.Equal(2, log.Collector.Count);
     }
 
     [Fact]
@@ -175,19 +175,5 @@ public sealed class AccessListTests
     {
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
         return identity.Id;
-    }
-
-    private sealed class Lines : ILogger
-    {
-        public List<string> Said { get; } = [];
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Said.Add(formatter(state, exception));
     }
 }

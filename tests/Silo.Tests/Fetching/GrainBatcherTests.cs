@@ -1,22 +1,23 @@
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Silo.Fetching;
+using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
 /// <summary>Undeliverable reports are dropped with a warning and block nothing.</summary>
-public sealed class GrainBatcherTests : ILogger
+public sealed class GrainBatcherTests
 {
     private readonly FakeTime _time = new();
-    private readonly List<string> _warnings = [];
+    private readonly FakeLogger _log = new();
 
     [Fact]
     public async Task Repeatedly_failing_batch_is_counted_as_dropped_and_the_next_one_is_sent()
     {
         List<int> arrived = [];
         GrainBatcher<string, int> batcher = new(
-            (_, items, _) => items[0] == 1 ? throw new TimeoutException() : Arrive(arrived, items), _time, this);
+            (_, items, _) => items[0] == 1 ? throw new TimeoutException() : Arrive(arrived, items), _time, _log);
         batcher.Post("grain", 1);
         await DrainAsync(batcher);
         batcher.Post("grain", 2);
@@ -24,7 +25,7 @@ public sealed class GrainBatcherTests : ILogger
 
         Assert.Equal(1, batcher.Dropped);
         Assert.Equal([2], arrived);
-        Assert.Single(_warnings, w => w.Contains("Dropped 1 Int32 messages", StringComparison.Ordinal));
+        Assert.Single(_log.Messages(), w => w.Contains("Dropped 1 Int32 messages", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -38,30 +39,20 @@ public sealed class GrainBatcherTests : ILogger
                 await gate.Task;
                 arrived.AddRange(items);
             },
-            _time, this);
+            _time, _log);
         const int More = GrainBatcher<string, int>.LaneMax + GrainBatcher<string, int>.BatchMax + 7;
         for (int i = 0; i < More; i++) batcher.Post("grain", i);
         Assert.InRange(batcher.Dropped, 7, 7 + GrainBatcher<string, int>.BatchMax);
-        Assert.Single(_warnings);
+        Assert.Single(_log.Messages());
 
         _time.Advance(TimeSpan.FromMinutes(1));
         const int Again = GrainBatcher<string, int>.BatchMax + 1;   // one batch may have left the queue in the meantime
         for (int i = 0; i < Again; i++) batcher.Post("grain", 0);
-        Assert.Equal(2, _warnings.Count);
+        Assert.Equal(2, _log.Collector.Count);
 
         gate.SetResult();
         await DrainAsync(batcher);
         Assert.Equal(More + Again, arrived.Count + batcher.Dropped);
-    }
-
-    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
-
-    bool ILogger.IsEnabled(LogLevel logLevel) => true;
-
-    void ILogger.Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-    {
-        lock (_warnings) _warnings.Add(formatter(state, exception));
     }
 
     private static Task Arrive(List<int> arrived, int[] items)

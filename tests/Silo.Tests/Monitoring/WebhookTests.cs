@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Contracts.Monitoring;
 using OpSync.Silo.Http;
 using OpSync.Silo.Monitoring;
@@ -23,7 +24,7 @@ public sealed class WebhookTests
     public async Task Failing_receiver_delays_no_other_and_later_gets_its_alerts_in_order_except_rejected_ones()
     {
         FakeTime time = new();
-        LogLines<WebhookNotifier> log = new();
+        FakeLogger<WebhookNotifier> log = new();
         using Receivers receivers = new(static (host, n) => (host, n) switch
         {
             ("bad.example", 1) => 500,
@@ -77,9 +78,9 @@ public sealed class WebhookTests
         await webhooks.StopAsync(Token);
         Assert.Contains(
             "Failed to send incident notifications to https://bad.example: HTTP status 500",
-            log.All[0], StringComparison.Ordinal);
-        Assert.Contains("accepts incident notifications again", log.All[1], StringComparison.Ordinal);
-        Assert.DoesNotContain("SECRET", string.Join('\n', log.All), StringComparison.Ordinal);
+            log.Messages()[0], StringComparison.Ordinal);
+        Assert.Contains("accepts incident notifications again", log.Messages()[1], StringComparison.Ordinal);
+        Assert.DoesNotContain("SECRET", string.Join('\n', log.Messages()), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -90,7 +91,7 @@ public sealed class WebhookTests
         using Receivers receivers = new((_, _) => Volatile.Read(ref isDown) ? 503 : 200);
         using WebhookNotifier webhooks = new(
             new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, time,
-            new LogLines<WebhookNotifier>(), receivers);
+            new FakeLogger<WebhookNotifier>(), receivers);
         await AdvanceUntilAsync(
             time, () => webhooks.Publish([IncidentOf(1), IncidentOf(2)], Verdict).Count == 2 && time.Elapsed.TotalHours > 2,
             step: TimeSpan.FromSeconds(9));
@@ -127,7 +128,7 @@ public sealed class WebhookTests
         FakeTime time = new();
         using Receivers receivers = new(static (_, _) => 200);
         WebhookSettings settings = new() { Urls = [new Uri("http://a.example")] };
-        using WebhookNotifier webhooks = new(settings, ServerHeaders.None, time, new LogLines<WebhookNotifier>(), receivers);
+        using WebhookNotifier webhooks = new(settings, ServerHeaders.None, time, new FakeLogger<WebhookNotifier>(), receivers);
         await DeliverAsync(Severity.Warning);
         await DeliverAsync(Severity.Critical);
         time.Advance(TimeSpan.FromHours(1));
@@ -156,7 +157,7 @@ public sealed class WebhookTests
         {
             using WebhookNotifier webhooks = new(
                 new WebhookSettings { Urls = [.. hosts.Select(static h => new Uri($"http://{h}.example"))] }, ServerHeaders.None,
-                new FakeTime(), new LogLines<WebhookNotifier>(), receivers);
+                new FakeTime(), new FakeLogger<WebhookNotifier>(), receivers);
             await TestTime.UntilAsync(() => Task.FromResult(webhooks.Publish(incidents, Verdict, accepted)), isDone);
         }
     }
@@ -194,7 +195,7 @@ public sealed class WebhookTests
     [Fact]
     public async Task Redirect_is_not_followed()
     {
-        LogLines<WebhookNotifier> log = new();
+        FakeLogger<WebhookNotifier> log = new();
         int elsewhere = 0;
         using HttpListener listener = new() { Prefixes = { $"http://127.0.0.1:{FreePort.Find()}/" } };
         listener.Start();
@@ -215,8 +216,8 @@ public sealed class WebhookTests
             new WebhookSettings { Urls = [new Uri(listener.Prefixes.First())] }, ServerHeaders.None, TimeProvider.System, log);
         await webhooks.StartAsync(Token);
         webhooks.Publish([IncidentOf(1)], Verdict);
-        await TestTime.UntilAsync(() => Task.FromResult(log.All), static all => all.Length > 0);
-        Assert.Contains("the URL redirects", log.All[0], StringComparison.Ordinal);
+        await TestTime.UntilAsync(() => Task.FromResult(log.Messages()), static all => all.Length > 0);
+        Assert.Contains("the URL redirects", log.Messages()[0], StringComparison.Ordinal);
         await webhooks.StopAsync(Token);
         listener.Close();
         await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
@@ -229,7 +230,7 @@ public sealed class WebhookTests
         using Receivers receivers = new(static (_, _) => 200);
         using WebhookNotifier webhooks = new(
             new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, TimeProvider.System,
-            new LogLines<WebhookNotifier>(), receivers);
+            new FakeLogger<WebhookNotifier>(), receivers);
         await webhooks.StartAsync(Token);
         webhooks.Publish(
             [.. Enumerable.Range(1, 41).Select(static i => IncidentOf(i) with { Node = $"node-{i}", Cause = 1 })],
@@ -252,7 +253,7 @@ public sealed class WebhookTests
         using Receivers receivers = new(static (_, _) => 200) { Fields = [field, "allowed_mentions"] };
         using WebhookNotifier webhooks = new(
             new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, TimeProvider.System,
-            new LogLines<WebhookNotifier>(), receivers);
+            new FakeLogger<WebhookNotifier>(), receivers);
         await webhooks.StartAsync(Token);
         webhooks.Publish([IncidentOf(1)], Verdict);
         await TestTime.UntilAsync(() => Task.FromResult(receivers.Taken("a.example")), static taken => taken.Length == 1);
@@ -268,7 +269,7 @@ public sealed class WebhookTests
         using Alertmanager alertmanager = await Alertmanager.StartAsync(temp.Path);
         ShiftedTime time = new();
         using WebhookNotifier webhooks = new(
-            new WebhookSettings { Urls = [alertmanager.Url] }, ServerHeaders.None, time, new LogLines<WebhookNotifier>());
+            new WebhookSettings { Urls = [alertmanager.Url] }, ServerHeaders.None, time, new FakeLogger<WebhookNotifier>());
         Incident incident = IncidentOf(1) with { Began = time.GetUtcNow().AddHours(-1) };
         await UntilFiringAsync(incident with { Level = Severity.Warning }, "nodeUnreachable warning");
         await UntilFiringAsync(incident, "nodeUnreachable critical");
@@ -311,7 +312,7 @@ public sealed class WebhookTests
         async Task DeliverAsync(Incident current)
         {
             using WebhookNotifier webhooks = new(
-                new WebhookSettings { Urls = [alertmanager.Url] }, ServerHeaders.None, time, new LogLines<WebhookNotifier>());
+                new WebhookSettings { Urls = [alertmanager.Url] }, ServerHeaders.None, time, new FakeLogger<WebhookNotifier>());
             await TestTime.UntilAsync(
                 () => Task.FromResult(webhooks.Publish([current], Verdict)), static ids => ids.Count == 0);
         }
@@ -334,26 +335,26 @@ public sealed class WebhookTests
     public async Task Heartbeats_are_GET_requests_and_only_the_latest_undelivered_one_is_retried()
     {
         FakeTime time = new();
-        LogLines<WebhookNotifier> log = new();
+        FakeLogger<WebhookNotifier> log = new();
         using Receivers receivers = new(static (_, n) => n <= 2 ? 400 : 200);
         using WebhookNotifier webhooks = new(
             new WebhookSettings { Urls = [new Uri("http://a.example")], Heartbeat = new Uri("https://b.example/ping/SECRET") },
             ServerHeaders.None, time, log, receivers);
         await webhooks.StartAsync(Token);
         webhooks.SendHeartbeat();
-        await TestTime.UntilAsync(() => Task.FromResult(log.All), static all => all.Length == 1);
+        await TestTime.UntilAsync(() => Task.FromResult(log.Messages()), static all => all.Length == 1);
         for (int i = 0; i < 5; i++) webhooks.SendHeartbeat();
-        await AdvanceUntilAsync(time, () => log.All.Length == 2);
+        await AdvanceUntilAsync(time, () => log.Messages().Length == 2);
         await webhooks.StopAsync(Token);
 
         Assert.Equal((0, 3), (receivers.Asked("a.example"), receivers.Asked("b.example")));
         Assert.Equal(1, receivers.Calls);
-        Assert.Equal(2, log.All.Length);
+        Assert.Equal(2, log.Messages().Length);
         Assert.Contains(
-            "Failed to send heartbeats to https://b.example: HTTP status 400", log.All[0],
+            "Failed to send heartbeats to https://b.example: HTTP status 400", log.Messages()[0],
             StringComparison.Ordinal);
-        Assert.Contains("https://b.example accepts heartbeats again", log.All[1], StringComparison.Ordinal);
-        Assert.DoesNotContain("SECRET", string.Join('\n', log.All), StringComparison.Ordinal);
+        Assert.Contains("https://b.example accepts heartbeats again", log.Messages()[1], StringComparison.Ordinal);
+        Assert.DoesNotContain("SECRET", string.Join('\n', log.Messages()), StringComparison.Ordinal);
     }
 
     /// <summary>Advances the fake clock from timer to timer until the condition holds.</summary>

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Contracts.Peers;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Swarms;
@@ -33,7 +34,7 @@ public sealed class PeerRedialTests
         ServedChain chain = new(DevnetChain.Spec, null!) { Options = new() { Peers = isStatic ? [$"{peer.Id}"] : [] } };
         IPeerGrain grain = StubProxy.Of<IPeerGrain>(static (_, _) => Task.FromResult(0L));
         FakeTime time = new();
-        LogLines<PeerLink> log = new();
+        FakeLogger<PeerLink> log = new();
         LinkContext context = new(
             StubProxy.Of<IGrainFactory>((_, _) => grain), new PeerEpochs(), _ => { }, new PeerLinkOptions(), time, log,
             CancellationToken.None);
@@ -49,7 +50,7 @@ public sealed class PeerRedialTests
 
         await WhenBackingOffAsync();
         link.Stop();
-        Assert.InRange(log.All.Count(static line => line.Contains("Failed to dial", StringComparison.Ordinal)), least, most);
+        Assert.InRange(log.Messages().Count(static m => m.Contains("Failed to dial", StringComparison.Ordinal)), least, most);
 
         // Besides the backoff timer, the link's loop has one timer at first.
         Task WhenBackingOffAsync() =>
