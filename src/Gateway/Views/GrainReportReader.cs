@@ -75,12 +75,18 @@ internal sealed class GrainReportReader(
     public async Task<NodeReport> WithServingAsync(NodeReport node, RollingRestartReport? fleet = null)
     {
         fleet ??= await FindFleetAsync();
-        bool needsOthers = ServingPolicy.DependsOnOthers(node.ToObservation(fleet), limits: default, failsOpen: false);
-        return WithServing(new NodeReading(node, node), needsOthers ? await OfNodesAsync(node.ChainId) : [], fleet);
+        NodeReport current = WithPair(node);
+        bool needsOthers = ServingPolicy.DependsOnOthers(current.ToObservation(fleet), limits: default, failsOpen: false);
+        return WithServing(new NodeReading(node, current), needsOthers ? await OfNodesAsync(node.ChainId) : [], fleet);
     }
 
     private static NodeReport WithServing(NodeReading node, IReadOnlyList<NodeReport> current, RollingRestartReport? fleet) =>
         node.Shown with { Serving = NodeServing.Decide(node.Shown.Name, node.Current, current, fleet).Status };
+
+    /// <summary>Returns the report from which the health check decides, so that the status agrees with it.</summary>
+    private NodeReport WithPair(NodeReport node) => PairObservation.IsNeeded(node, limits: default)
+        ? PairObservation.Combine(node, statusCache.PeekInPair(node)) ?? node
+        : node;
 
     private Task<RollingRestartReport?> FindFleetAsync() => QueryAsync("fleet", statusCache.FindFleetAsync, static () => null);
 
@@ -95,7 +101,7 @@ internal sealed class GrainReportReader(
         LastKnown<NodeReport?> known = _nodes.GetOrAdd(name, _ => LastKnown.ForStatus<NodeReport?>(time, outages));
         (NodeReport? report, TimeSpan? staleFor) = await known.ReadAsync(() => grains.GetNode(name).GetReport());
         if (report is null) return null;
-        if (staleFor is not { } age) return new NodeReading(report, report);
+        if (staleFor is not { } age) return new NodeReading(report, WithPair(report));
         NodeReport? polled = (await statusCache.PollAsync(name))?.Value;
         NodeReport shown = report with
         {

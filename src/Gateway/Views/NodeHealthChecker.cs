@@ -80,11 +80,10 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
         try
         {
             (NodeReport? report, TimeSpan? staleFor) = await cache.FindAsync(name);
-            if (report is { IsSilent: true } or { HasSlowCall: true } or { IsUnauthorized: true }
-                && !ServingPolicy.Evaluate(report.ToObservation(), limits).Passes
-                && await cache.FindInPairAsync(report) is { } remote && IsReached(remote))
+            if (report is not null && PairObservation.IsNeeded(report, limits)
+                && PairObservation.Combine(report, await cache.FindInPairAsync(report)) is { } combined)
             {
-                return new Observed(AsSeenByPair(report, remote), StaleFor: null, IsFromPair: true);
+                return new Observed(combined, StaleFor: null, IsFromPair: true);
             }
 
             return new Observed(report, staleFor, IsFromPair: false);
@@ -93,31 +92,6 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
         {
             return null;
         }
-    }
-
-    /// <summary>The other states, including paused, do not show whether the node responds.</summary>
-    private static bool IsReached(NodeReport remote) =>
-        remote.State is NodeState.AtTip or NodeState.Ahead or NodeState.Standby or NodeState.Syncing or NodeState.Waiting;
-
-    /// <summary>Combines what the other instance observes with this instance's tip and target.</summary>
-    private static NodeReport AsSeenByPair(NodeReport local, NodeReport remote)
-    {
-        double intendedLag = (local.LagSeconds - local.LateSeconds) ?? 0;
-
-        // If the Engine API is unreachable too, a firewall may be refusing this instance only.
-        bool isRpcClosed = local is { RpcPort: RpcPortStatus.Closed, IsSilent: false };
-        return local with
-        {
-            State = remote.State,
-            IsSilent = false,
-            IsUnauthorized = false,
-            IsOnExcludedBranch = remote.Serving == ServingStatus.ExcludedBranch,
-            RpcPort = isRpcClosed ? RpcPortStatus.Closed : remote.RpcPort,
-            IsRpcFailing = local.IsRpcFailing && remote.RpcPort != RpcPortStatus.Responding,
-            Head = remote.Head,
-            LagSeconds = remote.LagSeconds,
-            LateSeconds = remote.LagSeconds - intendedLag,
-        };
     }
 
     /// <param name="Report">Null if there is no such node.</param>

@@ -16,6 +16,9 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
     /// <summary>Maximum age of the other instance's reports. That instance may have failed too.</summary>
     private static readonly TimeSpan PairReportAgeMax = TimeSpan.FromSeconds(5);
 
+    /// <summary>Maximum wait for those reports. In a partition, the call hangs for longer than a load balancer waits.</summary>
+    private static readonly TimeSpan PairTimeout = TimeSpan.FromMilliseconds(500);
+
     /// <summary>Maximum age of a last known report.</summary>
     private static readonly TimeSpan ReportAgeMax = TimeSpan.FromSeconds(15);
 
@@ -28,9 +31,10 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
 
     private readonly Entry<string[]> _names = new(time);
     private readonly Entry<RollingRestartReport> _fleet = new(time);
-    private readonly Entry<NodeReport[]?> _pairNodes = new(time);
+    private readonly Entry<NodeReport[]?> _pairNodes = new(time, PairTimeout);
     private readonly ConcurrentDictionary<string, NodeEntry> _nodes = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, Entry<NodeReport?>> _polls = new(StringComparer.Ordinal);
+    private volatile PairResponse? _lastOfPair;
     private long _reads;
 
     /// <summary>Returns the rolling restart and the drains; null if they are unavailable.</summary>
@@ -107,15 +111,34 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
     {
         try
         {
-            (NodeReport[]? nodes, TimeSpan? staleFor) =
-                await _pairNodes.GetAsync(() => grains.GetGrain<IPairReaderGrain>(0).GetNodes());
-            return staleFor > PairReportAgeMax
-                ? null : nodes?.FirstOrDefault(n => n.Name == node.Name && n.ChainId == node.ChainId);
+            (NodeReport[]? nodes, TimeSpan? staleFor) = await _pairNodes.GetAsync(ReadPairAsync);
+            return staleFor > PairReportAgeMax ? null : FindSame(node, nodes);
         }
         catch (Exception e) when (TransientErrors.IsTransient(e) || e is ArgumentException)
         {
             return null;   // older silos do not have this grain
         }
+    }
+
+    /// <summary>Returns the other instance's last report of a node, if it is recent, and starts to refresh it.</summary>
+    /// <remarks>The node list must not wait for that report, which comes from the other instance's node list.</remarks>
+    public NodeReport? PeekInPair(NodeReport node)
+    {
+        FindInPairAsync(node).Ignore();
+        return _lastOfPair is { } last && time.GetElapsedTime(last.RequestedAt) <= PairReportAgeMax
+            ? FindSame(node, last.Nodes)
+            : null;
+    }
+
+    private static NodeReport? FindSame(NodeReport node, NodeReport[]? nodes) =>
+        nodes?.FirstOrDefault(n => n.Name == node.Name && n.ChainId == node.ChainId);
+
+    private async Task<NodeReport[]?> ReadPairAsync()
+    {
+        long requestedAt = time.GetTimestamp();
+        NodeReport[]? nodes = await grains.GetGrain<IPairReaderGrain>(0).GetNodes();
+        _lastOfPair = new PairResponse(nodes, requestedAt);
+        return nodes;
     }
 
     /// <summary>Orleans sends all calls for one key through the same silo, which may be the one that hangs.</summary>
@@ -136,6 +159,8 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
         if (reading.Value is null) _nodes.TryRemove(name, out _);
         return reading;
     }
+
+    private sealed record PairResponse(NodeReport[]? Nodes, long RequestedAt);
 
     /// <summary>Calls a grain at most once per second.</summary>
     /// <param name="timeout">Maximum wait for every call, including the first; null for the defaults.</param>

@@ -34,6 +34,7 @@ internal sealed class MaintenanceTracker
 
     private readonly Dictionary<string, TimeSpan> _workSeenAt = [];
     private readonly Dictionary<string, int> _plannedRestarts = [];   // how many of a node's recent restarts were in maintenance
+    private Dictionary<string, string> _podAddresses = [];   // of the discovered nodes that have reported a head
     private RollingRestartReport? _fleet;
 
     /// <summary>Marks the expected findings of nodes in maintenance as planned.</summary>
@@ -56,6 +57,8 @@ internal sealed class MaintenanceTracker
             else if (node.RecentRestarts == _plannedRestarts[node.Name]) withoutCrashes.Add(node.Name);
         }
 
+        _podAddresses = nodes.Where(static n => n is { HasStartupGrace: true, Head: not null })
+            .ToDictionary(static n => n.Name, static n => n.Address);
         return
         [
             .. findings.Where(f => f.Condition != Conditions.NodeCrashLoop || !withoutCrashes.Contains(f.Node!))
@@ -72,7 +75,7 @@ internal sealed class MaintenanceTracker
     private TimeSpan? Track(NodeReport node, TimeSpan clock)
     {
         TimeSpan? limit = FindWorkLimit(node);
-        if (limit is not null) _workSeenAt[node.Name] = clock;
+        if (limit is not null || IsNewPod(node)) _workSeenAt[node.Name] = clock;
         if (_workSeenAt.ContainsKey(node.Name))
         {
             _plannedRestarts[node.Name] = node.RecentRestarts;
@@ -82,6 +85,10 @@ internal sealed class MaintenanceTracker
         _plannedRestarts[node.Name] = Math.Min(_plannedRestarts.GetValueOrDefault(node.Name), node.RecentRestarts);
         return null;
     }
+
+    /// <summary>A pod's client can start between two evaluations, so that none finds it unreachable.</summary>
+    private bool IsNewPod(NodeReport node) => node is { HasStartupGrace: true, Head: not null }
+        && _podAddresses.Count > 0 && _podAddresses.GetValueOrDefault(node.Name) != node.Address;
 
     private TimeSpan? FindWorkLimit(NodeReport node)
     {

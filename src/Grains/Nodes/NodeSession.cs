@@ -182,7 +182,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
             return new NodeStepResult.BackfillRequested(await _backfill.RequestAsync(_driven.Chain, fetch, Target?.Top, stop));
         }
 
-        await silo.PairView.Suspension.WaitAsync(stop);
+        await silo.PairView.Suspension.OnGrainSchedulerAsync().WaitAsync(stop);
         if (!await writer.ConfirmOwnershipAsync(stop)) Cancel();
         stop.ThrowIfCancellationRequested();
         PendingCall = (step, Now);
@@ -293,7 +293,15 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private Task CheckBranchAsync(CancellationToken stop)
     {
         if (RpcHead is { } head) return _branch.CheckAsync(NodePorts.RpcOf(_driven.Node)!, _driven.Chain, head, stop);
-        if (Driver is not { Head: not null } driver || IsUnresponsive) return Task.CompletedTask;
+        if (Driver is not { Head: not null } driver) return Task.CompletedTask;
+        if (IsUnresponsive)
+        {
+            // The port has stayed near the last known head, and still shows whether that head was reorged out.
+            return Rpc.Status == RpcPortStatus.Responding && NodePorts.RpcOf(_driven.Node) is { } rpc
+                ? _branch.CheckAsync(rpc, _driven.Chain, driver.Head, stop)
+                : Task.CompletedTask;
+        }
+
         return _branch.CheckAsync(_driven.Node, _driven.Chain, driver.IsHeadUnconfirmed ? driver.Head : null, stop);
     }
 

@@ -18,7 +18,7 @@ internal sealed class DnsNodeDiscovery(
     NodeGroup group, Func<string, CancellationToken, Task<IPAddress[]>> resolve, IGrainFactory grains, TimeProvider time,
     ILogger<DnsNodeDiscovery> log) : BackgroundService
 {
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
+    internal static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
 
     private readonly NodeCatalog _catalog = new(grains);
     private readonly DnsMembershipTracker _membership = new();
@@ -42,7 +42,7 @@ internal sealed class DnsNodeDiscovery(
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
         Period, time, DiscoverAsync, e => Log.Failed(log, nameof(DnsNodeDiscovery), e), stoppingToken);
 
-    private async Task DiscoverAsync(CancellationToken stop)
+    internal async Task DiscoverAsync(CancellationToken stop)
     {
         string? problem = null;
         Dictionary<string, IPAddress>? resolved = null;
@@ -112,6 +112,13 @@ internal sealed class DnsNodeDiscovery(
             if (report is { IsConfigured: false }) nodes.Remove(missed);
             if (report is null or { State: NodeState.Unreachable }) unreachable.Add(missed);
             if (report is { IsConfigured: true } && HasResolvedAddress(report, resolved)) displaced.Add(missed);
+        }
+
+        // A lookup can omit a deleted pod, and a cache return it again, before a call to it has failed.
+        foreach (string returned in nodes.Where(n => resolved?.ContainsKey(n) == true && _membership.IsMissing(n)))
+        {
+            NodeReport? report = await grains.GetNode(returned).GetReport().ConfigureAwait(false);
+            if (report is { State: NodeState.Unreachable }) unreachable.Add(returned);
         }
 
         (string[] add, string[] remove) =

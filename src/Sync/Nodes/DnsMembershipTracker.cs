@@ -34,7 +34,7 @@ public sealed class DnsMembershipTracker
     /// <summary>Handles the result of one lookup.</summary>
     /// <param name="nodes">The known nodes, which may have been changed elsewhere.</param>
     /// <param name="resolved">The nodes that the name resolves to; null if the lookup failed.</param>
-    /// <param name="unresponsive">The unreachable nodes. Relevant only for those that are missing from the lookup.</param>
+    /// <param name="unresponsive">The unreachable nodes. Relevant only for those missing from this lookup or the last.</param>
     /// <param name="now">Time since some start.</param>
     /// <returns>Nodes to set up, whether they are new or only new to this process, and nodes to forget.</returns>
     public (string[] Add, string[] Remove) Compare(
@@ -46,7 +46,7 @@ public sealed class DnsMembershipTracker
         if (resolved is not null) RecordLookup(resolved, now);
         foreach (string node in nodes)
         {
-            if (resolved?.Contains(node) == true) OnResolved(node, now);
+            if (resolved?.Contains(node) == true) OnResolved(node, unresponsive.Contains(node), now);
             else if (resolved is not null || unresponsive.Contains(node)) OnMissed(node, unresponsive.Contains(node), now);
             else _missedSince.Remove(node);
         }
@@ -60,6 +60,9 @@ public sealed class DnsMembershipTracker
             return resolved is not null && unresponsive.Contains(node) && isStable ? GoneAfter : RemoveAfter;
         }
     }
+
+    /// <summary>True if the grace period of a node is running, because a lookup has omitted it.</summary>
+    public bool IsMissing(string node) => _missedSince.ContainsKey(node);
 
     /// <summary>Records that a node was configured. Until then, every lookup returns it again.</summary>
     public void Done(string node) => _done.Add(node);
@@ -84,10 +87,10 @@ public sealed class DnsMembershipTracker
         else _wereUnresponsive.Remove(node);
     }
 
-    private void OnResolved(string node, TimeSpan now)
+    private void OnResolved(string node, bool isUnresponsive, TimeSpan now)
     {
         bool mayBeCached = now - _changedAt < CacheTime;
-        bool wasUnresponsive = _wereUnresponsive.Contains(node);
+        bool wasUnresponsive = isUnresponsive || _wereUnresponsive.Contains(node);
 
         // A cached response must not restart the grace period of a replaced address.
         if (mayBeCached && wasUnresponsive && !_newest.Contains(node)) return;

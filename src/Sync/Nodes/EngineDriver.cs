@@ -602,7 +602,7 @@ public sealed class EngineDriver : NodeDriver
         {
             ForgetSyncTarget();
             (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.Engine, response, at);
-            TimeSpan? delay = response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null;
+            TimeSpan? delay = state == NodeState.Unreachable ? ReconnectInterval : null;
             StartOver(new RetryStatus(state, text, delay), now);
         }
     }

@@ -249,6 +249,6 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         // After the node restarts, a reset may succeed even if an earlier one did not.
         if (response.Status == NodeStatusCode.Unreachable) _recovery = null;
         (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.OpNode, response, at);
-        BackOff(state, text, now, response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null);
+        BackOff(state, text, now, state == NodeState.Unreachable ? ReconnectInterval : null);
     }
 }

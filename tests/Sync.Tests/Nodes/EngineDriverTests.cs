@@ -106,7 +106,6 @@ public sealed class EngineDriverTests
     }
 
     [Theory]
-    [InlineData(NodeStatusCode.Timeout, NodeState.Unreachable, "timed out")]
     [InlineData(NodeStatusCode.Forbidden, NodeState.Refusing, "JWT")]
     [InlineData(NodeStatusCode.HostRejected, NodeState.Refusing, "--authrpc.vhosts=")]
     [InlineData(NodeStatusCode.NoMethod, NodeState.Refusing, "8551")]
@@ -124,12 +123,16 @@ public sealed class EngineDriverTests
         world.RunUntilTip();
     }
 
-    [Fact]
-    public void Unreachable_client_is_retried_every_second()
+    /// <summary>A backoff would keep a client that has recovered out of the load balancer.</summary>
+    [Theory]
+    [InlineData(NodeStatusCode.Unreachable, "unreachable")]
+    [InlineData(NodeStatusCode.Timeout, "timed out")]
+    public void Unreachable_client_is_retried_every_second(NodeStatusCode status, string word)
     {
-        EngineWorld world = new() { Fault = static () => NodeStatusCode.Unreachable };
+        EngineWorld world = new() { Fault = () => status };
         Assert.InRange(world.RunFor(TimeSpan.FromMinutes(10)), 550, 601);
         Assert.Equal(NodeState.Unreachable, world.Driver.Status.State);
+        Assert.Contains(word, world.Driver.Status.Text, StringComparison.Ordinal);
         world.Fault = static () => null;
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(4));
     }
