@@ -15,6 +15,10 @@ switch (args)
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, NodeRun.Fault);
     case ["turns", ..]:
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, RollingRestartWorld.Fault);
+    case ["service", _, _, _]:
+        return ServiceSeeds.Run(TimeSpan.FromSeconds(int.Parse(args[1])), int.Parse(args[2]), int.Parse(args[3]));
+    case ["service-seed", _, ..]:
+        return ServiceSeeds.Explain(args[1..].Select(int.Parse));
     case ["follower", ..]:
         Console.WriteLine(FollowRun.Fault(FollowPlan.FromSeed(int.Parse(args[1])), int.Parse(args[2])) ?? "holds");
         return 0;
@@ -40,7 +44,8 @@ switch (args)
         Console.Error.WriteLine(
             "usage: seeds COUNT [FIRST] | one SEED | trace SEED EVENTS | times COUNT | figures"
                 + " | network SEEDS [FIRST] | network-growth SEEDS HOURS [FIRST] [baseline]"
-                + " | followers COUNT [FIRST] | follower SEED EVENTS | clients COUNT [FIRST] | turns COUNT [FIRST]");
+                + " | followers COUNT [FIRST] | follower SEED EVENTS | clients COUNT [FIRST] | turns COUNT [FIRST]"
+                + " | service SECONDS THREADS FIRST | service-seed SEED...");
         return 2;
 }
 

@@ -196,6 +196,7 @@ internal static class ServerHost
             builder.Services.AddSingleton<ConfigApplier>();
             builder.Services.AddHostedService<StartupConfigService>();
             builder.Services.AddSingleton<NodeFinders>();
+            builder.Services.AddSingleton<INodeFinders>(static s => s.GetRequiredService<NodeFinders>());
             builder.Services.AddHostedService(static s => s.GetRequiredService<NodeFinders>());
         }
 

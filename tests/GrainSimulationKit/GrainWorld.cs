@@ -31,13 +31,11 @@ public sealed class GrainWorld
     private int _rangesNamed;
     private long _peakBefore;
 
-    /// <param name="beside">
-    /// A simulation whose clock this one shares, as the other instance of an HA pair. Neither may restart.
-    /// </param>
+    /// <param name="beside">A simulation whose clock this one shares, as the other instance of an HA pair.</param>
     public GrainWorld(WorldPlan plan, bool keepsCursorWaits = false, int eventsKept = Trace.Usual, GrainWorld? beside = null)
     {
         (Plan, ForkMissingFrom) = (plan, plan.ForkMissingFrom);
-        Scheduler = beside?.Scheduler ?? new EventScheduler(TimeSpan.Zero);
+        Scheduler = (beside?.Scheduler ?? plan.Clock)?.AddProcess() ?? new EventScheduler(TimeSpan.Zero);
         Trace = new Trace(eventsKept);
         Chance = new FaultInjector(plan.Seed, plan.Loss);
         Time = new SimTime(Scheduler);
@@ -263,7 +261,7 @@ public sealed class GrainWorld
     private void Introduce(PeerRecord record) => _ = TryAsync(
         async () =>
         {
-            foreach (SimChain chain in Plan.Chains)
+            foreach (SimChain chain in Plan.Chains.Where(c => c.Id == (record.Plan.ChainId ?? c.Id)))
                 await Silo.Grains.GetChain(chain.Id).AddPeer(record.Plan.Name, ["somewhere"], record.Plan.Configured);
             record.IsKnown = true;
         },

@@ -5,6 +5,9 @@ public sealed record PeerPlan
 {
     public required string Name { get; init; }
 
+    /// <summary>The only chain that the peer serves; null for all.</summary>
+    public ulong? ChainId { get; init; }
+
     public PeerBehavior Manner { get; init; }
 
     /// <summary>One-way latency.</summary>

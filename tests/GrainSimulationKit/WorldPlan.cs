@@ -33,6 +33,9 @@ public sealed record WorldPlan
     /// </summary>
     public Action<GrainWorld>? Starting { get; init; }
 
+    /// <summary>The scheduler of a larger simulation in which this process runs; or null.</summary>
+    public EventScheduler? Clock { get; init; }
+
     /// <summary>The link to the other instance of an HA pair, or null.</summary>
     public IPairLink? Pair { get; init; }
 

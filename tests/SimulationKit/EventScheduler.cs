@@ -2,16 +2,18 @@ namespace OpSync.SimulationKit;
 
 /// <summary>Single-threaded virtual-time scheduler. Events run in time order, then in the order they were scheduled.</summary>
 /// <remarks>Events scheduled by the process under test are dropped when it is killed; external events still run.</remarks>
-/// <param name="start">The initial time; null for 1 second.</param>
-public sealed class EventScheduler(TimeSpan? start = null)
+public sealed class EventScheduler
 {
-    private const int Always = -1;
-    private readonly PriorityQueue<(int Life, Action Act), (TimeSpan At, long Order)> _queue = new();
-    private long _order;
-    private int _life;
+    private readonly Timeline _timeline;
+    private Life _life = new();
+
+    /// <param name="start">The initial time; null for 1 second.</param>
+    public EventScheduler(TimeSpan? start = null) => _timeline = new Timeline { Now = start ?? TimeSpan.FromSeconds(1) };
+
+    private EventScheduler(Timeline timeline) => _timeline = timeline;
 
     /// <summary>Monotonic time.</summary>
-    public TimeSpan Now { get; private set; } = start ?? TimeSpan.FromSeconds(1);
+    public TimeSpan Now => _timeline.Now;
 
     /// <summary>Wall-clock time, at a fixed offset from <see cref="Now"/>.</summary>
     public DateTimeOffset Wall => DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_000) + Now;
@@ -20,29 +22,38 @@ public sealed class EventScheduler(TimeSpan? start = null)
     public Instant Steady => (Instant)Wall;
 
     /// <summary>Number of events run so far.</summary>
-    public long Steps { get; private set; }
+    public long Steps => _timeline.Steps;
+
+    /// <summary>Returns a scheduler with the same clock and events, for a process that is killed independently.</summary>
+    public EventScheduler AddProcess() => new(_timeline);
 
     /// <summary>Schedules an event that is dropped if the process is killed first.</summary>
-    public void After(TimeSpan delay, Action act) => _queue.Enqueue((_life, act), (Later(delay), _order++));
+    public void After(TimeSpan delay, Action act) => Enqueue(delay, _life, act);
 
     /// <summary>Schedules an event that survives restarts.</summary>
-    public void AfterAnyway(TimeSpan delay, Action act) => _queue.Enqueue((Always, act), (Later(delay), _order++));
+    public void AfterAnyway(TimeSpan delay, Action act) => Enqueue(delay, life: null, act);
 
     /// <summary>Kills the process, dropping its scheduled events.</summary>
-    public void EndLife() => _life++;
+    public void EndLife()
+    {
+        _life.HasEnded = true;
+        _life = new Life();
+    }
 
     /// <summary>Runs the next event.</summary>
     /// <param name="limit">Latest time at which an event may run.</param>
     /// <returns>False if no event is left before the limit.</returns>
     public bool TryStep(TimeSpan limit)
     {
-        while (_queue.TryPeek(out (int Life, Action Act) next, out (TimeSpan At, long) at))
+        while (_timeline.Queue.TryPeek(out (Life? Life, Action Act) next, out Due due))
         {
-            if (at.At > limit) return false;
-            _queue.Dequeue();
-            if (next.Life != Always && next.Life != _life) continue;
-            if (at.At > Now) Now = at.At;
-            Steps++;
+            if (due.At > limit) return false;
+
+            _timeline.Queue.Dequeue();
+            if (next.Life is { HasEnded: true }) continue;
+
+            _timeline.Now = due.At;
+            _timeline.Steps++;
             next.Act();
             return true;
         }
@@ -50,5 +61,27 @@ public sealed class EventScheduler(TimeSpan? start = null)
         return false;
     }
 
-    private TimeSpan Later(TimeSpan delay) => delay <= TimeSpan.Zero ? Now : Now + delay;
+    private void Enqueue(TimeSpan delay, Life? life, Action act) =>
+        _timeline.Queue.Enqueue((life, act), new Due(delay <= TimeSpan.Zero ? Now : Now + delay, _timeline.Scheduled++));
+
+    private readonly record struct Due(TimeSpan At, long Order) : IComparable<Due>
+    {
+        public int CompareTo(Due other) => At == other.At ? Order.CompareTo(other.Order) : At.CompareTo(other.At);
+    }
+
+    private sealed class Life
+    {
+        public bool HasEnded { get; set; }
+    }
+
+    private sealed class Timeline
+    {
+        public PriorityQueue<(Life? Life, Action Act), Due> Queue { get; } = new();
+
+        public TimeSpan Now { get; set; }
+
+        public long Scheduled { get; set; }
+
+        public long Steps { get; set; }
+    }
 }

@@ -70,7 +70,7 @@ internal static class NodeEndpoints
         HasRpc = setup.Rpc is not null,
     };
 
-    private static async Task<IResult> AddAsync(NodePostJson body, GatewayChains chains, IGrainFactory grains)
+    internal static async Task<IResult> AddAsync(NodePostJson body, GatewayChains chains, IGrainFactory grains)
     {
         if (Validate(body, chains) is { } error) return error;
         return await ChangeAsync(
@@ -78,7 +78,7 @@ internal static class NodeEndpoints
             change => TypedResults.Created($"/v1/nodes/{body.Name}", change.Report));
     }
 
-    private static async Task<IResult> EditAsync(string node, NodeEditJson body, GatewayChains chains, IGrainFactory grains)
+    internal static async Task<IResult> EditAsync(string node, NodeEditJson body, GatewayChains chains, IGrainFactory grains)
     {
         NodeCatalog catalog = new(grains);
         if (!await catalog.IsRegisteredAsync(node)) return NoNode(node);
@@ -96,7 +96,7 @@ internal static class NodeEndpoints
         }
     }
 
-    private static Task<IResult> RemoveAsync(string node, IGrainFactory grains) =>
+    internal static Task<IResult> RemoveAsync(string node, IGrainFactory grains) =>
         ChangeAsync(node, new NodeCatalog(grains).DeleteAsync(node, NodeOrigin.Command), static _ => TypedResults.NoContent());
 
     /// <summary>Awaits a change of the catalog, and converts its outcome to a response.</summary>

@@ -6,7 +6,7 @@ namespace OpSync.Grains.Nodes;
 /// <summary>The silo's services that the parts of a node grain share.</summary>
 public sealed record NodeServices(
     INodeLinks Links, SyncTargetWatcher Targets, OpNodeDirectory OpNodes, INodePlacement Placement, IHeadSourcePoller Chains,
-    IPairLink Pair, IGrainFactory Grains, TimeProvider Time)
+    IPairLink Pair, IGrainFactory Grains, TimeProvider Time, BackgroundScheduler? Scheduler = null)
 {
-    public PairView PairView { get; } = new(Time);
+    public PairView PairView { get; } = new(Time, Scheduler);
 }

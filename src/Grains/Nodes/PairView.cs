@@ -3,7 +3,7 @@ using OpSync.Contracts.Nodes;
 namespace OpSync.Grains.Nodes;
 
 /// <summary>The silo's in-memory view of the HA pair: the other instance's nodes, and the stop of either instance.</summary>
-public sealed class PairView(TimeProvider time)
+public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler = null)
 {
     private static readonly TimeSpan ResponseTtl = TimeSpan.FromSeconds(5);
 
@@ -14,7 +14,7 @@ public sealed class PairView(TimeProvider time)
     private static readonly TimeSpan ConnectTime = TimeSpan.FromSeconds(15);
 
     private readonly Lock _lock = new();
-    private readonly AsyncSignal _otherStopping = new();
+    private readonly AsyncSignal _otherStopping = new((scheduler ?? new BackgroundScheduler()).NewSignal);
     private volatile Task _suspension = Task.CompletedTask;
     private Dictionary<string, NodeReport>? _nodes;
     private long _requestedAt;

@@ -32,7 +32,7 @@ internal sealed class ConfigReloader(
     private const int LoggedNamesMax = 20;
     private const int NodeConcurrencyMax = 16;
 
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
+    internal static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan PeriodMin = TimeSpan.FromMilliseconds(100);
@@ -59,6 +59,41 @@ internal sealed class ConfigReloader(
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         Loop.RunPeriodicAsync(PeriodMin, time, ReconcileAsync, LogFailure, stoppingToken);
+
+    /// <summary>Queues the steps that lead to a valid configuration.</summary>
+    internal ConfigDiff QueueSteps(ServiceConfig wanted)
+    {
+        ConfigDiff changes = ConfigDiff.Find(started, _running ?? started, wanted, time);
+        _running = changes.Plan;
+        _warnings = changes.Warnings;
+        foreach (ConfigChange step in changes.Steps)
+        {
+            int at = _steps.FindIndex(s => s.Subject == step.Subject);
+            if (at < 0) _steps.Add(step);
+            else _steps[at] = step.After(_steps[at]);
+        }
+
+        return changes;
+    }
+
+    /// <summary>Tries each queued step once.</summary>
+    internal async Task ApplyStepsAsync(CancellationToken stop)
+    {
+        // Remove nodes first, because a new node may use the same client, then configure nodes concurrently. Groups come last,
+        // because a group may reuse the name of a removed node.
+        _hasFailed = false;
+        foreach (IGrouping<int, ConfigChange> phase in _steps.ToArray().GroupBy(PhaseOf).OrderBy(static p => p.Key))
+        {
+            ConcurrentQueue<ConfigChange> waiting = new(phase);
+            int workers = phase.First() is ConfigChange.Node ? NodeConcurrencyMax : 1;
+            await Task.WhenAll(Enumerable.Range(0, workers).Select(async _ =>
+            {
+                while (waiting.TryDequeue(out ConfigChange? step)) await TryAsync(step, stop);
+            }));
+        }
+
+        if (!_hasFailed) _fault = null;
+    }
 
     /// <summary>Logs a failure once. The failed step keeps being retried.</summary>
     private void LogFailure(Exception fault)
@@ -87,18 +122,7 @@ internal sealed class ConfigReloader(
             Read(isRetry: true);   // some errors resolve over time, such as a not-yet-valid certificate
         }
 
-        // Remove nodes first, because a new node may use the same client, then configure nodes in parallel. Groups come last,
-        // because a group may reuse the name of a removed node.
-        _hasFailed = false;
-        ParallelOptions parallel = new() { MaxDegreeOfParallelism = NodeConcurrencyMax };
-        ParallelOptions sequential = new() { MaxDegreeOfParallelism = 1 };
-        foreach (IGrouping<int, ConfigChange> phase in _steps.ToArray().GroupBy(PhaseOf).OrderBy(static p => p.Key))
-        {
-            await Parallel.ForEachAsync(
-                phase, phase.First() is ConfigChange.Node ? parallel : sequential, async (step, _) => await TryAsync(step, stop));
-        }
-
-        if (!_hasFailed) _fault = null;
+        await ApplyStepsAsync(stop);
         IEnumerable<string> staleFiles = StaleMounts.Find(Source.Files, Source.MountInfo);
         string? notApplied = string.Join(' ', _warnings.Concat(staleFiles)) is [_, ..] text ? text : null;
         if (notApplied is not null && notApplied != _status.NotApplied) LogMessages.Warning(log, notApplied);
@@ -159,16 +183,7 @@ internal sealed class ConfigReloader(
 
         if (read is not { } wanted) return;
         foreach (string warning in wanted.Warnings.Except((_running ?? started).Warnings)) LogMessages.Warning(log, warning);
-        ConfigDiff changes = ConfigDiff.Find(started, _running ?? started, wanted, time);
-        _running = changes.Plan;
-        _warnings = changes.Warnings;
-        foreach (ConfigChange step in changes.Steps)
-        {
-            int at = _steps.FindIndex(s => s.Subject == step.Subject);
-            if (at < 0) _steps.Add(step);
-            else _steps[at] = step.After(_steps[at]);
-        }
-
+        ConfigDiff changes = QueueSteps(wanted);
         _status = _status with
         {
             Error = errors.Length > 0 ? errors : null,
@@ -218,7 +233,7 @@ internal sealed class ConfigReloader(
 
     private async Task ApplyGroupAsync(NodeGroup? previous, NodeGroup? current)
     {
-        NodeFinders finders = services.GetRequiredService<NodeFinders>();
+        INodeFinders finders = services.GetRequiredService<INodeFinders>();
         if (previous is not null)
         {
             await finders.EndAsync(previous.Name);

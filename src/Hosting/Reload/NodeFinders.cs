@@ -7,7 +7,7 @@ using OpSync.Silo.Nodes;
 namespace OpSync.Hosting.Reload;
 
 /// <summary>Runs DNS discovery for each node group. Groups can be added and removed at run time.</summary>
-internal sealed class NodeFinders(ServiceConfig config, IServiceProvider services) : IHostedService
+internal sealed class NodeFinders(ServiceConfig config, IServiceProvider services) : INodeFinders, IHostedService
 {
     private readonly Dictionary<string, DnsNodeDiscovery> _finders = [];
 

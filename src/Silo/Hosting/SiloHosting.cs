@@ -54,10 +54,7 @@ public static class SiloHosting
         current.Select(static s => s.Peers).AddTo(services);
         current.Select(static s => s.Endpoints).AddTo(services);
         current.Select(static s => s.NodeSources).AddTo(services);
-        current.Select(static s => new ObserveOptions(s.IsObserving)
-        {
-            IsObservedInFile = name => s.ObservedNodes.Contains(name) || s.ObservedGroups.Any(g => g.Observes(name)),
-        }).AddTo(services);
+        current.Select(static s => s.ToObserveOptions()).AddTo(services);
         ReloadableOptions<ServeOptions> serve = current.Select(static s => s.Serve);
         ReloadableOptions<ServerHeaders> headers = current.Select(static s => s.Keys);
         services.AddSingleton(Options.Create(settings.Ranges));

@@ -1,3 +1,4 @@
+using OpSync.Grains.Nodes;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.Gossipsub;
@@ -140,5 +141,10 @@ public sealed record SiloSettings
         Serve = updated.Serve,
         Webhooks = updated.Webhooks,
         Pair = updated.Pair,
+    };
+
+    internal ObserveOptions ToObserveOptions() => new(IsObserving)
+    {
+        IsObservedInFile = name => ObservedNodes.Contains(name) || ObservedGroups.Any(g => g.Observes(name)),
     };
 }

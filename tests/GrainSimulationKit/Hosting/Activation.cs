@@ -14,11 +14,13 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
 {
     private readonly GrainClass _class = GrainClass.Of(id.Type);
     private readonly List<Turn> _waiting = [];
+    private readonly List<SimCall> _inFlight = [];
     private GrainServices _services = null!;   // set in Start
     private DeactivationReason? _end;
     private TimeSpan _neededUntil;
     private int _running = 1;   // the start counts as a turn
     private bool _isBusy = true;
+    private bool _isLost;
 
     public GrainId Id => id;
 
@@ -59,6 +61,16 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
     {
         _end ??= new DeactivationReason(reason, "");
         silo.Scheduler.After(TimeSpan.Zero, Go);
+    }
+
+    /// <summary>Ends the activation as the death of its silo does: none of its code runs again, and its calls fail.</summary>
+    public void Lose()
+    {
+        _isLost = true;
+        Task failure = Task.FromException(new SiloUnavailableException());
+        foreach (SimCall call in _inFlight) call.Ended(failure);
+        Leave();
+        _waiting.Clear();
     }
 
     public override void Post(SendOrPostCallback d, object? state)
@@ -112,6 +124,7 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
 
     private async Task RunAsync(Turn turn)
     {
+        if (turn.Call is { } call) _inFlight.Add(call);
         Task work;
         try
         {
@@ -123,6 +136,7 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
             work = Task.FromException(e);
         }
 
+        _inFlight.Remove(turn.Call!);
         turn.Call?.Ended(work);
         OnTurnEnded(wasAlone: !turn.Interleaves);
     }
@@ -160,7 +174,10 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
         else silo.Scheduler.After(_neededUntil - silo.Scheduler.Now, EndIfIdle);
     }
 
-    private void Enter(Action act) => silo.Enter(this, _services.Context, act);
+    private void Enter(Action act)
+    {
+        if (!_isLost) silo.Enter(this, _services.Context, act);
+    }
 
     /// <param name="Call">Null for a tick.</param>
     private sealed record Turn(Func<Task> Begin, bool Interleaves, SimCall? Call);

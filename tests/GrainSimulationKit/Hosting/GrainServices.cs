@@ -12,10 +12,11 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
     public GrainServices(SimSilo silo, Activation activation)
     {
         (_silo, _activation) = (silo, activation);
+        ActivationId id = silo.NameActivation(activation.Id);
         Context = StubProxy.Of<IGrainContext>((method, _) => method.Name switch
         {
             "get_GrainId" => activation.Id,
-            "get_ActivationId" => ActivationId.GetDeterministic(activation.Id),
+            "get_ActivationId" => id,
             "get_Deactivated" => new TaskCompletionSource().Task,
             "get_ActivationServices" => this,
             _ => throw new NotSupportedException(method.Name),

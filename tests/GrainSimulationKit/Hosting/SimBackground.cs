@@ -11,6 +11,12 @@ public sealed class SimBackground(SimSilo silo) : BackgroundScheduler
     /// <summary>Starts work. An exception fails the scenario, unless an outage explains it.</summary>
     public override void Start(Func<Task> work) => _context.Post(state => _ = RunAsync(work), null);
 
+    /// <summary>
+    /// Starts work that uses <c>ConfigureAwait(false)</c>. It resumes inside the event that completes its task, so it must be
+    /// the only one that awaits that task.
+    /// </summary>
+    public void StartInline(Func<Task> work) => silo.Scheduler.After(TimeSpan.Zero, () => _ = RunAsync(work));
+
     public override TaskCompletionSource NewSignal() => new();
 
     private async Task RunAsync(Func<Task> work)

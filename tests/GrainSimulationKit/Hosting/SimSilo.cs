@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Data;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
@@ -34,12 +35,13 @@ public sealed class SimSilo
     private readonly FaultInjector _chance;
     private Activation? _current;
     private volatile Exception? _fault;
+    private bool _isStopping;
 
     // Grains catch many exceptions and their background work is not awaited, so exceptions are recorded when first thrown.
     static SimSilo() => AppDomain.CurrentDomain.FirstChanceException += static (_, thrown) =>
     {
         bool isOutage = thrown.Exception is TimeoutException or OrleansException or IOException or OperationCanceledException
-            or ActivationEndedException or System.Data.DBConcurrencyException;
+            or ActivationEndedException or DBConcurrencyException;
         if (!isOutage) s_running?.Fail(thrown.Exception);
     };
 
@@ -70,6 +72,9 @@ public sealed class SimSilo
     /// <summary>Services from production's wiring. They take precedence over those passed to <see cref="Add"/>.</summary>
     public IServiceProvider? Services { get; set; }
 
+    /// <summary>Returns the ID of a new activation, from which a node derives its jitter.</summary>
+    public Func<GrainId, ActivationId> NameActivation { get; set; } = ActivationId.GetDeterministic;
+
     public IEnumerable<GrainId> ActiveGrains => _active.Keys;
 
     internal bool IsOnItsThread => Environment.CurrentManagedThreadId == _thread;
@@ -92,6 +97,19 @@ public sealed class SimSilo
     {
         foreach (Activation activation in _active.Values.Where(a => which(a.Id)))
             activation.End(DeactivationReasonCode.RuntimeRequested);
+    }
+
+    /// <summary>Ends a grain's activation without its deactivation code, as the death of another silo does.</summary>
+    public void Lose(GrainId grain) => _active.GetValueOrDefault(grain)?.Lose();
+
+    /// <summary>Drops an activation from the directory. It keeps running, and the next call starts a second one.</summary>
+    public void Duplicate(GrainId grain) => _active.Remove(grain);
+
+    /// <summary>Deactivates all grains and activates no more, as a graceful shutdown does.</summary>
+    public void Stop()
+    {
+        _isStopping = true;
+        Deactivate(static _ => true);
     }
 
     /// <summary>Rethrows a grain exception that no simulated outage explains.</summary>
@@ -133,7 +151,7 @@ public sealed class SimSilo
     /// <param name="left">Calls that it had not started.</param>
     internal void Forget(Activation activation, SimCall[] left)
     {
-        _active.Remove(activation.Id);
+        if (_active.GetValueOrDefault(activation.Id) == activation) _active.Remove(activation.Id);
         foreach (SimCall call in left) Scheduler.After(TimeSpan.Zero, () => Deliver(call));
     }
 
@@ -145,23 +163,34 @@ public sealed class SimSilo
     [UnsafeAccessor(UnsafeAccessorKind.StaticMethod, Name = "ResetExecutionContext")]
     private static extern void ResetContext([UnsafeAccessorType(RuntimeContext)] object? type, IGrainContext? former);
 
-    private IGrainFactory MakeFactory(Action<SimCall> send) => StubProxy.Of<IGrainFactory>((get, key) =>
+    private IGrainFactory MakeFactory(Action<SimCall> send)
     {
-        Type contract = get.ReturnType;
-        IdSpan name = key[0] is long number
-            ? GrainIdKeyExtensions.CreateIntegerKey(number, key.Length > 2 ? (string?)key[1] : null)
-            : IdSpan.Create((string)key[0]!);
+        // Creating a proxy costs more than a call.
+        Dictionary<(Type Contract, IdSpan Name), Reference> references = [];
+        return StubProxy.Of<IGrainFactory>((get, key) =>
+        {
+            IdSpan name = key[0] is long number
+                ? GrainIdKeyExtensions.CreateIntegerKey(number, key.Length > 2 ? (string?)key[1] : null)
+                : IdSpan.Create((string)key[0]!);
+            return references.GetValueOrDefault((get.ReturnType, name))
+                ?? (references[(get.ReturnType, name)] = MakeReference(get.ReturnType, name, send));
+        });
+    }
+
+    private Reference MakeReference(Type contract, IdSpan name, Action<SimCall> send)
+    {
         Reference reference = (Reference)DispatchProxy.Create(contract, typeof(Reference));
         reference.Id = GrainId.Create(GrainClass.Of(contract).Name, name);
         reference.Call = (method, arguments) =>
         {
             SimCall call = SimCall.Of(_current?.Id, reference.Id, method, arguments);
             if (call.From is not null) Sent(call);
-            send(call);
+            if (IsOnItsThread) send(call);
+            else Fail(new SimulationException($"{method.Name} was called from the thread pool, which no seed decides."));
             return call.IsOneWay ? Task.CompletedTask : call.Answer;
         };
         return reference;
-    });
+    }
 
     private void SendSurely(SimCall call)
     {
@@ -198,6 +227,12 @@ public sealed class SimSilo
         if (_active.TryGetValue(call.Target, out Activation? activation))
         {
             activation.Take(call);
+            return;
+        }
+
+        if (_isStopping)
+        {
+            call.Ended(Task.FromException(new SiloUnavailableException()));
             return;
         }
 

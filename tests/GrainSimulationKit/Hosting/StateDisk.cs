@@ -15,6 +15,9 @@ public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
     /// <summary>Grain types whose state writes currently fail.</summary>
     public HashSet<string> Unwritable { get; } = [];
 
+    /// <summary>Share of state writes that fail, half of them after they were stored.</summary>
+    public double FailureShare { get; set; }
+
     /// <summary>Writes so far, by the type of the grain.</summary>
     public Dictionary<string, int> Writes { get; } = [];
 
@@ -22,6 +25,9 @@ public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
 
     /// <summary>Stores a state as if another version or activation had written it.</summary>
     public void Put(GrainId grain, int version, byte[] json) => _rows[grain] = new Row(version, json, ++_tags);
+
+    /// <summary>Loses a grain's acknowledged writes.</summary>
+    public void Forget(GrainId grain) => _rows.Remove(grain);
 
     /// <summary>Returns a grain's state as Orleans provides it to a new activation.</summary>
     public IPersistentState<StateBlob> Read(GrainId grain) => new GrainState(this, grain, _rows.GetValueOrDefault(grain));
@@ -40,7 +46,7 @@ public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
     private Task WriteAsync(GrainId grain, Row? expected, Row? next)
     {
         string type = $"{grain.Type}";
-        return ChangeAsync(Unwritable.Contains(type) ? Fate.Refused : chance.OfWrite(), () =>
+        return ChangeAsync(DrawFate(type), () =>
         {
             if (_rows.GetValueOrDefault(grain)?.Tag != expected?.Tag) return false;
             if (next is null) _rows.Remove(grain);
@@ -48,6 +54,13 @@ public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
             Writes[type] = Writes.GetValueOrDefault(type) + 1;
             return true;
         });
+    }
+
+    private Fate DrawFate(string grainType)
+    {
+        if (Unwritable.Contains(grainType)) return Fate.Refused;
+        if (!chance.Roll(FailureShare)) return chance.OfWrite();
+        return chance.Roll(0.5) ? Fate.Refused : Fate.Unanswered;
     }
 
     /// <param name="change">Returns false on a write conflict.</param>

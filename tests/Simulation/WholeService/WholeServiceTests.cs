@@ -1,14 +1,17 @@
 using OpSync.Contracts.Nodes;
+using OpSync.GrainSimulationKit.WholeService;
 using OpSync.SimulationKit;
 using OpSync.TestKit;
-using static OpSync.Simulation.WholeService.ServiceEventKind;
+using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.Simulation.WholeService;
 
-/// <summary>One instance with its replicas, a load balancer and an operator, checked against the guarantees.</summary>
+/// <summary>The whole service with its replicas, load balancers and an operator, checked against the guarantees.</summary>
 public sealed class WholeServiceTests
 {
     private static readonly ReplicaPlan Observed = new(NodeSetup.Observe), Driven = new(NodeSetup.SoleDriver);
+    private static readonly ReplicaPlan Added = Driven with { Origin = ReplicaOrigin.Command };
+    private static readonly ReplicaPlan Pod = new(Driver: null) { Origin = ReplicaOrigin.Dns };
 
     /// <summary>Combinations that broke a guarantee in 0.4.0. They are explicit, because a seed's meaning changes.</summary>
     private static readonly Dictionary<string, ServicePlan> Regressions = new()
@@ -29,7 +32,51 @@ public sealed class WholeServiceTests
         ["restart of a drained replica"] = Short([Driven, Driven], new ServiceEvent(60, Maintenance, 150, 0, Size: 1)),
         ["restart of a paused replica"] = Short([Observed, Observed], new ServiceEvent(60, Maintenance, 150, 0, Size: 0)),
         ["catch-up behind a cache"] = new([Driven with { IsCached = true }, Driven], [new(60, Restore, 20, 0, Size: 900)]),
+        ["observe mode on the standby"] = Pair([Added, Driven], new ServiceEvent(60, ObserveService, 60) { Instance = 1 }),
+        ["pause while the other instance is stopped"] = Pair(
+            [Driven, Driven], new ServiceEvent(60, GracefulRestart, 60) { Instance = 1 }, new ServiceEvent(70, Pause, 150, 0),
+            new ServiceEvent(90, GracefulRestart, 60) { Instance = 0 }),
+        ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
+        ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
+        ["Engine API lost by one instance"] = Pair([Driven, Driven], new ServiceEvent(60, EngineLost, 90, 0) { Instance = 1 }),
+        ["reorg while one instance has lost the Engine API"] = Pair(
+            [Driven, Driven], new ServiceEvent(116, EngineLost, 90) { Instance = 1 }, new ServiceEvent(116, L1Reorg, 0)),
+        ["return of the Engine API"] = Short([Driven with { HasRpc = false }, Driven], new ServiceEvent(60, EngineLost, 172)),
+        ["crash in a partition"] = Pair(
+            [Driven, Driven], new ServiceEvent(60, Partition, 90), new ServiceEvent(90, Crash, 30, 0)),
+        ["quickly replaced pod with a name"] = Short([Pod, Pod], new ServiceEvent(61, ReplacePod, 21, 0, Size: 1)) with
+        {
+            HasPodNames = true,
+        },
+        ["replaced pod behind DNS caches"] = Short([Pod, Pod], new ServiceEvent(60, ReplacePod, 50, 0, Size: 0)),
+        ["restart without the op-node"] = Short(
+            [Observed, Observed], new ServiceEvent(60, Crash, 10, 0), new ServiceEvent(60, DeadOpNode, 230, 0)),
+        ["pause of a duplicate activation"] = Short(
+            [Driven, Driven], new ServiceEvent(60, DuplicateActivation, 0, 0), new ServiceEvent(62, Pause, 60, 0)) with
+        {
+            Deployment = Deployment.Cluster,
+        },
     };
+
+    /// <summary>For each sabotage, a plan in which it has an effect.</summary>
+    private static readonly Dictionary<Sabotage, ServicePlan> Sabotaged = new()
+    {
+        [Sabotage.G1] = Short([Driven, Driven]),
+        [Sabotage.G2] = Short([Driven, Driven]),
+        [Sabotage.G3] = Short([Driven, Driven]),
+        [Sabotage.G4] = Regressions["failing port"],
+        [Sabotage.G5] = Short([Driven, Driven], new ServiceEvent(60, Halt, 120)),
+        [Sabotage.G6] = Short(
+            [Driven, Driven, Driven], new ServiceEvent(50, Drain, 200, 2), new ServiceEvent(60, RollingRestart, 150, Size: 1)),
+        [Sabotage.G7] = Short([Observed, Observed], new ServiceEvent(60, DeadOpNode, 60, 0)),
+        [Sabotage.G8] = Short([Driven, Driven], new ServiceEvent(60, Drain, 120, 0), new ServiceEvent(90, Kill, 5)),
+        [Sabotage.G9] = Short([Driven, Driven], new ServiceEvent(60, SourceLost, 200)),
+        [Sabotage.G10] = Pair([Driven, Driven], new ServiceEvent(60, GracefulRestart, 120) { Instance = 0 }),
+        [Sabotage.G11] = Regressions["failing port"] with { Seconds = 1_520 },
+        [Sabotage.G12] = Regressions["failing port"],
+    };
+
+    public static TheoryData<string> SabotageNames => [.. Enum.GetNames<Sabotage>().Except([nameof(Sabotage.None)])];
 
     public static TheoryData<string> RegressionNames => [.. Regressions.Keys];
 
@@ -44,13 +91,25 @@ public sealed class WholeServiceTests
     [MemberData(nameof(RegressionNames))]
     public void Known_combination_keeps_the_guarantees(string name) => AssertNone(FailureReport.Of(Regressions[name]) ?? "");
 
+    [Theory]
+    [MemberData(nameof(SabotageNames))]
+    public void Guarantee_that_is_broken_on_purpose_fails_the_run(string guarantee)
+    {
+        Sabotage sabotage = Enum.Parse<Sabotage>(guarantee);
+        ServicePlan plan = Sabotaged[sabotage];
+
+        Assert.Empty(new ServiceWorld(plan).Run());
+        Assert.Contains(new ServiceWorld(plan with { Sabotage = sabotage }).Run(), v => v.Guarantee == guarantee);
+    }
+
     /// <summary>Without finalized blocks and restarted replicas, two oracles would have nothing to check.</summary>
     [Fact]
     public void Run_is_reproducible_and_exercises_finality_and_rolling_restarts()
     {
-        ServicePlan plan = new([Driven, new(Driver: null)], [new(60, RollingRestart, 300), new(400, ServiceRestart, 5)])
+        ServicePlan plan = new([Added, Pod], [new(60, RollingRestart, 300), new(400, Kill, 5)])
         {
             Seconds = 1_500,
+            Deployment = Deployment.Pair,
         };
         ServiceWorld first = new(plan), second = new(plan);
 
@@ -59,7 +118,7 @@ public sealed class WholeServiceTests
 
         Assert.Equal(first.Scheduler.Steps, second.Scheduler.Steps);
         Assert.Equal(2, first.Operator.ScriptsRun);
-        Assert.InRange(first.Oracles.HighestFinalized, 1UL, first.Chain.Finalized.Number);
+        Assert.InRange(first.Heads.HighestFinalized, 1UL, first.Chains[0].Finalized.Number);
     }
 
     [Fact]
@@ -71,13 +130,16 @@ public sealed class WholeServiceTests
         Violation alert = Assert.Single(world.Run(), static v => v.Guarantee == "G10");
 
         Assert.InRange(alert.At, 1_860, 1_950);
-        Assert.Contains("nodeUnreachable", alert.Text, StringComparison.Ordinal);
+        Assert.Contains("nodeUnreachable", alert.Rule, StringComparison.Ordinal);
     }
 
     private static ServicePlan Short(ReplicaPlan[] replicas, params ServiceEvent[] events) =>
         new(replicas, events) { Seconds = 300 };
 
-    private static string? RunSeed(int seed) => FailureReport.Of(ServicePlan.FromSeed(seed));
+    private static ServicePlan Pair(ReplicaPlan[] replicas, params ServiceEvent[] events) =>
+        Short(replicas, events) with { Deployment = Deployment.Pair };
+
+    private static string? RunSeed(int seed) => FailureReport.Of(PlanGenerator.FromSeed(seed));
 
     private static void AssertNone(string failures) => Assert.True(failures.Length == 0, failures);
 }

@@ -70,7 +70,7 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     private static readonly TimeSpan SideBlock = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Time that a client needs per reorged block. Unverified.</summary>
-    private static readonly TimeSpan Replacing = TimeSpan.FromMilliseconds(200);
+    public static readonly TimeSpan Replacing = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The reported client version; null if there is none.</summary>
     public NodeSoftwareInfo? Program { get; set; }

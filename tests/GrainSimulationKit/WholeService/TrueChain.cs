@@ -1,9 +1,9 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
-using OpSync.SimulationKit;
+using OpSync.SimulationKit.Nodes;
 
-namespace OpSync.Simulation.WholeService;
+namespace OpSync.GrainSimulationKit.WholeService;
 
 /// <summary>The chain as the sequencer, the batcher and L1 have it: a block every 2 s, and a batch every 2 minutes.</summary>
 internal sealed class TrueChain
@@ -20,10 +20,10 @@ internal sealed class TrueChain
     private ulong _branch;
     private ulong _now;
 
-    public TrueChain(DateTimeOffset start)
+    public TrueChain(ulong id, DateTimeOffset start)
     {
         ulong genesisTime = (ulong)start.ToUnixTimeSeconds() - (History * BlockSeconds);
-        Blocks = new SimChain(Scenario.ChainId, static _ => 1_000)
+        Blocks = new SimChain(id, static _ => 1_000)
         {
             GenesisTime = genesisTime,
             CanonicalBranch = number => number < (ulong)_branches.Count ? _branches[(int)number] : _branch,
@@ -36,6 +36,8 @@ internal sealed class TrueChain
     public event Action<L2BlockRef>? Produced;
 
     public SimChain Blocks { get; }
+
+    public ulong Id => Blocks.Id;
 
     public BlockId Tip => Blocks.IdAt((ulong)_branches.Count - 1);
 
@@ -78,10 +80,10 @@ internal sealed class TrueChain
         while (Tip.Number < tip) Produce();
     }
 
-    /// <summary>Drops the latest batch unless it is finalized, and replaces its blocks.</summary>
+    /// <summary>Replaces the blocks of the latest batch, unless it is finalized or op-geth would need a snapshot.</summary>
     public void ReorgL1()
     {
-        if (_batches[^1].L1Time <= L1FinalizedTime) return;
+        if (_batches[^1].L1Time <= L1FinalizedTime || _batches[^2].Last + ClientModel.StatesMax < Tip.Number) return;
 
         _batches.RemoveAt(_batches.Count - 1);
         Reorg(Tip.Number - Safe.Number);

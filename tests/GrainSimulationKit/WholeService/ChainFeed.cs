@@ -1,0 +1,41 @@
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Nodes;
+using OpSync.Sync.Storing;
+
+namespace OpSync.GrainSimulationKit.WholeService;
+
+/// <summary>Substitutes for the services of one process that import a chain's gossip and poll its source.</summary>
+internal sealed class ChainFeed(ServiceWorld world, Instance instance, TrueChain chain, IHeadGrain heads, TipBuffer tip)
+{
+    private readonly GossipLinkRule _linkRule = new();
+
+    public Task ImportAsync(L2BlockRef block)
+    {
+        StoredBlock stored = new(block.Id.Number, block.Id.Hash, block.ParentHash, block.Timestamp, default);
+        tip.Add(stored);
+
+        SimStore store = instance.Host.StoreOf(chain.Id);
+        bool canStore = !instance.Has(ServiceEventKind.StoreOutage);
+        bool isLinked = _linkRule.TryAccept(block, out long version)
+            || _linkRule.TryAcceptAbove(block, canStore ? store.At(block.Id.Number - 1) : null, version);
+        bool isCanonical = canStore
+            && store.Append(new AppendItem(stored, isLinked ? TrustRank.Signed : TrustRank.Doubted)).Conflict is null;
+        return ReportGossipAsync([new GossipedBlock(block, canStore, isLinked && isCanonical, From: "sequencer")]);
+    }
+
+    public async Task ReportGossipAsync(GossipedBlock[] blocks)
+    {
+        GossipedBlocks report = new(blocks, MeshPeers: 1, "silo") { Peers = new GossipPeerCounts(true, 1, [1, 1, 1, 1]) };
+        SignerSet signers = await heads.ReportGossip(report);
+        _linkRule.SetExclusions(signers.OnlyLinked, signers.Excluded ?? []);
+    }
+
+    public Task PollSourceAsync()
+    {
+        bool fails = world.Has(ServiceEventKind.SourceLost, chain) && world.Plan.Sabotage != Sabotage.G9;
+        return heads.ReportSourceHeads(
+            fails ? new SourceUpdate(null, null, null, null, Problem: "connection refused") : chain.Report());
+    }
+}

@@ -1,0 +1,204 @@
+using System.Text;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Views;
+using OpSync.Grains.Nodes;
+using OpSync.GrainSimulationKit.Hosting;
+using OpSync.Sync.Heads;
+
+namespace OpSync.GrainSimulationKit.WholeService;
+
+/// <summary>An instance of OpSync with its stores and its supervisor, across the lives of its process.</summary>
+internal sealed class Instance
+{
+    private static readonly string[] GrainTypes =
+    [
+        .. typeof(NodeServices).Assembly.GetTypes().SelectMany(static type => type.CustomAttributes)
+            .Where(static attribute => attribute.AttributeType == typeof(GrainTypeAttribute))
+            .Select(static attribute => (string)attribute.ConstructorArguments[0].Value!),
+    ];
+
+    private readonly ServiceWorld _world;
+
+    public Instance(ServiceWorld world, int index)
+    {
+        _world = world;
+        Index = index;
+        Views = world.Replicas.ToDictionary(static r => r, static _ => new ReplicaView());
+        Host = new GrainWorld(new WorldPlan
+        {
+            Seed = (2 * world.Plan.Seed) + index,
+            Clock = world.Scheduler,
+            Chains = [.. world.Chains.Select(static c => c.Blocks)],
+            Peers = [.. world.Chains.Select(SourceOf)],
+            PeerOptions = new() { Rate = 1_000, Burst = 1_000 },
+            Following = new FollowOptions
+            {
+                Signer = world.Plan.HasGossip ? new Address(ConfigFiles.SecretOf(1).AsSpan(0, Address.Size)) : null,
+                Sources = [new SourceEndpoint(new Uri("http://source:9545/"), SourceKind.OpNode, [])],
+            },
+            Starting = OnStarting,
+        });
+    }
+
+    public int Index { get; }
+
+    public GrainWorld Host { get; private set; }
+
+    /// <summary>Null while the instance is down.</summary>
+    public ServiceProcess? Process { get; private set; }
+
+    /// <summary>The process while it accepts requests; otherwise null.</summary>
+    public ServiceProcess? Gateway => Process is { IsListening: true } ? Process : null;
+
+    public bool IsListening => Gateway is not null;
+
+    /// <summary>The second in which the process started.</summary>
+    public int StartedAt { get; private set; }
+
+    public Dictionary<Replica, ReplicaView> Views { get; }
+
+    public bool HasWorkingStore => !Has(ServiceEventKind.StoreOutage) && !Has(ServiceEventKind.FlakyStore);
+
+    /// <summary>True while the file has <c>"observe": true</c>, and until its removal has been reloaded.</summary>
+    public bool MayObserve => _world.Plan.Events.Any(e => e.Kind == ServiceEventKind.ObserveService && e.AffectsInstance(Index)
+        && e.At <= _world.Now && _world.Now <= e.End + ConfigFiles.ReloadSeconds);
+
+    /// <summary>The open incidents that send an alert.</summary>
+    public IEnumerable<Incident> Warnings => (Gateway?.Health?.Troubles ?? []).Where(static i => i.Level > Severity.Notice);
+
+    public bool Has(ServiceEventKind kind)
+    {
+        foreach (ServiceEvent e in _world.Plan.Events)
+        {
+            if (e.Kind == kind && e.IsActiveAt(_world.Now) && e.AffectsInstance(Index)) return true;
+        }
+
+        return false;
+    }
+
+    public void Kill()
+    {
+        Host.Silo.ThrowIfFailed();
+        Host.Scheduler.EndLife();
+        Process = null;
+        foreach (ReplicaView view in Views.Values) view.OnProcessStopped();
+        if (_world.Plan.Sabotage == Sabotage.G8) Host.Disk.Forget(SimSilo.IdOf(Host.Silo.Grains.GetFleet()));
+    }
+
+    /// <summary>Applies the events of this second.</summary>
+    public void OnSecond()
+    {
+        Host.Silo.ThrowIfFailed();
+        bool isStoreDown = Has(ServiceEventKind.StoreOutage);
+        Host.IsDiskFull = isStoreDown;
+        Host.Disk.FailureShare = Has(ServiceEventKind.FlakyStore) ? 1 / 3.0 : 0;
+        if (isStoreDown) Host.Disk.Unwritable.UnionWith(GrainTypes);
+        else Host.Disk.Unwritable.Clear();
+
+        if (Has(ServiceEventKind.Kill)) Kill();
+        else if (Has(ServiceEventKind.GracefulRestart)) Process?.Stop();
+        else if (Process is null && !isStoreDown) Host.Disturb(DisturbanceKind.Restart);
+
+        foreach ((Replica replica, ReplicaView view) in Views)
+        {
+            bool isGone = replica is { Plan.Origin: ReplicaOrigin.Dns, Address: null }
+                || replica.Has(ServiceEventKind.RemoveNode);
+            if (isGone) view.OnRemoved();
+        }
+
+        if (Process is null) return;
+
+        UpdateSources();
+        foreach (ServiceEvent e in _world.Plan.Events.Where(e => e.At == _world.Now)) DisturbActivations(e);
+    }
+
+    /// <summary>Sends the requests of a load balancer and an operator once.</summary>
+    public void RefreshViews()
+    {
+        if (Gateway is not { } process) return;
+
+        NodeHealthChecker checker = process.Get<NodeHealthChecker>();
+        foreach ((Replica replica, ReplicaView view) in Views)
+        {
+            process.Run(async () =>
+            {
+                view.FailOpenCheck = await checker.CheckAsync(replica.Name, default, _world.Plan.Sabotage != Sabotage.G5);
+                view.HasResponse = true;
+            });
+            process.Run(async () => view.PlainCheck = await checker.CheckAsync(replica.Name, default, failsOpen: false));
+        }
+
+        if (_world.Plan.Sabotage == Sabotage.G12 && _world.Now > 30) return;
+
+        process.Run(async () =>
+        {
+            IReadOnlyList<NodeReport> nodes = await process.Get<GrainReportReader>().OfNodesAsync(chainId: null);
+            foreach ((Replica replica, ReplicaView view) in Views)
+                view.Status = nodes.FirstOrDefault(n => n.Name == replica.Name);
+        });
+    }
+
+    public override string ToString() => $"instance {Index}";
+
+    private static PeerPlan SourceOf(TrueChain chain) => new()
+    {
+        Name = $"source-{chain.Id}",
+        ChainId = chain.Id,
+        Latency = TimeSpan.FromMilliseconds(2),
+        Jitter = 0,
+        Limits = ServerLimits.None,
+        Configured = true,
+        Lacks = number => number > chain.Tip.Number,
+    };
+
+    private void OnStarting(GrainWorld host)
+    {
+        if (Host is null) Install(host);
+        Host = host;
+        StartedAt = _world.Now;
+        Process = new ServiceProcess(_world, this);
+    }
+
+    private void Install(GrainWorld host)
+    {
+        // An instance's ID is normally random, and determines which instance of a pair is first.
+        byte[] pairDocument = Encoding.UTF8.GetBytes($$"""{"Id":"{{Index}}","Decisions":[]}""");
+        host.Disk.Put(SimSilo.IdOf(host.Silo.Grains.GetPair()), version: 1, pairDocument);
+        foreach (TrueChain chain in _world.Chains)
+        {
+            host.StoreOf(chain.Id).Before = (_, _) =>
+            {
+                if (Has(ServiceEventKind.StoreOutage)) throw new IOException("The store is unavailable.");
+            };
+        }
+    }
+
+    private void UpdateSources()
+    {
+        foreach ((TrueChain chain, PeerRecord source) in _world.Chains.Zip(Host.Records))
+        {
+            bool isUp = !_world.Has(ServiceEventKind.SourceLost, chain);
+            if (source.IsReachable != isUp)
+                Host.Disturb(isUp ? DisturbanceKind.Reconnect : DisturbanceKind.Disconnect, source.Plan.Name);
+        }
+    }
+
+    private void DisturbActivations(ServiceEvent e)
+    {
+        IGrainFactory grains = Host.Silo.Grains;
+        IEnumerable<IAddressable> nodes = _world.Replicas.Where(r => r.Events.Contains(e)).Select(r => grains.GetNode(r.Name));
+        if (e.Kind == ServiceEventKind.DuplicateActivation)
+        {
+            foreach (IAddressable node in nodes) Host.Silo.Duplicate(SimSilo.IdOf(node));
+        }
+        else if (e.Kind == ServiceEventKind.LostActivation)
+        {
+            IHeadGrain heads = grains.GetHeads(_world.Chains[e.Chain].Id);
+            IAddressable[] shared = [grains.GetFleet(), grains.GetNodeRegistry(), grains.GetHealthMonitor(), heads];
+            foreach (IAddressable grain in nodes.Append(shared[e.Size % shared.Length])) Host.Silo.Lose(SimSilo.IdOf(grain));
+        }
+    }
+}

@@ -1,0 +1,121 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Nodes;
+using OpSync.Sync.Nodes;
+using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
+
+namespace OpSync.GrainSimulationKit.WholeService.Oracles;
+
+/// <summary>Checks G1 to G3 on the clients. Only the faults of a client's own chain exempt it, which checks G13 too.</summary>
+internal sealed class HeadOracle(ServiceWorld world)
+{
+    /// <summary>Seconds to reconnect, take over, backfill and execute the longest gap of a plan.</summary>
+    private const int CatchUpSeconds = 90;
+
+    private const int TagSeconds = 30;
+
+    /// <summary>Seconds within which OpSync has seen a reorg, while it runs and has its store and its source.</summary>
+    private const int ReorgSeconds = 60;
+
+    /// <summary>For each client, the heights of the tags that were due in each of the last seconds.</summary>
+    private readonly Dictionary<Replica, Queue<(ulong Safe, ulong Finalized)>> _dueTags =
+        world.Replicas.ToDictionary(static r => r, static _ => new Queue<(ulong, ulong)>());
+
+    private readonly Dictionary<TrueChain, ulong> _finalizedWhenQuiet = [];
+
+    /// <summary>Height of the highest block that OpSync sent as finalized.</summary>
+    public ulong HighestFinalized { get; private set; }
+
+    /// <summary>Checks a forkchoice update from OpSync, and its effect.</summary>
+    public NodeRpcResponse OnForkchoiceUpdate(Replica client, BlockId? finalized, Func<NodeRpcResponse> apply)
+    {
+        // The world never reorgs a block that L1 has finalized, and may reorg any other.
+        TrueChain chain = client.Chain;
+        HighestFinalized = Math.Max(HighestFinalized, finalized?.Number ?? 0);
+        if (finalized is { } block && (!chain.IsCanonical(block) || block.Number > chain.Finalized.Number))
+            world.Violations.Fail("G1", "a block was finalized too early", $"{client.Name} got {block}");
+
+        BlockId? safeBefore = client.Model.Safe;
+        BlockId? finalizedBefore = client.Model.Finalized;
+        NodeRpcResponse response = apply();
+        if (IsLowered(chain, finalizedBefore, client.Model.Finalized))
+            world.Violations.Fail("G3", "a finalized head was lowered", $"{client.Name} had {finalizedBefore}, got {finalized}");
+        if (IsLowered(chain, safeBefore, client.Model.Safe) && !HasJustReorged(client))
+            world.Violations.Fail("G3", "a safe head was lowered", $"{client.Name} had {safeBefore}, got {client.Model.Safe}");
+        return response;
+    }
+
+    public void OnSecond()
+    {
+        foreach (Replica replica in world.Replicas)
+        {
+            Instance[] drivers = [.. world.Instances.Where(i => CanDrive(i, replica))];
+            bool isBehind = !replica.IsNearTip || !replica.IsOnCanonicalChain;
+            if (isBehind && !replica.Has(SlowClient) && drivers.Any(i => HasBlocks(i, replica)))
+                world.Violations.FailAfter(CatchUpSeconds, "G2", "a driven client does not reach the tip", null, replica);
+
+            CheckTags(replica, drivers);
+            CheckFinality(replica);
+        }
+    }
+
+    private static bool IsLowered(TrueChain chain, BlockId? before, BlockId? after) =>
+        before is { } block && chain.IsCanonical(block) && after?.Number < block.Number;
+
+    private bool HasJustReorged(Replica client) => world.Plan.Events.Any(e =>
+        e.Kind is ServiceEventKind.Reorg or L1Reorg && e.Chain == client.Plan.Chain && e.At <= world.Now
+        && world.Now - e.At <= ReorgSeconds);
+
+    private bool CanDrive(Instance instance, Replica replica) =>
+        instance.IsListening && replica.IsUp && !replica.Has(EngineLost, instance)
+        && world.Control.FindDefinition(instance, replica) is { IsDriven: true } definition
+        && definition.Secret == replica.Secret && world.Operator[replica].Pause.At(instance) == false;
+
+    private bool HasSourceAndStore(Instance instance, Replica replica) =>
+        instance.HasWorkingStore && !world.Has(SourceLost, replica.Chain);
+
+    /// <summary>Without its source or its store, an instance has only gossip, which fills no gap.</summary>
+    private bool HasBlocks(Instance instance, Replica replica) =>
+        HasSourceAndStore(instance, replica)
+        || (world.Plan.HasGossip && !world.Plan.Events.Any(e => e.At <= world.Now && MayCauseGap(e)));
+
+    private static bool MayCauseGap(ServiceEvent e) => e.Kind is not (SourceLost or StoreOutage or FlakyStore
+        or PortClosed or PortFailing or PortHanging or WrongToken or Drain or Partition or DnsOutage);
+
+    /// <summary>A running op-node sets its client's tags itself.</summary>
+    private void CheckTags(Replica replica, Instance[] drivers)
+    {
+        Queue<(ulong Safe, ulong Finalized)> due = _dueTags[replica];
+        bool isOnlyDriver = replica.Plan.Driver == NodeSetup.SoleDriver
+            || (replica.Has(DeadOpNode) && !world.Has(Halt, replica.Chain));
+        bool hasInputs = drivers.Length > 0 && drivers.All(i => HasSourceAndStore(i, replica));
+        if (!isOnlyDriver || !hasInputs || !replica.IsOnCanonicalChain)
+        {
+            due.Clear();
+            return;
+        }
+
+        ulong head = replica.Model.Head.Number;
+        due.Enqueue((
+            Math.Min(head, drivers.Min(i => i.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number ?? 0)),
+            Math.Min(head, drivers.Min(i => i.Process!.FindHeads(replica.Chain)?.Finalized?.Id.Number ?? 0))));
+        if (due.Count <= TagSeconds + ViolationLog.PollDelay) return;
+
+        ulong safe = replica.Model.Safe?.Number ?? 0;
+        ulong finalized = replica.Model.Finalized?.Number ?? 0;
+        if (due.All(d => safe < d.Safe) || due.All(d => finalized < d.Finalized))
+        {
+            world.Violations.Fail(
+                "G2", "a client's tags do not follow OpSync's", $"{replica.Name} has {(safe, finalized)}, not {due.Peek()}");
+        }
+
+        due.Dequeue();
+    }
+
+    /// <summary>OpSync's own heads must advance too, or following them would prove nothing.</summary>
+    private void CheckFinality(Replica replica)
+    {
+        if (world.Now == ServicePlan.QuietAt) _finalizedWhenQuiet[replica.Chain] = replica.Chain.Finalized.Number;
+        if (world.Now - world.QuietSince == 1_100 && !(replica.Model.Finalized?.Number > _finalizedWhenQuiet[replica.Chain]))
+            world.Violations.Fail("G2", "finality does not resume", $"{replica.Name} has {replica.Model.Finalized}");
+    }
+}

@@ -1,0 +1,214 @@
+using System.Net;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Nodes;
+using OpSync.SimulationKit.Nodes;
+
+namespace OpSync.GrainSimulationKit.WholeService;
+
+/// <summary>An execution client with its ports and, unless OpSync is its only driver, its own op-node.</summary>
+internal sealed class Replica
+{
+    public const int EnginePort = 8551, RpcPort = 8545, OpNodePort = 9545;
+
+    /// <summary>In maintenance, the seconds from the first command to the stop, and from the start to the last one.</summary>
+    private const int StopDelay = 15, ReturnDelay = 30;
+
+    /// <summary>Seconds until a replaced pod has its address, and by which its op-node starts after its client.</summary>
+    private const int AddressDelay = 5, OpNodeDelay = 15;
+
+    private const int RestartSeconds = 10;
+
+    private readonly ServiceWorld _world;
+    private int _stops;
+    private byte _pods;
+    private bool _isExecuting;
+
+    /// <param name="index">Null for the source's client, which takes no user traffic and has no faults of its own.</param>
+    public Replica(ServiceWorld world, ReplicaPlan plan, int? index)
+    {
+        _world = world;
+        Plan = plan;
+        Index = index;
+        Chain = world.Chains[plan.Chain];
+        Events = [.. world.Plan.Events.Where(e => index is { } own && world.Plan.Affects(e, own))];
+        Name = index is null ? "source-client" : $"replica-{index}";
+        if (plan.Origin == ReplicaOrigin.Dns) AssignAddress();
+
+        Model = new ClientModel(Chain.Blocks.IdAt(0), plan.Client) { Clock = () => world.Scheduler.Wall };
+        for (ulong number = 1; number <= Chain.Tip.Number; number++)
+        {
+            BlockId block = Chain.Blocks.IdAt(number);
+            Model.NewPayload(block, Chain.Blocks.Parent(number));
+            Model.Choose(block, null, null);
+        }
+
+        Model.Choose(Model.Head, Chain.Safe, Chain.Finalized);
+        CachedHead = Model.Head;
+    }
+
+    public ReplicaPlan Plan { get; }
+
+    public int? Index { get; }
+
+    public TrueChain Chain { get; }
+
+    /// <summary>The events that target this replica.</summary>
+    public ServiceEvent[] Events { get; }
+
+    /// <summary>The node's name in OpSync. It changes with the address of a discovered replica that has no pod name.</summary>
+    public string Name { get; private set; }
+
+    /// <summary>The address of a discovered replica while its pod exists; otherwise null.</summary>
+    public IPAddress? Address { get; private set; }
+
+    /// <summary>The address in the responses of a DNS cache that has not expired yet.</summary>
+    public IPAddress? PreviousAddress { get; private set; }
+
+    public ClientModel Model { get; }
+
+    /// <summary>The head in the cache of a proxy, which users' requests refresh every second.</summary>
+    public BlockId CachedHead { get; set; }
+
+    /// <summary>The version of the JWT secret that the client read at its start.</summary>
+    public byte Secret { get; private set; }
+
+    /// <summary>The version of the JWT secret in its file.</summary>
+    public byte SecretInFile { get; private set; }
+
+    /// <summary>The end of a reorg that the client is executing. It handles no other write until then.</summary>
+    public TimeSpan BusyUntil { get; set; }
+
+    public bool IsUp => _stops == 0;
+
+    /// <summary>True if the port that users call responds.</summary>
+    public bool Responds => !IsPortClosed && !Has(ServiceEventKind.PortFailing) && !Has(ServiceEventKind.PortHanging);
+
+    public bool IsPortClosed => !IsUp || Has(ServiceEventKind.PortClosed);
+
+    public bool IsOnCanonicalChain => Chain.IsCanonical(Model.Head);
+
+    /// <summary>Age of the head in seconds.</summary>
+    public long Age => _world.Scheduler.Wall.ToUnixTimeSeconds() - (long)Chain.TimeOf(Model.Head);
+
+    /// <summary>True if the head is within 20 s of the sequencer's, which allows for the age of a report.</summary>
+    public bool IsNearTip => Chain.TimeOf(Model.Head) + 20 >= Chain.TimeOf(Chain.Tip);
+
+    public TimeSpan ExecutionTime => TimeSpan.FromMilliseconds(Has(ServiceEventKind.SlowClient) ? 4_000 : 30);
+
+    public bool IsOpNodeRunning =>
+        IsUp && Plan.Driver != NodeSetup.SoleDriver && !Has(ServiceEventKind.DeadOpNode) && !Has(ServiceEventKind.ReplacePod);
+
+    /// <summary>Returns the active event of a kind, or null.</summary>
+    public ServiceEvent? Find(ServiceEventKind kind, Instance? at = null)
+    {
+        foreach (ServiceEvent e in Events)
+        {
+            if (e.Kind == kind && e.IsActiveAt(_world.Now) && (at is null || e.AffectsInstance(at.Index))) return e;
+        }
+
+        return null;
+    }
+
+    public bool Has(ServiceEventKind kind, Instance? at = null) => Find(kind, at) is not null;
+
+    /// <summary>Returns the number of blocks that a new head would replace.</summary>
+    public ulong CountReplaced(BlockId head)
+    {
+        if (Model.At(head.Number) == head) return 0;
+
+        var block = Model.Find(head.Hash);
+        while (block is var (id, parent) && Model.At(id.Number) != id) block = Model.Find(parent);
+        return block is { Id: var common } ? Model.Head.Number - common.Number : 0;
+    }
+
+    /// <summary>Stops the client until each stop has been followed by a <see cref="Start"/>.</summary>
+    public void Stop(int lostBlocks)
+    {
+        _stops++;
+        Model.Restart(lostBlocks);
+    }
+
+    public void Start()
+    {
+        _stops--;
+        Secret = SecretInFile;
+    }
+
+    /// <summary>Applies the steps of the events that are due in this second.</summary>
+    public void OnSecond()
+    {
+        foreach (ServiceEvent e in Events)
+        {
+            int snapshotAge = 100 + (e.Size / 4);
+            switch (e.Kind)
+            {
+                case ServiceEventKind.Crash:
+                    StopBetween(e.At, e.End, lostBlocks: e.Size % 3);
+                    break;
+                case ServiceEventKind.Restore:
+                    StopBetween(e.At, e.End, snapshotAge);
+                    break;
+                case ServiceEventKind.Maintenance:
+                    StopBetween(e.At + StopDelay, e.End - ReturnDelay, e.Size % 3 == 2 ? snapshotAge : 0);
+                    break;
+                case ServiceEventKind.RotateSecret:
+                    if (_world.Now == e.At) SecretInFile++;
+                    StopBetween(e.End - RestartSeconds, e.End, lostBlocks: 0);
+                    break;
+                case ServiceEventKind.ReplacePod:
+                    if (_world.Now == e.At) ReleaseAddress();
+                    if (_world.Now == e.At + AddressDelay) AssignAddress();
+                    StopBetween(e.At, e.End - OpNodeDelay, lostBlocks: 0);
+                    break;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Lets the op-node send the next block. It ignores gossip that does not extend its head, so after a reorg by the sequencer
+    /// it waits for the batch.
+    /// </summary>
+    public void RunOpNode()
+    {
+        if (_isExecuting || !IsOpNodeRunning || BusyUntil > _world.Scheduler.Now) return;
+
+        BlockId head = Model.Head;
+        ulong common = head.Number;
+        while (!Chain.IsCanonical(Model.At(common)!.Value)) common--;
+        if (common == Chain.Tip.Number || (common < head.Number && Chain.Safe.Number <= common)) return;
+
+        BlockRecord next = Chain.Blocks.Block(common + 1);
+        _isExecuting = true;
+        _world.Scheduler.AfterAnyway(ExecutionTime, () =>
+        {
+            _isExecuting = false;
+            if (IsOpNodeRunning && Model.Head == head && Chain.IsCanonical(next.Id))
+            {
+                Model.NewPayload(next.Id, next.ParentHash);
+                Model.Choose(next.Id, UpTo(Chain.Safe), UpTo(Chain.Finalized));
+            }
+
+            RunOpNode();
+        });
+
+        BlockId UpTo(BlockId tag) => tag.Number <= next.Number ? tag : next.Id;
+    }
+
+    private void StopBetween(int stopAt, int startAt, int lostBlocks)
+    {
+        if (_world.Now == stopAt) Stop(lostBlocks);
+        if (_world.Now == startAt) Start();
+    }
+
+    private void ReleaseAddress()
+    {
+        PreviousAddress = Address ?? PreviousAddress;
+        Address = null;
+    }
+
+    private void AssignAddress()
+    {
+        Address = new IPAddress([10, 0, _pods++, (byte)(Index!.Value + 1)]);
+        Name = $"{ConfigFiles.GroupName}-{(_world.Plan.HasPodNames ? $"{Index}" : $"{Address}")}";
+    }
+}

@@ -1,0 +1,126 @@
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Nodes;
+using OpSync.Sync.Nodes;
+using OpSync.Sync.Storing;
+
+namespace OpSync.GrainSimulationKit.WholeService;
+
+/// <summary>An instance's calls to one port of a replica, with the errors that its JSON-RPC client returns.</summary>
+internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAddress node, CancellationToken stop) : INodeCalls
+{
+    private static readonly TimeSpan Latency = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Time until the network reports that no pod has an address.</summary>
+    private static readonly TimeSpan NoRouteDelay = TimeSpan.FromSeconds(3);
+
+    private static readonly NodeRpcResponse Reset = new(NodeStatusCode.Unreachable, "connection reset");
+
+    private static readonly NodeRpcResponse Refused =
+        new(NodeStatusCode.Unreachable, "connection refused") { IsConnectionRefused = true };
+
+    private readonly Replica? _replica = world.ClientAt(node.Url.Host);
+
+    /// <summary>Valid once <see cref="ConnectAsync"/> has succeeded.</summary>
+    private Replica Target => _replica!;
+
+    private SimEngineCalls Client => field ??= new SimEngineCalls(Target.Model)
+    {
+        Server = new ResolvedNodeEndpoint(node.Url.Host, node.Url.Port),
+        Pass = work => work > TimeSpan.Zero ? WaitAsync(work) : Task.CompletedTask,
+    };
+
+    private bool IsRpc => node.Url.Port == Replica.RpcPort;
+
+    private bool IsCached => IsRpc && Target.Plan.IsCached;
+
+    public async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync()
+    {
+        if (await ConnectAsync() is { } error) return (null, error);
+
+        (NodeHeads? heads, NodeRpcResponse? failure) = await Client.GetHeadsAsync();
+        if (heads is null) return (null, failure);
+        if (node.Url.Port == Replica.OpNodePort) return (heads with { Client = ClientName.OpNode }, null);
+        return (IsCached ? heads with { Unsafe = Target.CachedHead, Reported = Target.CachedHead } : heads, null);
+    }
+
+    public async Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(ulong? number)
+    {
+        if (await ConnectAsync() is { } error) return (null, error);
+        return number is null && IsCached ? (Target.CachedHead, null) : await Client.BlockAsync(number);
+    }
+
+    public async Task<NodeRpcResponse> PushAsync(BlockLink block, BlockId? following)
+    {
+        if (await BeginWriteAsync() is { } error) return error;
+
+        TimeSpan work = Target.Model.Find(block.Id.Hash) is null ? Target.ExecutionTime : Latency;
+        await WaitAsync(work);
+        if (!Target.IsUp) return Reset;
+        return await Client.PushAsync(block, following) with { ExecutionTime = work };
+    }
+
+    public async Task<NodeStepResult> DoAsync(NodeStep step)
+    {
+        if (await BeginWriteAsync() is { } error) return new NodeStepResult.Failed(error);
+
+        NodeStep.UpdateForkchoice update = (NodeStep.UpdateForkchoice)step;
+        (BlockId? safe, BlockId? finalized) = update.Tags;
+        if (world.Plan.Sabotage == Sabotage.G1) finalized = safe;
+        if (world.Plan.Sabotage == Sabotage.G2) (safe, finalized) = (null, null);
+        if (world.Plan.Sabotage == Sabotage.G3 && world.Now % 20 < 2) safe = Target.Model.Finalized;
+
+        TimeSpan work = Target.CountReplaced(update.Head) * SimEngineCalls.Replacing;
+        Target.BusyUntil = world.Scheduler.Now + work;
+        await Client.Pass(work);
+        if (!Target.IsUp) return new NodeStepResult.Failed(Reset);
+
+        return new NodeStepResult.ForkchoiceUpdated(
+            world.Heads.OnForkchoiceUpdate(Target, finalized, () => Target.Model.Choose(update.Head, safe, finalized)));
+    }
+
+    private async Task<NodeRpcResponse?> BeginWriteAsync()
+    {
+        stop.ThrowIfCancellationRequested();
+        if (_replica is not null) world.Control.OnWrite(instance, _replica);
+        if (await ConnectAsync() is { } error) return error;
+
+        while (Target.BusyUntil > world.Scheduler.Now) await WaitAsync(Target.BusyUntil - world.Scheduler.Now + Latency);
+        return null;
+    }
+
+    private async Task<NodeRpcResponse?> ConnectAsync()
+    {
+        await WaitAsync(_replica is null ? NoRouteDelay : Latency);
+        if (_replica is null) return new NodeRpcResponse(NodeStatusCode.Unreachable, "no route to host");
+
+        NodeRpcResponse? error = IsRpc ? FindPortError() : FindEngineError();
+        if (error is { Status: NodeStatusCode.Timeout }) await WaitAsync(QueryTimeout);
+        if (Target.Index is not null) instance.Views[Target].OnCall(IsRpc, error);
+        return error;
+    }
+
+    private NodeRpcResponse? FindPortError()
+    {
+        if (world.Plan.Sabotage == Sabotage.G4) return null;
+        if (Target.IsPortClosed) return Refused;
+        if (Target.Has(ServiceEventKind.PortHanging)) return new NodeRpcResponse(NodeStatusCode.Timeout);
+
+        bool isStuck = world.Plan.Sabotage == Sabotage.G11
+            && Target.Events.Any(e => e.Kind == ServiceEventKind.PortFailing && e.At <= world.Now);
+        return isStuck || Target.Has(ServiceEventKind.PortFailing)
+            ? new NodeRpcResponse(NodeStatusCode.Failed, "HTTP 502")
+            : null;
+    }
+
+    private NodeRpcResponse? FindEngineError()
+    {
+        if (Target.Has(ServiceEventKind.EngineLost, instance)) return new NodeRpcResponse(NodeStatusCode.Timeout);
+        if (!Target.IsUp) return Refused;
+
+        bool isAuthorized = node.Url.Port == Replica.OpNodePort || node.JwtSecret?.Bytes.ToArray()[0] == Target.Secret;
+        return isAuthorized ? null : new NodeRpcResponse(NodeStatusCode.Forbidden, "HTTP 401");
+    }
+
+    private Task WaitAsync(TimeSpan time) => Task.Delay(time, instance.Host.Time, stop);
+}

@@ -1,0 +1,33 @@
+using OpSync.SimulationKit.Nodes;
+
+namespace OpSync.GrainSimulationKit.WholeService;
+
+/// <summary>How OpSync learns of a replica.</summary>
+internal enum ReplicaOrigin
+{
+    File,
+    Command,
+
+    /// <summary>DNS discovery. All such replicas of a plan share one entry in the file, and thus their settings.</summary>
+    Dns,
+}
+
+/// <param name="Driver">The <c>driver</c> setting. Only with <c>opsync</c> does the client have no op-node.</param>
+/// <param name="HasRpc">True if the <c>rpc</c> setting names the port that users call.</param>
+internal sealed record ReplicaPlan(string? Driver, bool HasRpc = true, ClientKind Client = ClientKind.Reth)
+{
+    /// <summary>Index of the replica's chain.</summary>
+    public int Chain { get; init; }
+
+    public ReplicaOrigin Origin { get; init; }
+
+    /// <summary>True for an observed client whose Engine API is not configured.</summary>
+    public bool HasOnlyRpc { get; init; }
+
+    /// <summary>True if a proxy in front of the port caches the latest block for a second.</summary>
+    public bool IsCached { get; init; }
+
+    public override string ToString() =>
+        $"{Client} on chain {Chain}, from {Origin}, driver {Driver ?? "any"}"
+        + $"{(HasRpc ? ", rpc" : "")}{(HasOnlyRpc ? " only" : "")}{(IsCached ? ", cached" : "")}";
+}

@@ -1,0 +1,52 @@
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Json;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.GrainSimulationKit.WholeService;
+
+/// <summary>What one instance last returned about a replica, and how far its own calls have reached that replica.</summary>
+internal sealed class ReplicaView
+{
+    /// <summary>The health check with <c>failOpen=true</c>; null without a response, or for an unknown node.</summary>
+    public NodeHealthJson? FailOpenCheck { get; set; }
+
+    /// <summary>The health check without parameters.</summary>
+    public NodeHealthJson? PlainCheck { get; set; }
+
+    /// <summary>True once the running process has responded to a health check, if only with 404.</summary>
+    public bool HasResponse { get; set; }
+
+    /// <summary>The replica's entry in the list of nodes.</summary>
+    public NodeReport? Status { get; set; }
+
+    /// <summary>True once the instance has called the replica at its current address.</summary>
+    public bool IsKnown { get; private set; }
+
+    /// <summary>True once the port that users call has responded to the instance.</summary>
+    public bool HasPortResponded { get; private set; }
+
+    /// <summary>True if the client has rejected the instance's last JWT.</summary>
+    public bool IsRejected { get; private set; }
+
+    public void OnCall(bool isRpc, NodeRpcResponse? error)
+    {
+        IsKnown = true;
+        if (isRpc) HasPortResponded |= error is null;
+        else if (error is null or { Status: NodeStatusCode.Forbidden }) IsRejected = error is not null;
+    }
+
+    /// <summary>Records that the node or its address has been removed.</summary>
+    public void OnRemoved()
+    {
+        IsKnown = false;
+        HasPortResponded = false;
+    }
+
+    public void OnProcessStopped()
+    {
+        FailOpenCheck = null;
+        PlainCheck = null;
+        HasResponse = false;
+        Status = null;
+    }
+}

@@ -1,0 +1,60 @@
+namespace OpSync.GrainSimulationKit.WholeService;
+
+internal enum Deployment
+{
+    Standalone,
+    Pair,
+
+    /// <summary>One grain directory whose activations can be lost or duplicated. Membership is not simulated.</summary>
+    Cluster,
+}
+
+/// <summary>The setup and the events of one run of the whole service.</summary>
+internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events)
+{
+    /// <summary>All events of a seed have ended after this many seconds.</summary>
+    public const int QuietAt = 600;
+
+    public int Seed { get; init; }
+
+    public int Seconds { get; init; } = QuietAt + 1_200;
+
+    public Deployment Deployment { get; init; }
+
+    public bool HasGossip { get; init; } = true;
+
+    /// <summary>True if each replica has a sidecar, whose readiness a second load balancer follows.</summary>
+    public bool HasSidecars { get; init; }
+
+    /// <summary>True if the source's op-node and client are observed nodes, as in the file that <c>init</c> writes.</summary>
+    public bool ListsSource { get; init; }
+
+    /// <summary>True if discovered replicas are named after their pods, and false if after their addresses.</summary>
+    public bool HasPodNames { get; init; }
+
+    /// <summary>True if the second instance of a pair reaches the replicas of its file by other addresses.</summary>
+    public bool HasTwoNetworks { get; init; }
+
+    public Sabotage Sabotage { get; init; }
+
+    public int ChainCount => Replicas.Max(static r => r.Chain) + 1;
+
+    public int InstanceCount => Deployment == Deployment.Pair ? 2 : 1;
+
+    /// <summary>True if an event targets a replica. An edit of one discovered replica applies to all of them.</summary>
+    public bool Affects(ServiceEvent e, int replica)
+    {
+        if (!e.TargetsReplica) return false;
+        if (e.Replica is not { } target) return Replicas[replica].Chain == e.Chain;
+
+        bool isSameEntry = Replicas[target].Origin == ReplicaOrigin.Dns && Replicas[replica].Origin == ReplicaOrigin.Dns;
+        return target == replica || (e.IsEdit && isSameEntry);
+    }
+
+    public override string ToString() => string.Join('\n', (IEnumerable<string>)[
+        $"  {Deployment}; gossip: {HasGossip}, sidecars: {HasSidecars}, source listed: {ListsSource}, "
+            + $"pod names: {HasPodNames}, two networks: {HasTwoNetworks}",
+        .. Replicas.Select(static (replica, index) => $"  replica {index}: {replica}"),
+        .. Events.Select(static e => $"  {e}"),
+    ]);
+}

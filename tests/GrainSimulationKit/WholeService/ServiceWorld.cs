@@ -1,0 +1,182 @@
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Nodes;
+using OpSync.GrainSimulationKit.WholeService.Oracles;
+
+namespace OpSync.GrainSimulationKit.WholeService;
+
+/// <summary>Runs the instances of OpSync among sequencers, sources, replicas, load balancers and an operator.</summary>
+/// <remarks>The oracles compare what those see with the truth of this world, and call no rule of the product.</remarks>
+internal sealed class ServiceWorld
+{
+    /// <summary>Gossip rejects older blocks.</summary>
+    private const ulong GossipAgeMax = 60;
+
+    /// <summary>After this many quiet seconds, no deadline is shorter than minutes, so the views are polled less often.</summary>
+    private const int SettleSeconds = 180;
+
+    /// <summary>A replica's own op-node is closer to the sequencer, and gets each block earlier.</summary>
+    private static readonly TimeSpan GossipDelay = TimeSpan.FromMilliseconds(60);
+
+    private readonly Replica[] _clients;
+    private readonly AlertOracle _alerts;
+
+    public ServiceWorld(ServicePlan plan)
+    {
+        Plan = plan;
+        QuietSince = plan.Events.Select(static e => e.End).Append(ServicePlan.QuietAt).Max();
+        Timeline = new Timeline(this);
+        Violations = new ViolationLog(this);
+        Chains = [.. Enumerable.Range(0, plan.ChainCount).Select(static i => new TrueChain(10 + (ulong)i, TimeAt(0)))];
+        Replicas = [.. plan.Replicas.Select((replica, index) => new Replica(this, replica, index))];
+        SourceClient = new Replica(this, new ReplicaPlan(NodeSetup.Observe) { HasOnlyRpc = true }, index: null);
+        _clients = plan.ListsSource ? [.. Replicas, SourceClient] : Replicas;
+        Sidecars = Replicas.Where(_ => plan.HasSidecars).ToDictionary(static r => r, r => new Sidecar(this, r));
+        Operator = new FleetOperator(this);
+        Heads = new HeadOracle(this);
+        Traffic = new TrafficOracle(this);
+        Control = new ControlOracle(this);
+        _alerts = new AlertOracle(this);
+        foreach (TrueChain chain in Chains) chain.Produced += block => Gossip(chain, block);
+    }
+
+    public ServicePlan Plan { get; }
+
+    public EventScheduler Scheduler { get; } = new(TimeSpan.Zero);
+
+    public TrueChain[] Chains { get; }
+
+    public Replica[] Replicas { get; }
+
+    /// <summary>The client of the first chain's source.</summary>
+    public Replica SourceClient { get; }
+
+    public Dictionary<Replica, Sidecar> Sidecars { get; }
+
+    public List<Instance> Instances { get; } = [];
+
+    public FleetOperator Operator { get; }
+
+    public HeadOracle Heads { get; }
+
+    public TrafficOracle Traffic { get; }
+
+    public ControlOracle Control { get; }
+
+    public ViolationLog Violations { get; }
+
+    public Timeline Timeline { get; }
+
+    /// <summary>Whole seconds since the start.</summary>
+    public int Now { get; private set; }
+
+    /// <summary>The second from which no event is active.</summary>
+    public int QuietSince { get; }
+
+    /// <summary>Seconds for which all instances have been up, with their stores, and able to reach each other.</summary>
+    public int ConnectedFor { get; private set; }
+
+    public static DateTimeOffset TimeAt(int second) => new EventScheduler(TimeSpan.FromSeconds(second)).Wall;
+
+    /// <summary>Returns the client that a host name or an address leads to, or null.</summary>
+    public Replica? ClientAt(string host)
+    {
+        ReadOnlySpan<char> name = host.EndsWith(ConfigFiles.OtherNetwork, StringComparison.Ordinal)
+            ? host.AsSpan(0, host.Length - ConfigFiles.OtherNetwork.Length)
+            : host;
+        foreach (Replica client in _clients)
+        {
+            string? own = client.Plan.Origin == ReplicaOrigin.Dns ? client.Address?.ToString() : client.Name;
+            if (name.SequenceEqual(own)) return client;
+        }
+
+        return null;
+    }
+
+    public bool Has(ServiceEventKind kind, TrueChain? chain = null) => Find(kind, chain) is not null;
+
+    /// <summary>Returns the active event of a kind, or null.</summary>
+    public ServiceEvent? Find(ServiceEventKind kind, TrueChain? chain = null)
+    {
+        foreach (ServiceEvent e in Plan.Events)
+        {
+            if (e.Kind == kind && e.IsActiveAt(Now) && (chain is null || Chains[e.Chain] == chain)) return e;
+        }
+
+        return null;
+    }
+
+    /// <summary>Runs the plan, and returns the first violation of each rule. An exception ends the run, and is one too.</summary>
+    public IReadOnlyList<Violation> Run()
+    {
+        try
+        {
+            // The start of each instance takes a second.
+            while (Instances.Count < Plan.InstanceCount) Instances.Add(new Instance(this, Instances.Count));
+            for (int second = Instances.Count; second <= Plan.Seconds; second++) RunSecond(second);
+        }
+        catch (Exception e)
+        {
+            Violations.Fail("Exception", e.GetType().Name, $"{e}");
+        }
+
+        return Violations.All;
+    }
+
+    private void RunSecond(int second)
+    {
+        RunUntil(second);
+        Now = second;
+        ApplyEvents();
+        foreach (TrueChain chain in Chains)
+            chain.AdvanceTo((ulong)Scheduler.Wall.ToUnixTimeSeconds(), blocksMax: Has(ServiceEventKind.Halt, chain) ? 0 : 10);
+        foreach (Replica client in _clients) client.RunOpNode();
+
+        RunUntil(second + 0.4);
+        foreach (Replica client in _clients) client.CachedHead = client.Model.Head;
+        bool isConnected = !Has(ServiceEventKind.Partition) && Instances.All(static i => i.IsListening && i.HasWorkingStore);
+        ConnectedFor = isConnected ? ConnectedFor + 1 : 0;
+        Operator.OnSecond();
+        if (Now < QuietSince + SettleSeconds || Now % 5 == 0) Instances.ForEach(static instance => instance.RefreshViews());
+
+        RunUntil(second + 0.9);
+        foreach (Sidecar sidecar in Sidecars.Values) sidecar.Poll();
+        Timeline.OnSecond();
+        Heads.OnSecond();
+        Traffic.OnSecond();
+        Control.OnSecond();
+        _alerts.OnSecond();
+    }
+
+    private void RunUntil(double second) => Instances[0].Host.RunOn(TimeSpan.FromSeconds(second) - Scheduler.Now);
+
+    private void Gossip(TrueChain chain, L2BlockRef block)
+    {
+        if (!Plan.HasGossip || block.Timestamp + GossipAgeMax < (ulong)Scheduler.Wall.ToUnixTimeSeconds()) return;
+
+        foreach (Instance instance in Instances)
+            Scheduler.AfterAnyway(GossipDelay * (1 + (instance.Index / 10.0)), () => instance.Process?.OnGossip(chain, block));
+    }
+
+    private void ApplyEvents()
+    {
+        foreach (ServiceEvent e in Plan.Events)
+        {
+            if (e.At == Now) Begin(e);
+            if (e.End != Now || e.Seconds == 0) continue;
+
+            Timeline.Add($"{e.Kind} ends");
+            if (e is { Kind: ServiceEventKind.SourceLost, Chain: 0 }) SourceClient.Start();
+        }
+
+        foreach (Replica replica in Replicas) replica.OnSecond();
+        foreach (Instance instance in Instances) instance.OnSecond();
+    }
+
+    private void Begin(ServiceEvent e)
+    {
+        Timeline.Add($"{e.Kind} begins");
+        if (e.Kind == ServiceEventKind.Reorg) Chains[e.Chain].Reorg(depth: 1 + ((ulong)e.Size % 8));
+        if (e.Kind == ServiceEventKind.L1Reorg) Chains[e.Chain].ReorgL1();
+        if (e is { Kind: ServiceEventKind.SourceLost, Chain: 0 }) SourceClient.Stop(lostBlocks: 0);
+    }
+}

@@ -1,0 +1,59 @@
+using OpSync.Codec.Primitives;
+using OpSync.Gateway.Json;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.GrainSimulationKit.WholeService;
+
+/// <summary>A replica's sidecar: the production <see cref="SidecarReadiness"/>, without HTTP.</summary>
+internal sealed class Sidecar(ServiceWorld world, Replica replica)
+{
+    private SidecarReadiness _readiness = new(maxLag: null);
+
+    public ServingStatus Status { get; private set; } = ServingStatus.NoHead;
+
+    public bool IsReady { get; private set; }
+
+    /// <summary>Polls the gateways and the client once.</summary>
+    public void Poll()
+    {
+        if (replica is { Plan.Origin: ReplicaOrigin.Dns, Address: null }) _readiness = new SidecarReadiness(maxLag: null);
+
+        GatewayObservation? gateway = world.Instances.Select(ReadHealth).OfType<GatewayObservation>()
+            .MinBy(static o => (o.Status == ServingStatus.Unknown, o.IsDenied));
+        if (gateway is { IsDenied: false } && _readiness.NeedsChainHead) gateway = gateway with { ChainHead = ReadChainHead() };
+        _readiness.OnGateway(gateway, world.Scheduler.Now);
+
+        ServingVerdict verdict = replica.Responds
+            ? _readiness.OnHead(ToHead(replica.Model.Head), world.Scheduler.Wall)
+            : new ServingVerdict(ServingStatus.Unreachable, "");
+        Status = verdict.Status;
+        IsReady = verdict.Passes;
+    }
+
+    private GatewayObservation? ReadHealth(Instance instance)
+    {
+        ReplicaView view = instance.Views[replica];
+        if (!instance.IsListening || !view.HasResponse) return null;
+        if (replica.Has(ServiceEventKind.WrongToken)) return new GatewayObservation(ServingStatus.Unknown) { IsDenied = true };
+        if (view.FailOpenCheck is not { } health) return new GatewayObservation(ServingStatus.Unknown);
+
+        bool isOutdated = health is { StaleFor: not null, Status: not (ServingStatus.Drained or ServingStatus.Restarting) };
+        return isOutdated
+            ? new GatewayObservation(ServingStatus.Unknown)
+            : new GatewayObservation(health.Status, BestHead: BestHeadOf(health));
+    }
+
+    private TimedHead? BestHeadOf(NodeHealthJson health) => health is { BestHead: { } number, BestLag: { } lag }
+        ? new TimedHead(number, world.Scheduler.Wall.AddSeconds(-lag))
+        : null;
+
+    private TimedHead? ReadChainHead()
+    {
+        BlockId? latest = world.Instances.Where(static i => !i.Has(ServiceEventKind.StoreOutage))
+            .Select(i => i.Gateway?.FindHeads(replica.Chain)?.Stored).FirstOrDefault(static head => head is not null);
+        return latest is { } block ? ToHead(block) : null;
+    }
+
+    private TimedHead ToHead(BlockId block) =>
+        new(block.Number, DateTimeOffset.FromUnixTimeSeconds((long)replica.Chain.TimeOf(block)));
+}
