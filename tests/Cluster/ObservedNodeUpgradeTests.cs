@@ -102,11 +102,11 @@ public sealed class ObservedNodeUpgradeTests(ClusterFixture fixture) : IAsyncLif
             static isAdded => isAdded);
     }
 
-    /// <summary>Only the release's passive driver writes this note.</summary>
+    /// <summary>The release's passive driver writes this note when another driver would take over.</summary>
     private async Task AssertOnlyMonitoredAsync(string address)
     {
         await UntilAsync(address, node => _client.Orders > 0
-            || ((ulong?)node["behind"] > 0 && $"{node["note"]}".Contains("op-supernode", StringComparison.Ordinal)));
+            || ((ulong?)node["behind"] > 0 && $"{node["note"]}".Contains("is stalled", StringComparison.Ordinal)));
         Assert.Equal(0, _client.Orders);
     }
 

@@ -8,8 +8,8 @@ namespace OpSync.Cluster.Kit;
 /// <summary>A released version of OpSync, built from the repository's history and cached in the artifacts directory.</summary>
 internal sealed class ReleasedProgram
 {
-    /// <summary>The commit of version 0.3.0.</summary>
-    public const string LastRelease = "a860ec58";
+    /// <summary>The commit of version 0.4.0.</summary>
+    public const string LastRelease = "e7153fa0";
 
     private readonly string _program;
 
