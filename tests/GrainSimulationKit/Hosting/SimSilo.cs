@@ -120,11 +120,13 @@ public sealed class SimSilo
 
     internal void Fail(Exception fault) => _fault ??= fault;
 
-    internal object Find(Type service) => service.IsAssignableTo(typeof(ILogger))
-        ? Loggers.GetOrAdd(
-            service, static t => Activator.CreateInstance(typeof(NullLogger<>).MakeGenericType(t.GenericTypeArguments))!)
-        : Services?.GetService(service) ?? _services.GetValueOrDefault(service)
-            ?? throw new NotSupportedException($"This silo has no {service.Name}.");
+    internal object Find(Type service)
+    {
+        if ((Services?.GetService(service) ?? _services.GetValueOrDefault(service)) is { } found) return found;
+        if (!service.IsAssignableTo(typeof(ILogger))) throw new NotSupportedException($"This silo has no {service.Name}.");
+        return Loggers.GetOrAdd(
+            service, static t => Activator.CreateInstance(typeof(NullLogger<>).MakeGenericType(t.GenericTypeArguments))!);
+    }
 
     /// <summary>Runs code in an activation's context, to which its continuations return.</summary>
     internal void Enter(Activation activation, IGrainContext context, Action act)

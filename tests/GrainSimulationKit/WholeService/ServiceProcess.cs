@@ -146,7 +146,8 @@ internal sealed class ServiceProcess
         services.AddSingleton<IIncidentNotifier>(static s => s.GetRequiredService<WebhookNotifier>());
 
         services.AddSingleton(this);
-        services.AddSingleton(typeof(ILogger<>), typeof(NullLogger<>));
+        services.AddSingleton(typeof(ILogger<>), typeof(DriverBugLog<>));
+        services.AddSingleton(_world.Violations);
         services.AddSingleton(time);
         services.AddSingleton(Grains);
         services.AddSingleton<BackgroundScheduler>(_background);
