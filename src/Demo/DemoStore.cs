@@ -56,9 +56,9 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         IsGood ? inner.ReadHeadersAsync(from, rankMin, countMax, cancellationToken) : new([]);
 
-    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
+    public ValueTask<IReadOnlyList<BlockRun>> GetRunsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
-        inner.GetIslandsAsync(range, rankMin, cancellationToken);
+        inner.GetRunsAsync(range, rankMin, cancellationToken);
 
     public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken) => inner.GetUsageAsync(cancellationToken);
 

@@ -199,7 +199,7 @@ internal sealed class SiloWorld : IAsyncDisposable
             number++;
         }
 
-        Assert.Single(await Store.GetIslandsAsync(new BlockRange(first, last), rankMin, Token));
+        Assert.Single(await Store.GetRunsAsync(new BlockRange(first, last), rankMin, Token));
     }
 
     /// <summary>Stops treating logged exceptions as failures, because a silo is about to be killed.</summary>

@@ -140,9 +140,9 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         inner.ReadHeadersAsync(from, rankMin, countMax, cancellationToken);
 
-    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
+    public ValueTask<IReadOnlyList<BlockRun>> GetRunsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
-        FailIslands?.Invoke(range) is { } failure ? throw failure : Alive().GetIslandsAsync(range, rankMin, cancellationToken);
+        FailIslands?.Invoke(range) is { } failure ? throw failure : Alive().GetRunsAsync(range, rankMin, cancellationToken);
 
     /// <summary>Disk space queries await this task first, and fail if it fails.</summary>
     public Task BeforeRoom { get; set; } = Task.CompletedTask;

@@ -90,10 +90,10 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
             ? new BlockId(run.Range.Last, run.LastHash) : null);
     }
 
-    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
+    public ValueTask<IReadOnlyList<BlockRun>> GetRunsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
-        Before(nameof(GetIslandsAsync), range.First);
+        Before(nameof(GetRunsAsync), range.First);
         return new(rows.Runs(range, rankMin));
     }
 

@@ -38,7 +38,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         Assert.Null(await Store.GetAsync(5, TrustRank.None, Token));
         Assert.Null(await Store.GetAsync(Chain.Hash(5), Token));
         Assert.Null(await Store.GetCanonicalAsync(5, Token));
-        Assert.Empty(await Store.GetIslandsAsync(Everything, TrustRank.None, Token));
+        Assert.Empty(await Store.GetRunsAsync(Everything, TrustRank.None, Token));
         Assert.Empty(await Store.ReadAsync(Everything, TrustRank.None, 10, 1000, Token));
         Assert.Equal(0, await Store.PruneBelowAsync(ulong.MaxValue, Token));
     }
@@ -570,7 +570,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         new(new BlockRange(first, last), Chain.Hash(last), first == 0 ? default : Chain.Hash(first - 1));
 
     private async Task<IReadOnlyList<BlockRun>> Runs(BlockRange range, TrustRank rankMin = TrustRank.None) =>
-        await Store.GetIslandsAsync(range, rankMin, Token);
+        await Store.GetRunsAsync(range, rankMin, Token);
 
     private async Task<IEnumerable<ulong>> ReadNumbers(BlockRange range, int countMax, long bytesMax) =>
         (await Store.ReadAsync(range, TrustRank.None, countMax, bytesMax, Token)).Select(b => b.Number);

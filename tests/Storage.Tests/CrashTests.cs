@@ -199,7 +199,7 @@ public sealed class CrashTests : IDisposable
     {
         StoreProbe probe = new(directory.Blocks);
         Assert.Null(await directory.Blocks.CheckIntegrityAsync(Token));
-        IReadOnlyList<BlockRun> islands = await directory.Blocks.GetIslandsAsync(
+        IReadOnlyList<BlockRun> islands = await directory.Blocks.GetRunsAsync(
             new BlockRange(0, Top + 10), TrustRank.Caller, Token);
         BlockRun island = Assert.Single(islands);
         Assert.Equal(Top, island.Range.Last);

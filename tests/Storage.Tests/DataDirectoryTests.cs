@@ -224,7 +224,7 @@ public sealed class DataDirectoryTests : IDisposable
             Assert.Equal(5, await reader.Blocks.CountAsync(Token));
         }
         await using DataDirectory last = DataDirectory.OpenReader(_temp.Path);
-        IReadOnlyList<BlockRun> islands = await last.Blocks.GetIslandsAsync(new BlockRange(0, 100), TrustRank.Caller, Token);
+        IReadOnlyList<BlockRun> islands = await last.Blocks.GetRunsAsync(new BlockRange(0, 100), TrustRank.Caller, Token);
         Assert.Equal(new BlockRange(1, 5), Assert.Single(islands).Range);
     }
 

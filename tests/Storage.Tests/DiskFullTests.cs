@@ -103,7 +103,7 @@ public sealed class DiskFullTests : IDisposable
         SqliteBlockStore store = directory.Blocks;
         Assert.Null(await store.CheckIntegrityAsync(Token));
         Assert.Equal((long)range.Count, await store.CountAsync(Token));
-        IReadOnlyList<BlockRun> islands = await store.GetIslandsAsync(new BlockRange(0, ulong.MaxValue), TrustRank.Caller, Token);
+        IReadOnlyList<BlockRun> islands = await store.GetRunsAsync(new BlockRange(0, ulong.MaxValue), TrustRank.Caller, Token);
         Assert.Equal(range, Assert.Single(islands).Range);
         IReadOnlyList<StoredBlock> blocks = await store.ReadAsync(range, TrustRank.None, int.MaxValue, long.MaxValue, Token);
         Assert.Equal(range.Count, (ulong)blocks.Count);

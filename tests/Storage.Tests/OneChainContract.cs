@@ -186,5 +186,5 @@ public abstract class OneChainContract : IAsyncLifetime
         [.. chain.Items(first, last).Select(static i => i.Block.Id)];
 
     private async Task<IEnumerable<(int, int)>> RunsAsync(TrustRank rankMin) =>
-        (await Store.GetIslandsAsync(Everything, rankMin, Token)).Select(static i => ((int)i.Range.First, (int)i.Range.Last));
+        (await Store.GetRunsAsync(Everything, rankMin, Token)).Select(static i => ((int)i.Range.First, (int)i.Range.Last));
 }

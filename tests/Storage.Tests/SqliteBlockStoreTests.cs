@@ -78,7 +78,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         async Task AssertHoldsAsync(SqliteBlockStore store)
         {
             Assert.Equal(61, await store.CountAsync(Token));
-            Assert.Equal(islands, await store.GetIslandsAsync(new BlockRange(0, ulong.MaxValue), TrustRank.None, Token));
+            Assert.Equal(islands, await store.GetRunsAsync(new BlockRange(0, ulong.MaxValue), TrustRank.None, Token));
             Assert.Equal(items[^1].Block.Id, await store.GetHeadAsync(TrustRank.Configured, Token));
             List<StoredBlock> blocks = [];
             foreach (BlockRun island in islands)
@@ -259,7 +259,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
             foreach (TrustRank rankMin in (TrustRank[])[TrustRank.None, .. ranks])
             {
                 List<BlockRun> expected = await WalkAsync(part, rankMin);
-                IReadOnlyList<BlockRun> found = await Store.GetIslandsAsync(part, rankMin, Token);
+                IReadOnlyList<BlockRun> found = await Store.GetRunsAsync(part, rankMin, Token);
                 Assert.True(expected.SequenceEqual(found),
                     $"Round {round}, {part}, {rankMin}: {Text(found)}, not {Text(expected)}");
             }

@@ -14,7 +14,7 @@ int groups = int.Parse(args[4], CultureInfo.InvariantCulture);
 // The smallest log: checkpoints come often, so kills hit them too.
 await using DataDirectory directory =
     DataDirectory.OpenWriter(args[0], TestChain.Identity, new StorageOptions { CheckpointBytes = 1 << 20 });
-IReadOnlyList<BlockRun> islands = await directory.Blocks.GetIslandsAsync(new BlockRange(0, top), TrustRank.Caller, default);
+IReadOnlyList<BlockRun> islands = await directory.Blocks.GetRunsAsync(new BlockRange(0, top), TrustRank.Caller, default);
 ulong last = islands.Count == 0 ? top : islands[0].Range.First - 1;
 
 for (int group = 0; groups == 0 || group < groups; group++)

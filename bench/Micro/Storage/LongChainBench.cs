@@ -79,8 +79,8 @@ public static class LongChainBench
         ulong tip = (ulong)blocks - 1;
         await ReportAsync("first read", 1, _ => store.GetHeadAsync(TrustRank.Signed, default).AsTask());
         await ReportAsync("first look at everything", 1, _ => store.CountAsync(default).AsTask());
-        await ReportAsync("islands", Rounds, _ => store.GetIslandsAsync(Everything, TrustRank.Caller, default).AsTask());
-        await ReportAsync("islands of the last 1,000", Rounds, _ => store.GetIslandsAsync(
+        await ReportAsync("islands", Rounds, _ => store.GetRunsAsync(Everything, TrustRank.Caller, default).AsTask());
+        await ReportAsync("islands of the last 1,000", Rounds, _ => store.GetRunsAsync(
             new BlockRange(tip - Math.Min(tip, 999), tip), TrustRank.Signed, default).AsTask());
         await ReportAsync("count", Rounds, _ => store.CountAsync(default).AsTask());
         await ReportAsync("head", Rounds, _ => store.GetHeadAsync(TrustRank.Signed, default).AsTask());
@@ -98,7 +98,7 @@ public static class LongChainBench
         await ReportAsync("append one block, then islands", Rounds, async _ =>
         {
             await appender.AppendAsync(1);
-            await store.GetIslandsAsync(Everything, TrustRank.Caller, default);
+            await store.GetRunsAsync(Everything, TrustRank.Caller, default);
         });
         TimeSpan cpu = Process.GetCurrentProcess().TotalProcessorTime;
         await ReportAsync($"append {Group} blocks", Groups, _ => appender.AppendAsync(Group));

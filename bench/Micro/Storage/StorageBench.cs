@@ -154,7 +154,7 @@ public static class StorageBench
         Report("read by hash, one at a time", lookups / 10, bytes, time.Elapsed);
 
         time.Restart();
-        int islands = (await store.GetIslandsAsync(all, TrustRank.Caller, default)).Count;
+        int islands = (await store.GetRunsAsync(all, TrustRank.Caller, default)).Count;
         Console.WriteLine($"{"islands",-32} {islands} in {time.Elapsed.TotalMilliseconds,8:F1} ms");
     }
 

@@ -32,7 +32,7 @@ internal static class BlocksCommand
         async Task<int> ListAsync(ParseResult parsed, CancellationToken ct)
         {
             await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
-            IReadOnlyList<BlockRun> found = await store.Blocks.GetIslandsAsync(AllHeights, TrustRank.Caller, ct);
+            IReadOnlyList<BlockRun> found = await store.Blocks.GetRunsAsync(AllHeights, TrustRank.Caller, ct);
             StoreJson result = new()
             {
                 ChainId = store.Blocks.ChainId,
@@ -128,7 +128,7 @@ internal static class BlocksCommand
 
     private static async Task ReportGapsAsync(IBlockStore store, CancellationToken cancellationToken)
     {
-        int runs = (await store.GetIslandsAsync(AllHeights, TrustRank.Caller, cancellationToken)).Count;
+        int runs = (await store.GetRunsAsync(AllHeights, TrustRank.Caller, cancellationToken)).Count;
         if (runs > 1)
             Terminal.WriteError($"Not checked: the links between {runs} separate runs. 'opsync blocks runs' lists them.");
     }

@@ -81,7 +81,7 @@ internal static class GapCommands
     private static async Task<IReadOnlyList<StoreJson.Span>> FindAsync(
         IBlockStore store, ulong? first, CancellationToken cancellationToken)
     {
-        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(BlocksCommand.AllHeights, TrustRank.Caller, cancellationToken);
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(BlocksCommand.AllHeights, TrustRank.Caller, cancellationToken);
         if (runs.Count == 0) Terminal.WriteError(Gaps.EmptyStoreNote);
         Dictionary<ulong, Hash32> below = runs.ToDictionary(static i => i.Range.First, static i => i.FirstParentHash);
         ulong? genesis = runs is [{ } lowest, ..] && lowest.LastHash == store.GenesisHash ? lowest.Range.Last : null;

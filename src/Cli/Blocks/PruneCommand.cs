@@ -87,7 +87,7 @@ internal static class PruneCommand
     }
 
     private static async Task<BlockRange[]> ListAsync(StoredBlocks store, CancellationToken cancellationToken) =>
-        [.. (await store.Blocks.GetIslandsAsync(BlocksCommand.AllHeights, TrustRank.Caller, cancellationToken))
+        [.. (await store.Blocks.GetRunsAsync(BlocksCommand.AllHeights, TrustRank.Caller, cancellationToken))
             .Select(static i => i.Range)];
 
     /// <summary>Describes which blocks are deleted and which are retained when pruning below a height.</summary>

@@ -27,7 +27,7 @@ internal static class StoreChecks
                 : $"height {trusted.Number} is stored as {stored}, the anchor is {trusted.Hash}");
         }
 
-        foreach (BlockRun run in await store.GetIslandsAsync(
+        foreach (BlockRun run in await store.GetRunsAsync(
             new BlockRange(0, long.MaxValue), TrustRank.Caller, cancellationToken))
         {
             Hash32 parent = run.FirstParentHash;

@@ -56,7 +56,7 @@ public static class ReorgExecutor
         if (anchor.Rank != TrustRank.Configured || anchor.Number >= long.MaxValue) return null;
         CanonicalEntry? canonical = await store.GetCanonicalAsync(anchor.Number, CancellationToken.None);
         if (canonical is not { Rank: >= TrustRank.Signed } entry || entry.Hash == anchor.Hash) return null;
-        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(
             new BlockRange(anchor.Number, long.MaxValue), anchor.Rank, CancellationToken.None);
         return runs is [var run, ..] && run.Range.First == anchor.Number && run.Range.Last > anchor.Number
             ? new BlockId(run.Range.Last, run.LastHash) : null;

@@ -65,7 +65,7 @@ internal sealed class PenaltyEvidenceFinder(IBlockStores stores, ILogger log)
         if (await store.GetHeadAsync(TrustRank.Finalized, CancellationToken.None) is not { } head || number > head.Number)
             return null;
         BlockRange above = new(number, head.Number);
-        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(above, TrustRank.Signed, CancellationToken.None);
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(above, TrustRank.Signed, CancellationToken.None);
         if (runs is not [var run] || run.Range != above || run.LastHash != head.Hash) return null;
         CanonicalEntry? entry = await store.GetCanonicalAsync(number, CancellationToken.None);
         return entry is { } block ? new BlockId(number, block.Hash) : null;

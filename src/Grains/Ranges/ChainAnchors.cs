@@ -73,7 +73,7 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         if (_set.Covering(new BlockRange(post.First, post.Last)) is { } covering) return covering;
         if (store is null || post.Last >= long.MaxValue) return null;
         ulong above = Math.Min(post.Last + RangeTarget.AnchorDistanceMax, long.MaxValue);
-        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(
             new BlockRange(post.Last, above), TrustRank.Signed, CancellationToken.None);
         if (runs is not [{ } nearest, ..]) return null;
         CanonicalEntry? lowest = await store.GetCanonicalAsync(nearest.Range.First, CancellationToken.None);
@@ -92,7 +92,7 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         if (await store.GetCanonicalAsync(block.Number, CancellationToken.None) is { Rank: >= TrustRank.Signed } entry)
             return entry.Hash == block.Hash;
         BlockRange above = new(block.Number + 1, block.Number + 1);
-        return await store.GetIslandsAsync(above, TrustRank.Signed, CancellationToken.None) is [var run]
+        return await store.GetRunsAsync(above, TrustRank.Signed, CancellationToken.None) is [var run]
             ? run.FirstParentHash == block.Hash : null;
     }
 

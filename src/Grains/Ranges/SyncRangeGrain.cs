@@ -173,7 +173,7 @@ internal sealed partial class SyncRangeGrain(
         // Clip runs at the cursor, since trust enters a run only at its top. Do not clip them at the heights that other ranges
         // fetch: such a piece would overlap the previously known run, and its lower part would be fetched again.
         BlockRange reach = new(Document.First, cursor);
-        foreach (BlockRun run in await store.GetIslandsAsync(reach, TrustRank.Caller, CancellationToken.None))
+        foreach (BlockRun run in await store.GetRunsAsync(reach, TrustRank.Caller, CancellationToken.None))
         {
             _raiseRank = true;
             Step(new RangeEvent.RunStored(run));
@@ -223,7 +223,7 @@ internal sealed partial class SyncRangeGrain(
 
         RangeTarget target = document.ToTarget();
         BlockRange wanted = new(target.Range.First, Math.Max(target.Range.Last, target.Anchor.Number));
-        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(wanted, TrustRank.Caller, CancellationToken.None);
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(wanted, TrustRank.Caller, CancellationToken.None);
         _raiseRank |= runs.Count > 0;
 
         _trace.Begin(chainId, rangeId, document.First, document.Last, (int)document.Generation);

@@ -46,7 +46,7 @@ internal static class TargetStoreLookup
         for (int full = 0; edge > 0 && full < ContiguousLookupsMax;)
         {
             ulong first = edge - Math.Min(edge, step);
-            IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(
+            IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(
                 new BlockRange(first, edge - 1), TrustRank.Signed, CancellationToken.None);
             if (runs.Count == 0)
             {

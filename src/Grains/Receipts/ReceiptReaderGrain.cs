@@ -51,7 +51,7 @@ internal sealed class ReceiptReaderGrain(
     {
         IBlockStore store =
             stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
-        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(
             new BlockRange(query.First, query.Last), TrustRank.Signed, CancellationToken.None);
         if (runs is not [var run, ..] || run.Range.First > query.First)
             return new LogCandidateBlocks([], query.First, IsMissing: true);

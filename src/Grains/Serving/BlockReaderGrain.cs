@@ -51,7 +51,7 @@ internal sealed class BlockReaderGrain(IBlockStores stores, TimeProvider time) :
         await Store.GetAsync(hash, CancellationToken.None) is { } block ? ToPayload(block) : null;
 
     public async Task<BlockRunList> GetRuns(BlockRange span) =>
-        new([.. await Store.GetIslandsAsync(span, TrustRank.Signed, CancellationToken.None)]);
+        new([.. await Store.GetRunsAsync(span, TrustRank.Signed, CancellationToken.None)]);
 
     public async Task<BlockId?> GetHead() => await Store.GetHeadAsync(TrustRank.Signed, CancellationToken.None);
 

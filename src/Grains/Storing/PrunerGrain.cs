@@ -128,7 +128,7 @@ internal sealed class PrunerGrain(
         IBlockStore store = Store;
         if (await FindSpanAsync(store) is not { } span || span.First >= below) return new PrunePostResult(0, null);
         if (!force && await FindHoldAsync(span) is { } hold && hold.Height < below) return new PrunePostResult(0, hold.By);
-        IReadOnlyList<BlockRun> pruned = await store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> pruned = await store.GetRunsAsync(
             new BlockRange(span.First, below - 1), TrustRank.None, CancellationToken.None);
         Begin(store, Math.Max(below, _end ?? 0));
         return new PrunePostResult(pruned.Aggregate(0ul, static (sum, i) => sum + i.Range.Count), null);
@@ -250,7 +250,7 @@ internal sealed class PrunerGrain(
 
     private static async Task<BlockRange?> FindSpanAsync(IBlockStore store)
     {
-        IReadOnlyList<BlockRun> stored = await store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> stored = await store.GetRunsAsync(
             new BlockRange(0, long.MaxValue), TrustRank.None, CancellationToken.None);
         return stored.Count == 0 ? null : new BlockRange(stored[0].Range.First, stored[^1].Range.Last);
     }

@@ -16,7 +16,7 @@ internal sealed class CanonicalReader
         static (store, range) => store.ReadLinksAsync(range, TrustRank.Signed, CancellationToken.None));
 
     private readonly CoalescedReads<ulong, IReadOnlyList<BlockRun>> _runs = new(
-        static (store, first) => store.GetIslandsAsync(new BlockRange(first, long.MaxValue), TrustRank.Signed, default));
+        static (store, first) => store.GetRunsAsync(new BlockRange(first, long.MaxValue), TrustRank.Signed, default));
 
     public ValueTask<IReadOnlyList<BlockRun>> ReadRunsAsync(
         IBlockStore store, ulong first, CancellationToken cancellationToken) =>

@@ -271,7 +271,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
     /// <summary>Returns the lowest block of the contiguous run that ends at the head.</summary>
     private async ValueTask<ulong> FindFirstAsync(ulong head)
     {
-        IReadOnlyList<BlockRun> runs = await chain.Store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> runs = await chain.Store.GetRunsAsync(
             new BlockRange(chain.Spec.Genesis.Number, head), TrustRank.Signed, stopping).ConfigureAwait(false);
         return runs.Count == 0 ? head : runs[^1].Range.First;
     }

@@ -25,7 +25,7 @@ internal sealed class StoredSpanCache(IBlockStore store, TimeSpan age, TimeProvi
     private async Task<AvailableSpan[]> ScanAsync()
     {
         IReadOnlyList<BlockRun> runs =
-            await store.GetIslandsAsync(new BlockRange(0, long.MaxValue), TrustRank.Signed, stopping).ConfigureAwait(false);
+            await store.GetRunsAsync(new BlockRange(0, long.MaxValue), TrustRank.Signed, stopping).ConfigureAwait(false);
         return [.. runs.TakeLast(StatusReply.SpansMax).Select(i => new AvailableSpan(i.Range.First, i.Range.Last))];
     }
 }

@@ -150,9 +150,9 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         if (await ReadAsync(_partitions.HighestAsync, cancellationToken).ConfigureAwait(false) is not { } page) return null;
         foreach (ulong first in (ulong[])[(ulong)_partitions.FirstOf(page), 0])
         {
-            IReadOnlyList<BlockRun> islands = await GetIslandsAsync(
+            IReadOnlyList<BlockRun> signedRuns = await GetRunsAsync(
                 new BlockRange(first, StoreRules.NumberMax), rankMin, cancellationToken).ConfigureAwait(false);
-            if (islands is [.., BlockRun highest]) return new BlockId(highest.Range.Last, highest.LastHash);
+            if (signedRuns is [.., BlockRun highest]) return new BlockId(highest.Range.Last, highest.LastHash);
         }
 
         return null;
@@ -217,7 +217,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         return [.. headers.TakeWhile((h, i) => h.Id.Number == from - (ulong)i)];
     }
 
-    public async ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
+    public async ValueTask<IReadOnlyList<BlockRun>> GetRunsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         if (!StoreRules.TryClip(range, out BlockRange clipped)) return [];

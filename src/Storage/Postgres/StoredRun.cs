@@ -18,7 +18,7 @@ internal readonly record struct StoredRun(BlockRange Range, TrustRank Rank, int 
     /// <param name="rankMin">Blocks below this rank count as absent.</param>
     public static List<BlockRun> Join(IEnumerable<StoredRun> runs, TrustRank rankMin)
     {
-        List<BlockRun> islands = [];
+        List<BlockRun> joined = [];
         StoredRun? last = null;
         foreach (StoredRun run in runs.Where(r => r.Rank >= rankMin))
         {
@@ -26,15 +26,15 @@ internal readonly record struct StoredRun(BlockRange Range, TrustRank Rank, int 
             Hash32 firstParent = run.FirstParent;
             if (last is { } below && below.LinksTo(run))
             {
-                first = islands[^1].Range.First;
-                firstParent = islands[^1].FirstParentHash;
-                islands.RemoveAt(islands.Count - 1);
+                first = joined[^1].Range.First;
+                firstParent = joined[^1].FirstParentHash;
+                joined.RemoveAt(joined.Count - 1);
             }
 
-            islands.Add(new BlockRun(new BlockRange(first, run.Range.Last), run.LastHash, firstParent));
+            joined.Add(new BlockRun(new BlockRange(first, run.Range.Last), run.LastHash, firstParent));
             last = run;
         }
 
-        return islands;
+        return joined;
     }
 }

@@ -106,16 +106,16 @@ internal sealed class BlockReader : IDisposable
             cancellationToken.ThrowIfCancellationRequested();
             return Clip(Run.Read(r), range);   // inside the read, so that it sees the same snapshot
         });
-        List<BlockRun> islands = [];
+        List<BlockRun> joined = [];
         foreach (Run run in runs)
         {
-            if (islands is [.., var below] && run.First == below.Range.Last + 1 && run.Parent == below.LastHash)
-                islands[^1] = below with { Range = new BlockRange(below.Range.First, run.Last), LastHash = run.Hash };
+            if (joined is [.., var below] && run.First == below.Range.Last + 1 && run.Parent == below.LastHash)
+                joined[^1] = below with { Range = new BlockRange(below.Range.First, run.Last), LastHash = run.Hash };
             else
-                islands.Add(new BlockRun(new BlockRange(run.First, run.Last), run.Hash, run.Parent));
+                joined.Add(new BlockRun(new BlockRange(run.First, run.Last), run.Hash, run.Parent));
         }
 
-        return islands;
+        return joined;
     }
 
     public IReadOnlyList<StoredReorg> ReadChanges(long after) => _queries.Changes is { } rows

@@ -145,7 +145,7 @@ public sealed class SqliteBlockStore : IBlockStore
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.ReadHeaders(from, rankMin, countMax), cancellationToken);
 
-    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
+    public ValueTask<IReadOnlyList<BlockRun>> GetRunsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
         StoreRules.TryClip(range, out BlockRange clipped)
             ? _threads.ReadAsync(r => r.GetRuns(clipped, rankMin, cancellationToken), cancellationToken)

@@ -119,7 +119,7 @@ public interface IBlockStore : IAsyncDisposable
     /// <summary>Maximal hash-linked runs of canonical blocks that touch <paramref name="range"/>, ascending, clipped to
     /// it.</summary>
     /// <param name="rankMin">Blocks below this rank count as absent.</param>
-    ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken);
+    ValueTask<IReadOnlyList<BlockRun>> GetRunsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken);
 
     /// <summary>Number of stored blocks, canonical or not.</summary>
     ValueTask<long> CountAsync(CancellationToken cancellationToken);

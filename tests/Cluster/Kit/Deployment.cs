@@ -231,7 +231,7 @@ internal sealed class Deployment : IAsyncDisposable
     public async Task<HashSet<ulong>> DurableAsync()
     {
         HashSet<ulong> durable = [];
-        foreach (BlockRun island in await _store.GetIslandsAsync(
+        foreach (BlockRun island in await _store.GetRunsAsync(
             new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token))
         {
             for (ulong number = island.Range.First; number <= island.Range.Last; number++) durable.Add(number);
@@ -244,7 +244,7 @@ internal sealed class Deployment : IAsyncDisposable
     public async Task AssertCompleteAsync()
     {
         BlockRun whole = Assert.Single(
-            await _store.GetIslandsAsync(new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token));
+            await _store.GetRunsAsync(new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token));
         Assert.Equal((1UL, (ulong)_blocks.Count), (whole.Range.First, whole.Range.Last));
         Assert.Equal(_blocks.Tip.Hash, (await _store.GetCanonicalAsync(_blocks.Tip.Number, Token))!.Value.Hash);
         Assert.Equal(_blocks.Count, await CountAsync());

@@ -75,7 +75,7 @@ public sealed class GapsTests(SharedChains chains)
         await using DataDirectory now = DataDirectory.OpenReader(temp["data"]);
         Assert.Equal(
             [new BlockRange(1, 50)],
-            (await now.Blocks.GetIslandsAsync(BlocksCommand.AllHeights, TrustRank.Configured, Token))
+            (await now.Blocks.GetRunsAsync(BlocksCommand.AllHeights, TrustRank.Configured, Token))
                 .Select(static i => i.Range));
     }
 

@@ -220,7 +220,7 @@ public sealed class EndpointTests : IDisposable
         Assert.Equal("complete", (string?)(await FillAsync(before)).ExpectExit(0).Json["result"]);
         Assert.Equal("complete", (string?)(await FillAsync(after)).ExpectExit(0).Json["result"]);
         await using DataDirectory store = DataDirectory.OpenReader(_directory["data"]);
-        IReadOnlyList<BlockRun> stored = await store.Blocks.GetIslandsAsync(new BlockRange(1, Last), TrustRank.Configured, Token);
+        IReadOnlyList<BlockRun> stored = await store.Blocks.GetRunsAsync(new BlockRange(1, Last), TrustRank.Configured, Token);
         Assert.Equal((new BlockRange(1, Last), after.Blocks(Last).Last().Facts.Hash), (stored[0].Range, stored[0].LastHash));
     }
 

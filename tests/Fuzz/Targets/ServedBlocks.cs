@@ -65,7 +65,7 @@ internal sealed class ServedBlocks : IBlockStore
         return ValueTask.FromResult<IReadOnlyList<StoredBlock>>(page);
     }
 
-    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
+    public ValueTask<IReadOnlyList<BlockRun>> GetRunsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         Demand(rankMin);

@@ -38,7 +38,7 @@ internal sealed class SimNodeLinks(ServiceWorld world, Instance instance) : INod
         public ValueTask<StoredBlock?> GetAsync(BlockId block) => store.GetAsync(block.Hash, default);
 
         public async ValueTask<ulong> FindRunEndAsync(ulong number) =>
-            await store.GetIslandsAsync(new BlockRange(number, long.MaxValue), TrustRank.Signed, default) is [var run, ..]
+            await store.GetRunsAsync(new BlockRange(number, long.MaxValue), TrustRank.Signed, default) is [var run, ..]
             && run.Range.First == number
                 ? run.Range.Last
                 : number;

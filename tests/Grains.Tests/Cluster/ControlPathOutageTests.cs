@@ -35,7 +35,7 @@ public sealed class ControlPathOutageTests
         Assert.NotEqual(NodeState.Paused, (await fleet.Grains.GetNode(Node).GetReport())!.State);
         foreach (SiloFaults faults in fleet.Faults) faults.Store.End();
         await fleet.StoreAdvancesAsync();
-        Assert.Single(await fleet.Store.GetIslandsAsync(new BlockRange(1, fleet.Tip), TrustRank.Signed, CancellationToken.None));
+        Assert.Single(await fleet.Store.GetRunsAsync(new BlockRange(1, fleet.Tip), TrustRank.Signed, CancellationToken.None));
         await fleet.ClientsAdvanceAsync(except: hangs ? Node : null);
     }
 

@@ -117,7 +117,7 @@ public sealed class HeadGrainTests
 
         await UntilStoredAsync(world, TestChain.Fork.IdAt(395));
         await SiloWorld.UntilAsync(async () => !(await world.Chain.GetReport()).OpenRangeIds.Any(), "Former ranges stay open.");
-        BlockRun whole = Assert.Single(await world.Store.GetIslandsAsync(new BlockRange(250, 395), TrustRank.Signed, Token));
+        BlockRun whole = Assert.Single(await world.Store.GetRunsAsync(new BlockRange(250, 395), TrustRank.Signed, Token));
         Assert.Equal(TestChain.Fork.HashAt(395), whole.LastHash);
     }
 

@@ -83,7 +83,7 @@ public abstract class KillContract
             HashSet<ulong> durable = [];
             await world.StartSiloAsync(async found =>
             {
-                foreach (BlockRun island in await found.GetIslandsAsync(new BlockRange(First, Last), TrustRank.Configured, Token))
+                foreach (BlockRun island in await found.GetRunsAsync(new BlockRange(First, Last), TrustRank.Configured, Token))
                 {
                     for (ulong number = island.Range.First; number <= island.Range.Last; number++) durable.Add(number);
                 }

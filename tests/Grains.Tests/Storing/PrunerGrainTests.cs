@@ -204,7 +204,7 @@ public sealed class PrunerGrainTests
     private static IPrunerGrain Keeper(SiloWorld world) => world.Grains.GetPruner(TestChain.Id);
 
     private static async Task<IReadOnlyList<BlockRun>> IslandsAsync(IBlockStore store) =>
-        await store.GetIslandsAsync(new BlockRange(0, long.MaxValue), TrustRank.None, Token);
+        await store.GetRunsAsync(new BlockRange(0, long.MaxValue), TrustRank.None, Token);
 
     private static async Task FillAsync(IBlockStore store, Func<ulong, int>? length = null, ulong last = Last)
     {

@@ -175,7 +175,7 @@ public sealed class GossipWorld
         if (node.Heads.ContiguousHead != _tip.Id) return $"is whole up to {node.Heads.ContiguousHead} only, not {_tip.Id}";
         if (node.Heads.DisputedFrom is { } height) return $"is in a conflict from {height}";
         if (node.Clients.FirstOrDefault(c => c.Model.OutdatedFrom is null && c.Model.Head != _tip.Id) is { } client)
-            return $"leaves {client} at {client.Model.Head}: {client.Feed.Queue.Status}";
+            return $"leaves {client} at {client.Model.Head}: {client.Feed.Driver.Status}";
         return node.State == FollowState.Behind
             ? "says that it is behind"
             : node.Store.FindBreak(node.Record.From!.Value, _tip.Id);

@@ -29,6 +29,6 @@ public sealed class ClientFeed : SimFeed
     /// <summary>Base options for the driver.</summary>
     public EngineDriverOptions Options { get; init; } = new();
 
-    protected override NodeDriver MakeQueue() =>
+    protected override NodeDriver CreateDriver() =>
         new EngineDriver(Options with { Refused = Memory.Refused, Mode = _mode, IsAlone = Memory.IsSoleDriver }, Now);
 }

@@ -101,7 +101,7 @@ public sealed class DriverWorld
         if (_isOpNodeUp) Scheduler.AfterAnyway(Short(500), DriveByOpNode);
         if (_isOpNodeUp && _isOpNodeConfigured)
         {
-            foreach (Seat service in _services) (service.Feed.Queue as EngineDriver)?.OnOpNodeAtTip(Scheduler.Steady);
+            foreach (Seat service in _services) (service.Feed.Driver as EngineDriver)?.OnOpNodeAtTip(Scheduler.Steady);
         }
 
         CheckLag();

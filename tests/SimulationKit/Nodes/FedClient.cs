@@ -69,7 +69,7 @@ public sealed partial class FedClient
     /// <summary>Simulates an operator following the advice in the status.</summary>
     public void Repair()
     {
-        string text = Feed.Queue.Status.Text;
+        string text = Feed.Driver.Status.Text;
         if (BackTo().Match(text) is { Success: true } hex)
             Model.SetHead(ulong.Parse(hex.Groups[1].ValueSpan, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
         else if (UnwindTo().Match(text) is { Success: true } unwind)
@@ -96,10 +96,10 @@ public sealed partial class FedClient
     /// </summary>
     private void Check()
     {
-        if (Model.Bad.Count == 0 && Feed.Queue.Report.Refused is { } vote)
-            throw new SimulationException($"{this} votes against the valid block {vote}: {Feed.Queue.Status}");
+        if (Model.Bad.Count == 0 && Feed.Driver.Report.Refused is { } vote)
+            throw new SimulationException($"{this} votes against the valid block {vote}: {Feed.Driver.Status}");
         if (_hasStrangeBlocks) return;
-        NodeStatus status = Feed.Queue.Status;
+        NodeStatus status = Feed.Driver.Status;
         if (status.State is NodeState.Ahead or NodeState.Standby)
             throw new SimulationException($"{this} got all of its blocks from here, but: {status}");
         if (Model.IsStaged && _plan.Mode == NodeSyncMode.ConsensusLayer)

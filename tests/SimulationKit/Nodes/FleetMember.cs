@@ -38,7 +38,7 @@ internal abstract class FleetMember(FleetWorld world, string name)
     {
         if (Head.Number + late < chain.Tip.Number || !chain.IsBelow(Head, chain.Tip))
             return $"has the head {Head}, not {chain.Tip}";
-        return Feed.Queue.Status.State is NodeState.AtTip or NodeState.Syncing ? null : "does not say that it is at the tip";
+        return Feed.Driver.Status.State is NodeState.AtTip or NodeState.Syncing ? null : "does not say that it is at the tip";
     }
 
     /// <summary>Stops the node, applies a change, and brings it back after a delay.</summary>
@@ -115,7 +115,7 @@ internal sealed class FleetClient : FleetMember
         if (upgrade + late > chain.Tip.Number) return null;   // the hardfork has only just activated
         if (Head.Number + 1 != upgrade || !chain.IsBelow(Head, chain.Tip))
             return $"has the head {Head}, not that before {upgrade}";
-        bool isNamed = Feed.Queue.Facts.Refused is not null && Feed.Queue.Status is { State: NodeState.Stopped } status
+        bool isNamed = Feed.Driver.Facts.Refused is not null && Feed.Driver.Status is { State: NodeState.Stopped } status
             && status.Text.Contains("upgrade it", StringComparison.Ordinal);
         return isNamed ? null : "has to be upgraded, but that is not reported";
     }

@@ -83,7 +83,7 @@ public sealed class FleetWorld : IFeedWorld
         foreach (FleetMember member in _members)
         {
             if (member.FindLack(Chain, (ulong)(Late / _blockTime) + 1) is { } lack)
-                throw new SimulationException($"{member.Name} {lack}; {member.Feed.Queue.Status}");
+                throw new SimulationException($"{member.Name} {lack}; {member.Feed.Driver.Status}");
         }
     }
 

@@ -55,7 +55,7 @@ public sealed class NodeWorld : IFeedWorld
         while (Clients.FirstOrDefault(c => FindLack(c) is not null) is { } client)
         {
             if (!Scheduler.TryStep(limit))
-                throw new SimulationException($"{client} {FindLack(client)}; {client.Feed.Queue.Status}");
+                throw new SimulationException($"{client} {FindLack(client)}; {client.Feed.Driver.Status}");
         }
 
         foreach (FedClient client in Clients)
@@ -90,7 +90,7 @@ public sealed class NodeWorld : IFeedWorld
         if (model.Safe != Chain.TrueSafe) return $"has the safe block {model.Safe}, not {Chain.TrueSafe}";
         if (model.Finalized != Chain.TrueFinalized)
             return $"has the finalized block {model.Finalized}, not {Chain.TrueFinalized}";
-        return client.Feed.Queue.Status.State == NodeState.AtTip ? null : "does not say that it is at the tip";
+        return client.Feed.Driver.Status.State == NodeState.AtTip ? null : "does not say that it is at the tip";
     }
 
     private void Produce()

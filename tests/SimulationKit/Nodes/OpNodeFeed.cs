@@ -16,7 +16,7 @@ public sealed class OpNodeFeed(IFedChain chain, OpNodeModel model, IFeedWorld wo
 
     public override SimCalls Calls { get; } = new SimOpNodeCalls(model, () => Reset(model, world.Scheduler));
 
-    protected override NodeDriver MakeQueue() => new OpNodeDriver(Now, Memory.Head?.Number);
+    protected override NodeDriver CreateDriver() => new OpNodeDriver(Now, Memory.Head?.Number);
 
     private static TimeSpan Reset(OpNodeModel model, EventScheduler scheduler)
     {

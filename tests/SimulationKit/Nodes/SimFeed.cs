@@ -20,7 +20,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     private bool _isListening;
     private DateTimeOffset _resumedAt;
 
-    public NodeDriver Queue { get; private set; } = null!;
+    public NodeDriver Driver { get; private set; } = null!;
 
     public abstract SimCalls Calls { get; }
 
@@ -50,8 +50,8 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     public void Start()
     {
         Calls.Pass = work => PassAsync(delay + work);
-        Queue = MakeQueue();
-        _running = RunAsync(new NodeRunner(name, Queue, Memory, this) { PausedAt = _resumedAt });
+        Driver = CreateDriver();
+        _running = RunAsync(new NodeRunner(name, Driver, Memory, this) { PausedAt = _resumedAt });
 
         async Task RunAsync(NodeRunner runner)
         {
@@ -115,7 +115,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
         return Task.CompletedTask;
     }
 
-    protected abstract NodeDriver MakeQueue();
+    protected abstract NodeDriver CreateDriver();
 
     protected Task PassAsync(TimeSpan time, bool isForNews = false)
     {

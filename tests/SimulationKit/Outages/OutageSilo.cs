@@ -95,7 +95,7 @@ internal sealed class OutageSilo
 
         protected override TimeSpan FrozenUntil => silo.FrozenUntil;
 
-        protected override NodeDriver MakeQueue()
+        protected override NodeDriver CreateDriver()
         {
             if (_client.IsPaused) return new PassiveNodeDriver(NodeKind.Engine, Memory.Refused, Now);
             EngineDriverOptions options = new()

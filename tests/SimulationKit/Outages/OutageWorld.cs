@@ -114,7 +114,7 @@ public sealed class OutageWorld
             if (client.Mistakes is [var mistake, ..]) throw new SimulationException(mistake);
             if (IsAtTip(client.Head) && client.Finalized?.Number + SafeLag >= _finalized) continue;
             throw new SimulationException(
-                $"{client.Name} ends at {client.Head}, finalized {client.Finalized}, not at {_tip.Id}: {feed.Queue.Status}");
+                $"{client.Name} ends at {client.Head}, finalized {client.Finalized}, not at {_tip.Id}: {feed.Driver.Status}");
         }
 
         bool IsAtTip(BlockId? head) => head is { } block && block.Number + 3 >= _tip.Id.Number && Descends(_tip.Id, block);

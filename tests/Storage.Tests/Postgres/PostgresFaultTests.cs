@@ -242,7 +242,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
     {
         BlockRange range = new(0, ((ulong)groups * Group) - 1);
         Assert.Equal((long)range.Count, await _store.CountAsync(Token));
-        Assert.Equal(range, Assert.Single(await _store.GetIslandsAsync(range, TrustRank.Configured, Token)).Range);
+        Assert.Equal(range, Assert.Single(await _store.GetRunsAsync(range, TrustRank.Configured, Token)).Range);
         IReadOnlyList<StoredBlock> blocks = await _store.ReadAsync(range, TrustRank.None, int.MaxValue, long.MaxValue, Token);
         Assert.Equal(range.Count, (ulong)blocks.Count);
         Assert.All(blocks, b => Assert.True(TestChain.Same(_chain.Block(b.Number, wireMax), b)));

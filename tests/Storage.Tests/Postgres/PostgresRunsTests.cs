@@ -198,7 +198,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         {
             await using NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(Token);
             Assert.True(await _runs.StoreAsync(connection, part));
-            Assert.NotNull(await _store.GetIslandsAsync(part, TrustRank.Caller, Token));
+            Assert.NotNull(await _store.GetRunsAsync(part, TrustRank.Caller, Token));
         }));
     }
 
@@ -209,11 +209,11 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         foreach (TrustRank rank in (TrustRank[])[TrustRank.None, .. Ranks])
         {
             List<BlockRun> all = await WalkAsync(connection, Everything, rank);
-            Assert.Equal(all, await _store.GetIslandsAsync(Everything, rank, Token));
+            Assert.Equal(all, await _store.GetRunsAsync(Everything, rank, Token));
             BlockId? head = all is [.., BlockRun last] ? new BlockId(last.Range.Last, last.LastHash) : null;
             Assert.Equal(head, await _store.GetHeadAsync(rank, Token));
             BlockRange part = Span(random, 60);
-            Assert.Equal(await WalkAsync(connection, part, rank), await _store.GetIslandsAsync(part, rank, Token));
+            Assert.Equal(await WalkAsync(connection, part, rank), await _store.GetRunsAsync(part, rank, Token));
         }
     }
 

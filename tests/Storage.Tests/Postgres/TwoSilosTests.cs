@@ -59,7 +59,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
             Assert.Equal(top, await store.CountAsync(Token));
             Assert.Equal(
                 new BlockRange(0, top - 1),
-                Assert.Single(await store.GetIslandsAsync(Everything, TrustRank.Caller, Token)).Range);
+                Assert.Single(await store.GetRunsAsync(Everything, TrustRank.Caller, Token)).Range);
         }
     }
 
@@ -155,7 +155,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
             [.. _chain.Items(0, 199, TrustRank.Signed), .. _fork.Items(0, 199, TrustRank.Caller)], Token).AsTask()));
         await raising;
         Assert.Equal(
-            new BlockRange(0, 199), Assert.Single(await _stores[2].GetIslandsAsync(Everything, TrustRank.Safe, Token)).Range);
+            new BlockRange(0, 199), Assert.Single(await _stores[2].GetRunsAsync(Everything, TrustRank.Safe, Token)).Range);
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
         }, Token))];
         for (int round = 0; round < 4; round++) await _stores[0].PruneBelowAsync(1_000, Token);
         await Task.WhenAll(writers);
-        foreach (BlockRun island in await _stores[0].GetIslandsAsync(Everything, TrustRank.None, Token))
+        foreach (BlockRun island in await _stores[0].GetRunsAsync(Everything, TrustRank.None, Token))
         {
             IReadOnlyList<StoredBlock> blocks = await _stores[1]
                 .ReadAsync(island.Range, TrustRank.None, int.MaxValue, long.MaxValue, Token);

@@ -24,11 +24,11 @@ public abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
         store.ReadChangesAsync(after, CancellationToken.None);
 
     public ValueTask<IReadOnlyList<BlockRun>> ReadRunsAsync(ulong first, TrustRank rankMin = TrustRank.Signed) =>
-        store.GetIslandsAsync(new BlockRange(first, long.MaxValue), rankMin, CancellationToken.None);
+        store.GetRunsAsync(new BlockRange(first, long.MaxValue), rankMin, CancellationToken.None);
 
     public async ValueTask<BlockId?> FindBelowAsync(BlockId block, ulong lowest, TrustRank rankMin)
     {
-        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(
             new BlockRange(lowest, block.Number), rankMin, CancellationToken.None).ConfigureAwait(false);
         return runs is [.., var run] && new BlockId(run.Range.Last, run.LastHash) == block
             ? new BlockId(run.Range.First - 1, run.FirstParentHash) : null;
@@ -39,7 +39,7 @@ public abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
 
     public async ValueTask<IReadOnlyList<(BlockId Block, Hash32 Parent)>> ReadNonCanonicalAsync(BlockId block, ulong lowest)
     {
-        IReadOnlyList<BlockRun> read = await store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> read = await store.GetRunsAsync(
             new BlockRange(lowest, block.Number), TrustRank.Signed, CancellationToken.None).ConfigureAwait(false);
         ulong first = read is [.., var run] ? Math.Min(run.Range.Last + 1, block.Number) : lowest;
         int count = (int)Math.Min(HeadersMax, block.Number - first + 1);
@@ -63,7 +63,7 @@ public abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
         {
             if (await store.SetCanonicalAsync(page, TrustRank.Signed, CancellationToken.None).ConfigureAwait(false)) continue;
             ulong first = page[0].Number - Math.Min(1, page[0].Number);
-            IReadOnlyList<BlockRun> higher = await store.GetIslandsAsync(
+            IReadOnlyList<BlockRun> higher = await store.GetRunsAsync(
                 new BlockRange(first, page[^1].Number + 1), TrustRank.Configured, CancellationToken.None).ConfigureAwait(false);
             return higher is [var run, ..]
                 ? await store.GetCanonicalAsync(run.Range.First, CancellationToken.None).ConfigureAwait(false) ?? default
