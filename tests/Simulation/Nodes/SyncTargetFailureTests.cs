@@ -1,5 +1,4 @@
-using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 using OpSync.Contracts.Heads;
 using OpSync.Grains.Nodes;
 using OpSync.SimulationKit;
@@ -14,7 +13,7 @@ public sealed class SyncTargetFailureTests
     public async Task Lasting_failure_to_read_the_heads_is_logged_once()
     {
         FakeTime time = new();
-        Recorder log = new();
+        FakeLogger<SyncTargetWatcher> log = new();
         int calls = 0;
         IHeadGrain heads = StubProxy.Of<IHeadGrain>((_, _) =>
         {
@@ -27,20 +26,7 @@ public sealed class SyncTargetFailureTests
         _ = watcher.FindAsync(Scenario.ChainId).AsTask();
         await TestTime.SpinUntilAsync(() => Volatile.Read(ref calls) > 5, () => time.Advance(TimeSpan.FromSeconds(10)));
 
-        Assert.Contains("fork choice or the store", Assert.Single(log.Lines), StringComparison.Ordinal);
-    }
-
-    private sealed class Recorder : ILogger<SyncTargetWatcher>
-    {
-        public ConcurrentQueue<string> Lines { get; } = [];
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Lines.Enqueue(formatter(state, exception));
+        FakeLogRecord entry = Assert.Single(log.Collector.GetSnapshot());
+        Assert.Contains("fork choice or the store", entry.Message, StringComparison.Ordinal);
     }
 }
