@@ -18,6 +18,9 @@ internal sealed record HealthFinding(Condition Condition, string Text)
     /// <summary>True if the condition's <see cref="Condition.NoticeWhen"/> applies.</summary>
     public bool IsMinor { get; init; }
 
+    /// <summary>True for a minor finding that proves an open warning of its problem to be over.</summary>
+    public bool ResolvesWarning { get; init; }
+
     public Severity Level => this switch
     {
         { IsUrgent: true, Condition.CriticalWhen: not null } => Severity.Critical,

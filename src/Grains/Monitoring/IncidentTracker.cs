@@ -119,6 +119,9 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         OrderedDictionary<IncidentKey, HealthFinding> seen = [];
         foreach (HealthFinding finding in findings)
         {
+            // Once the warning has resolved, the finding opens a notice.
+            bool hasWarning = _problems.GetValueOrDefault(finding.Key)?.Incident?.Level > Severity.Notice;
+            if (finding.ResolvesWarning && hasWarning) continue;
             if (!seen.TryAdd(finding.Key, finding)) continue;
             if (!_problems.TryGetValue(finding.Key, out TrackedProblem? problem))
             {

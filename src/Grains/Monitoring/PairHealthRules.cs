@@ -94,9 +94,8 @@ internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IRea
         // The instances may be in different networks, and reach one client by different addresses.
         bool differsInMore = report.ChainDifferences is [_, ..]
             || PairConfigComparer.CompareNodes(nodes, remote, comparesAddresses: false).Any();
-        return differsInMore
-            ? found
-            : found with { IsMinor = true, Advice = "No action is needed if both addresses lead to the same client." };
+        const string Advice = "No action is needed if both addresses lead to the same client.";
+        return differsInMore ? found : found with { IsMinor = true, ResolvesWarning = true, Advice = Advice };
     }
 
     private string CountClients(PairDriver driver) => nodes.Count(n => n.DrivenBy == driver) switch

@@ -11,6 +11,21 @@ public sealed class IncidentTrackerTests
     private readonly HealthMonitorDocument _document = new();
 
     [Fact]
+    public void Warning_resolves_and_becomes_a_notice_once_only_a_harmless_finding_remains()
+    {
+        IncidentTracker tracker = new(_document);
+        HealthFinding serious = new(Conditions.PairMismatch, "drivers differ");
+        HealthFinding harmless = serious with { IsMinor = true, ResolvesWarning = true };
+        for (int second = 0; second < 120; second += 5) Take(tracker, second, [serious]);
+
+        List<Incident> changes = [];
+        for (int second = 120; second < 600; second += 5) changes.AddRange(Take(tracker, second, [harmless]));
+
+        Assert.Contains(changes, static incident => incident is { Level: Severity.Warning, Ended: not null });
+        Assert.Equal(Severity.Notice, Assert.Single(tracker.Summary.Troubles).Level);
+    }
+
+    [Fact]
     public void Flapping_finding_does_not_become_an_incident()
     {
         IncidentTracker tracker = new(_document);
