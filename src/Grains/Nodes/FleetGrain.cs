@@ -3,7 +3,7 @@ using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Restarts;
 
 namespace OpSync.Grains.Nodes;
 

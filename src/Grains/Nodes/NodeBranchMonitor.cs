@@ -2,6 +2,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 
 namespace OpSync.Grains.Nodes;
 

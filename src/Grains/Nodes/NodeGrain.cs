@@ -5,6 +5,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
 
 namespace OpSync.Grains.Nodes;
 

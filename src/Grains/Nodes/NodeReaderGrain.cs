@@ -2,6 +2,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using Orleans.Concurrency;
 
 namespace OpSync.Grains.Nodes;

@@ -3,6 +3,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
 
 namespace OpSync.Grains.Nodes;
 

@@ -5,6 +5,8 @@ using OpSync.Contracts.Nodes;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
+using OpSync.Sync.Nodes.OpNode;
 
 namespace OpSync.Grains.Nodes;
 

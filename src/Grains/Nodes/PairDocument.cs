@@ -1,5 +1,5 @@
 using OpSync.Grains.Documents;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Pair;
 
 namespace OpSync.Grains.Nodes;
 

@@ -5,7 +5,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Pair;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Nodes;

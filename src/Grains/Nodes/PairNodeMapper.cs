@@ -1,5 +1,7 @@
 using OpSync.Contracts.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
+using OpSync.Sync.Nodes.Pair;
 
 namespace OpSync.Grains.Nodes;
 

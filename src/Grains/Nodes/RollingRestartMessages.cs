@@ -1,5 +1,5 @@
 using OpSync.Contracts.Monitoring;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Restarts;
 
 namespace OpSync.Grains.Nodes;
 

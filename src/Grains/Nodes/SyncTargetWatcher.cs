@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 
 namespace OpSync.Grains.Nodes;
 

@@ -8,6 +8,7 @@ using OpSync.Silo.Chains;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Http;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 

@@ -5,6 +5,7 @@ using OpSync.Silo.Chains;
 using OpSync.Silo.Http;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;

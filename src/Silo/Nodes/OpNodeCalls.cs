@@ -4,6 +4,7 @@ using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.OpNode;
 
 namespace OpSync.Silo.Nodes;
 

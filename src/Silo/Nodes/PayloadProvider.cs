@@ -2,6 +2,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;

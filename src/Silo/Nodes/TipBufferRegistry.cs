@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using OpSync.Codec.OpStack;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;

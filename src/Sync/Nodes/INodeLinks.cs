@@ -1,5 +1,6 @@
 using OpSync.Codec.Json;
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Nodes.Tip;
 
 namespace OpSync.Sync.Nodes;
 

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Nodes.Engine;
 
 namespace OpSync.Sync.Nodes;
 

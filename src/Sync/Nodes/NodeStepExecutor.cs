@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Nodes.Engine;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Nodes;

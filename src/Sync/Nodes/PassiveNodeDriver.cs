@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Nodes.Engine;
 
 namespace OpSync.Sync.Nodes;
 

@@ -1,7 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
 using OpSync.Sync.Heads;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit.WholeService;

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit.WholeService;

@@ -9,6 +9,7 @@ using OpSync.Silo.Fetching;
 using OpSync.Silo.Nodes;
 using OpSync.SiloKit;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Peers;
 using OpSync.TestKit;
 using Xunit;

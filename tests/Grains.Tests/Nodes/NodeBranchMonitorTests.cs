@@ -3,6 +3,7 @@ using OpSync.Grains.Nodes;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.TestKit;
 using Xunit;
 

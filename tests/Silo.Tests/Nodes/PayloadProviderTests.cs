@@ -9,6 +9,7 @@ using OpSync.Silo.Nodes;
 using OpSync.SimulationKit;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;

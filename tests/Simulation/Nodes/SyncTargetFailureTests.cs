@@ -3,6 +3,7 @@ using OpSync.Contracts.Heads;
 using OpSync.Grains.Nodes;
 using OpSync.SimulationKit;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.TestKit;
 
 namespace OpSync.Simulation.Nodes;

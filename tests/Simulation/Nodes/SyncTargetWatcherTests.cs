@@ -5,6 +5,7 @@ using OpSync.Grains.Nodes;
 using OpSync.SimulationKit;
 using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using static OpSync.Simulation.Service;

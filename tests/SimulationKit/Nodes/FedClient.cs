@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
 
 namespace OpSync.SimulationKit.Nodes;
 

@@ -1,4 +1,5 @@
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.OpNode;
 
 namespace OpSync.SimulationKit.Nodes;
 

@@ -1,4 +1,4 @@
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Restarts;
 
 namespace OpSync.SimulationKit.Nodes;
 

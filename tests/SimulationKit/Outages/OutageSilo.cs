@@ -2,6 +2,8 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
+using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Outages;

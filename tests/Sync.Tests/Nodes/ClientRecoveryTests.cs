@@ -1,5 +1,7 @@
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
+using OpSync.Sync.Nodes.OpNode;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;

@@ -1,6 +1,8 @@
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
+using OpSync.Sync.Nodes.Pair;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;

@@ -1,5 +1,6 @@
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;

@@ -1,6 +1,7 @@
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
 
 namespace OpSync.Sync.Tests.Nodes;
 

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.OpNode;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;

@@ -1,4 +1,4 @@
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Pair;
 
 namespace OpSync.Sync.Tests.Nodes;
 

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
 
 namespace OpSync.Sync.Tests.Nodes;
 

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Restarts;
 
 namespace OpSync.Sync.Tests.Nodes;
 

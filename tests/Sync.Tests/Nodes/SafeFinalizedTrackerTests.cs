@@ -1,6 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
 
 namespace OpSync.Sync.Tests.Nodes;
 

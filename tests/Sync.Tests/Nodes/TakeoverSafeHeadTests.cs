@@ -1,5 +1,5 @@
 using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Nodes.Engine;
 
 namespace OpSync.Sync.Tests.Nodes;
 

@@ -1,0 +1,102 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Nodes.Engine;
+
+/// <summary>Decides when a client needs a forkchoice update after stored blocks, and which tags the update carries.</summary>
+internal sealed class ForkchoicePlanner(ClientHeads heads)
+{
+    /// <summary>
+    /// After a takeover, the client keeps a higher safe head for this long. The previous driver has its own view of the trusted
+    /// source, which may be a few polls ahead, and proxyd bans a backend whose safe head falls.
+    /// </summary>
+    private static readonly TimeSpan TakeoverHold = TimeSpan.FromMinutes(1);
+
+    /// <summary>Time for which new blocks take priority over an update of the safe and finalized heads.</summary>
+    private static readonly TimeSpan TagDelayMax = TimeSpan.FromSeconds(10);
+
+    private readonly SafeFinalizedTracker _confirmations = new();
+    private BlockId? _acceptedSafe;   // the last safe block that this driver has set
+    private Instant? _takenOverAt;    // since when this driver has a safe head for the client
+    private Instant? _tagsCheckedAt;
+
+    /// <summary>Proposes a forkchoice update, or the query that must precede it. Null if the client is up to date.</summary>
+    public NodeStep? Next(DriverState.Delivering state, NodeSyncTarget target, Instant now)
+    {
+        BlockId head = state.Blocks.Delivered;
+        NodeHeads known = heads.Known!;
+        bool isBatch = state.Blocks.SinceForkchoice > 0;
+        bool isCurrent = !isBatch && known.Unsafe == head;
+        if (target is { Safe: not null, IsSafeHeld: false }) _takenOverAt ??= now;
+
+        // op-reth ignores the tags of an update to an ancestor of its head.
+        bool mayCarryTags = isBatch || (isCurrent && state is DriverState.Following);
+        HeadTags tags = Limit(_confirmations.TakeConfirmed(target), state, target, now);
+        if (!mayCarryTags || !tags.Changes(known)) tags = default;
+        if (mayCarryTags && tags == default)
+        {
+            HeadTags wanted = Limit(HeadTags.UpTo(head, target), state, target, now);
+            if (wanted.Changes(known) && _confirmations.TryBeginConfirmation(head, wanted, isBatch, now))
+            {
+                return new NodeStep.Confirm(head, target) { ClientHead = state is DriverState.Reorging ? null : known.Unsafe };
+            }
+        }
+
+        _tagsCheckedAt = now;
+        bool isUpToDate = isCurrent && !state.Blocks.NeedsForkchoice && tags == default;
+        return isUpToDate ? null : new NodeStep.ProposeForkchoice(head, tags);
+    }
+
+    /// <summary>True if new blocks have kept the client so busy that <see cref="Next"/> must run between two of them.</summary>
+    public bool AreTagsOverdue(Instant now)
+    {
+        _tagsCheckedAt ??= now;
+        return now - _tagsCheckedAt >= TagDelayMax;
+    }
+
+    /// <inheritdoc cref="SafeFinalizedTracker.OnConfirmed"/>
+    public void OnConfirmed(HeadTags tags) => _confirmations.OnConfirmed(tags);
+
+    /// <summary>Records that the client accepted an update.</summary>
+    public void OnAccepted(NodeStep.UpdateForkchoice sent)
+    {
+        _acceptedSafe = sent.Safe ?? _acceptedSafe;
+        if ((sent.Safe ?? sent.Finalized) is not null) _confirmations.OnAccepted();
+    }
+
+    /// <summary>Records that the client rejected the safe and finalized blocks of an update.</summary>
+    public void OnRejected(NodeStep.UpdateForkchoice sent, Instant now)
+    {
+        if ((sent.Safe ?? sent.Finalized) is not null) _confirmations.OnRejected(now);
+    }
+
+    /// <summary>Records that another driver may have the client, so driving it again is a takeover.</summary>
+    public void OnStandby()
+    {
+        _takenOverAt = null;
+        _acceptedSafe = null;
+        _tagsCheckedAt = null;
+    }
+
+    /// <inheritdoc cref="SafeFinalizedTracker.Reset"/>
+    public void OnPositionLost() => _confirmations.Reset();
+
+    /// <summary>Drops the tags that would lower one that the client must keep.</summary>
+    private HeadTags Limit(HeadTags tags, DriverState state, NodeSyncTarget target, Instant now)
+    {
+        bool isTakingOver = now - _takenOverAt < TakeoverHold;
+        bool mayHaveHigherTags = (isTakingOver || target.IsSafeHeld) && !heads.WereTagsKnown;
+        if (mayHaveHigherTags && heads.Traits.ZeroHash != ZeroHashEffect.Stored) return default;
+
+        // A more recent driver may have set that block.
+        if (tags.Safe?.Number < heads.FinalizedFloor) tags = tags with { Safe = null };
+        if (tags.Finalized?.Number < heads.FinalizedFloor) tags = tags with { Finalized = null };
+
+        if (heads.Known!.Safe is not { } own || tags.Safe is not { } safe) return tags;
+        bool isReplaced = state is DriverState.Reorging reorg && own.Number > reorg.Blocks.ForkPoint?.Number;
+        if (safe.Number >= own.Number || isReplaced || heads.IsSafeOffChain) return tags;
+
+        // Only the chain's safe head can lower a canonical one. A substitute for it, such as the finalized block, cannot.
+        bool isHeld = target.IsSafeHeld || (isTakingOver && own != _acceptedSafe);
+        return safe == target.Safe && !isHeld ? tags : tags with { Safe = null };
+    }
+}
