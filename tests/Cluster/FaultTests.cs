@@ -78,7 +78,7 @@ public sealed class FaultTests(ClusterFixture fixture)
     }
 
     /// <summary>
-    /// Right after another silo's crash, a shutdown on a busy machine can exceed its 10 s. The range must complete either way.
+    /// The exit code depends on the 10 s shutdown timeout, which this test does not assert. The range must complete either way.
     /// </summary>
     private static async Task TerminateAsync(Member silo)
     {
