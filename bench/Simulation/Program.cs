@@ -1,6 +1,7 @@
 using System.Globalization;
 using OpSync.Bench.Simulation;
 using OpSync.GrainSimulationKit;
+using OpSync.GrainSimulationKit.WholeService;
 using OpSync.SimulationKit.Following;
 using OpSync.SimulationKit.Nodes;
 
@@ -11,14 +12,12 @@ switch (args)
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, WorldRun.Fault);
     case ["followers", ..]:
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, FollowRun.Fault);
-    case ["clients", ..]:
-        return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, NodeRun.Fault);
     case ["turns", ..]:
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, RollingRestartWorld.Fault);
-    case ["service", _, _, _]:
-        return ServiceSeeds.Run(TimeSpan.FromSeconds(int.Parse(args[1])), int.Parse(args[2]), int.Parse(args[3]));
-    case ["service-seed", _, ..]:
-        return ServiceSeeds.Explain(args[1..].Select(int.Parse));
+    case ["seed", var name, _, ..] when Enum.TryParse(name, ignoreCase: true, out Preset preset):
+        return ServiceSeeds.Explain(args[2..].Select(int.Parse), preset);
+    case [var name, _, _, _] when Enum.TryParse(name, ignoreCase: true, out Preset preset):
+        return ServiceSeeds.Run(TimeSpan.FromSeconds(int.Parse(args[1])), int.Parse(args[2]), int.Parse(args[3]), preset);
     case ["follower", ..]:
         Console.WriteLine(FollowRun.Fault(FollowPlan.FromSeed(int.Parse(args[1])), int.Parse(args[2])) ?? "holds");
         return 0;
@@ -44,8 +43,9 @@ switch (args)
         Console.Error.WriteLine(
             "usage: seeds COUNT [FIRST] | one SEED | trace SEED EVENTS | times COUNT | figures"
                 + " | network SEEDS [FIRST] | network-growth SEEDS HOURS [FIRST] [baseline]"
-                + " | followers COUNT [FIRST] | follower SEED EVENTS | clients COUNT [FIRST] | turns COUNT [FIRST]"
-                + " | service SECONDS THREADS FIRST | service-seed SEED...");
+                + " | followers COUNT [FIRST] | follower SEED EVENTS | turns COUNT [FIRST]"
+                + " | PRESET SECONDS THREADS FIRST | seed PRESET SEED...\n"
+                + "PRESET is service, nodes, fleet, drivers or outages.");
         return 2;
 }
 

@@ -9,7 +9,7 @@ internal static class ServiceSeeds
 {
     /// <summary>Prints each violation, the reduced run for the first of each rule, and the totals.</summary>
     /// <returns>The exit code.</returns>
-    public static int Run(TimeSpan time, int threads, int first)
+    public static int Run(TimeSpan time, int threads, int first, Preset preset)
     {
         long began = Stopwatch.GetTimestamp();
         ConcurrentDictionary<string, int> rules = [];
@@ -19,7 +19,7 @@ internal static class ServiceSeeds
         {
             while (Stopwatch.GetElapsedTime(began) < time)
             {
-                ServicePlan plan = PlanGenerator.FromSeed(Interlocked.Increment(ref next) - 1);
+                ServicePlan plan = PlanGenerator.FromSeed(Interlocked.Increment(ref next) - 1, preset);
                 long startedAt = Stopwatch.GetTimestamp();
                 IReadOnlyList<Violation> violations = new ServiceWorld(plan).Run();
                 results.Add((plan.Seed, Stopwatch.GetElapsedTime(startedAt), violations.Count > 0));
@@ -44,12 +44,12 @@ internal static class ServiceSeeds
 
     /// <summary>Prints the violations of each seed, with only the events that cause them.</summary>
     /// <returns>The exit code.</returns>
-    public static int Explain(IEnumerable<int> seeds)
+    public static int Explain(IEnumerable<int> seeds, Preset preset)
     {
         int exitCode = 0;
         Parallel.ForEach(seeds, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed =>
         {
-            string? report = FailureReport.Of(PlanGenerator.FromSeed(seed));
+            string? report = FailureReport.Of(PlanGenerator.FromSeed(seed, preset));
             if (report is not null) exitCode = 1;
             Console.WriteLine(report ?? $"Seed {seed} holds");
         });

@@ -45,14 +45,11 @@ public sealed class EventScheduler
     /// <returns>False if no event is left before the limit.</returns>
     public bool TryStep(TimeSpan limit)
     {
-        while (_timeline.Queue.TryPeek(out (Life? Life, Action Act) next, out Due due))
+        while (_timeline.TryTake(limit, out Event next, out TimeSpan at))
         {
-            if (due.At > limit) return false;
-
-            _timeline.Queue.Dequeue();
             if (next.Life is { HasEnded: true }) continue;
 
-            _timeline.Now = due.At;
+            _timeline.Now = at;
             _timeline.Steps++;
             next.Act();
             return true;
@@ -61,8 +58,9 @@ public sealed class EventScheduler
         return false;
     }
 
-    private void Enqueue(TimeSpan delay, Life? life, Action act) =>
-        _timeline.Queue.Enqueue((life, act), new Due(delay <= TimeSpan.Zero ? Now : Now + delay, _timeline.Scheduled++));
+    private void Enqueue(TimeSpan delay, Life? life, Action act) => _timeline.Add(delay, new Event(life, act));
+
+    private readonly record struct Event(Life? Life, Action Act);
 
     private readonly record struct Due(TimeSpan At, long Order) : IComparable<Due>
     {
@@ -76,12 +74,33 @@ public sealed class EventScheduler
 
     private sealed class Timeline
     {
-        public PriorityQueue<(Life? Life, Action Act), Due> Queue { get; } = new();
+        private readonly PriorityQueue<Event, Due> _delayed = new();
+
+        /// <summary>Most events have no delay, and need no sorting.</summary>
+        private readonly Queue<Event> _immediate = new();
+
+        private long _scheduled;
 
         public TimeSpan Now { get; set; }
 
-        public long Scheduled { get; set; }
-
         public long Steps { get; set; }
+
+        public void Add(TimeSpan delay, Event added)
+        {
+            if (delay <= TimeSpan.Zero) _immediate.Enqueue(added);
+            else _delayed.Enqueue(added, new Due(Now + delay, _scheduled++));
+        }
+
+        public bool TryTake(TimeSpan limit, out Event next, out TimeSpan at)
+        {
+            // A delayed event that is due now was scheduled before all immediate ones.
+            bool isDelayed = _delayed.TryPeek(out next, out Due due) && (_immediate.Count == 0 || due.At <= Now);
+            at = isDelayed ? due.At : Now;
+            if (at > limit) return false;
+            if (!isDelayed) return _immediate.TryDequeue(out next);
+
+            _delayed.Dequeue();
+            return true;
+        }
     }
 }

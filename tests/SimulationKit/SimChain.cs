@@ -17,14 +17,16 @@ public sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 
     /// <summary>Unix time of block 0.</summary>
     public ulong GenesisTime { get; init; } = 1_700_000_000;
 
+    public ulong BlockMilliseconds { get; init; } = 2_000;
+
     /// <summary>Returns the branch that fork 0 currently has at a height, for a chain that reorgs repeatedly; or null.</summary>
     public Func<ulong, ulong>? CanonicalBranch { get; init; }
 
     public ulong Id => id;
 
-    /// <summary>The chain's rules, with a 2 s block time.</summary>
+    /// <summary>The chain's rules.</summary>
     public ChainSpec Spec => field ??= new ChainSpec(
-        id, IdAt(0), GenesisTime, default, ForkSchedule.FromGenesis(Fork.Isthmus), new BlockTime(0, 2_000));
+        id, IdAt(0), GenesisTime, default, ForkSchedule.FromGenesis(Fork.Isthmus), new BlockTime(0, BlockMilliseconds));
 
     /// <summary>The lowest height whose block is replaced.</summary>
     public ulong Leaves => leaves;
@@ -56,7 +58,7 @@ public sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 
     public Hash32 Parent(ulong number, ulong fork = 0) => number == 0 ? default : Hash(number - 1, fork);
 
     public BlockRecord Block(ulong number, ulong fork = 0) =>
-        new(number, Hash(number, fork), Parent(number, fork), GenesisTime + (number * 2), Size(number));
+        new(number, Hash(number, fork), Parent(number, fork), GenesisTime + (number * BlockMilliseconds / 1_000), Size(number));
 
     /// <summary>Converts a block to its stored form.</summary>
     public static StoredBlock ToStored(BlockRecord block) =>

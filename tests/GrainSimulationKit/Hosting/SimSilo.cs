@@ -17,9 +17,6 @@ public sealed class SimSilo
 {
     private const string RuntimeContext = "Orleans.Runtime.RuntimeContext, Orleans.Core.Abstractions";
 
-    /// <summary>The Orleans response timeout.</summary>
-    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(30);
-
     private static readonly TimeSpan ReminderPeriod = TimeSpan.FromMinutes(1);
     private static readonly MethodInfo s_remind = typeof(IRemindable).GetMethod(
         nameof(IRemindable.ReceiveReminder), [typeof(string), typeof(TickStatus)])!;
@@ -31,8 +28,10 @@ public sealed class SimSilo
 
     private readonly Dictionary<Type, object> _services = [];
     private readonly Dictionary<GrainId, Activation> _active = [];
+    private readonly HashSet<GrainId> _down = [];
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly FaultInjector _chance;
+    private readonly CallTimeouts _timeouts;
     private Activation? _current;
     private volatile Exception? _fault;
     private bool _isStopping;
@@ -48,6 +47,7 @@ public sealed class SimSilo
     public SimSilo(EventScheduler scheduler, StateDisk disk, FaultInjector chance)
     {
         (Scheduler, Disk, _chance) = (scheduler, disk, chance);
+        _timeouts = new CallTimeouts(scheduler);
         Grains = MakeFactory(Send);
         SureGrains = MakeFactory(SendSurely);
         scheduler.After(ReminderPeriod, Remind);
@@ -101,6 +101,13 @@ public sealed class SimSilo
 
     /// <summary>Ends a grain's activation without its deactivation code, as the death of another silo does.</summary>
     public void Lose(GrainId grain) => _active.GetValueOrDefault(grain)?.Lose();
+
+    /// <summary>Loses a grain's activation and fails its calls until it is up again, as if no silo could host it.</summary>
+    public void SetDown(GrainId grain, bool isDown)
+    {
+        if (!isDown) _down.Remove(grain);
+        else if (_down.Add(grain)) Lose(grain);
+    }
 
     /// <summary>Drops an activation from the directory. It keeps running, and the next call starts a second one.</summary>
     public void Duplicate(GrainId grain) => _active.Remove(grain);
@@ -207,14 +214,7 @@ public sealed class SimSilo
         else if (fate == Fate.Refused) Answer(Way(), Task.FromException(new SiloUnavailableException()));
         if (fate is not (Fate.Refused or Fate.Lost)) Scheduler.After(Way(), () => Deliver(call));
 
-        // The caller times out, but a call that has started keeps running.
-        if (!call.IsOneWay)
-        {
-            Scheduler.After(AnswerMax, () =>
-            {
-                if (!call.Answer.IsCompleted) call.Complete(Task.FromException(new TimeoutException()));
-            });
-        }
+        if (!call.IsOneWay) _timeouts.Add(call);
 
         TimeSpan Way() => fate == Fate.Late ? _chance.LateTime() : _chance.CallTime();
 
@@ -232,7 +232,7 @@ public sealed class SimSilo
             return;
         }
 
-        if (_isStopping)
+        if (_isStopping || _down.Contains(call.Target))
         {
             call.Ended(Task.FromException(new SiloUnavailableException()));
             return;

@@ -37,6 +37,7 @@ public sealed class SimTime(EventScheduler scheduler) : TimeProvider
     /// <summary>A one-shot timer, which is enough for delays and deadlines. Periodic work in grains uses grain timers.</summary>
     private sealed class OneShot(EventScheduler scheduler, Action fire) : ITimer
     {
+        private Action? _fire = fire;   // null once disposed, so that the pending event keeps nothing in memory
         private int _version;
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
@@ -46,12 +47,12 @@ public sealed class SimTime(EventScheduler scheduler) : TimeProvider
             if (dueTime == Timeout.InfiniteTimeSpan) return true;
             scheduler.After(dueTime, () =>
             {
-                if (version == _version) fire();
+                if (version == _version) _fire?.Invoke();
             });
             return true;
         }
 
-        public void Dispose() => _version++;
+        public void Dispose() => _fire = null;
 
         public ValueTask DisposeAsync()
         {

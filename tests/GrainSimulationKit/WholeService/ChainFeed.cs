@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes.Tip;
@@ -9,15 +10,18 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>Substitutes for the services of one process that import a chain's gossip and poll its source.</summary>
 internal sealed class ChainFeed(ServiceWorld world, Instance instance, TrueChain chain, IHeadGrain heads, TipBuffer tip)
 {
+    private static readonly TimeSpan FetchTime = TimeSpan.FromMilliseconds(20);
+
     private readonly GossipLinkRule _linkRule = new();
 
     public Task ImportAsync(L2BlockRef block)
     {
         StoredBlock stored = new(block.Id.Number, block.Id.Hash, block.ParentHash, block.Timestamp, default);
         tip.Add(stored);
+        instance.Host.Scheduler.After(FetchTime, FetchLostBlocks);
 
         SimStore store = instance.Host.StoreOf(chain.Id);
-        bool canStore = !instance.Has(ServiceEventKind.StoreOutage);
+        bool canStore = instance.CanWrite;
         bool isLinked = _linkRule.TryAccept(block, out long version)
             || _linkRule.TryAcceptAbove(block, canStore ? store.At(block.Id.Number - 1) : null, version);
         bool isCanonical = canStore
@@ -37,5 +41,15 @@ internal sealed class ChainFeed(ServiceWorld world, Instance instance, TrueChain
         bool fails = world.Has(ServiceEventKind.SourceLost, chain) && world.Plan.Sabotage != Sabotage.G9;
         return heads.ReportSourceHeads(
             fails ? new SourceUpdate(null, null, null, null, Problem: "connection refused") : chain.Report());
+    }
+
+    /// <summary>Fills the gaps of the tip buffer from the source.</summary>
+    private void FetchLostBlocks()
+    {
+        if (world.Has(ServiceEventKind.SourceLost, chain)) return;
+
+        BlockId[] missing = [.. tip.FindMissing().Where(chain.IsCanonical)];
+        foreach (BlockId block in missing) tip.Add(SimChain.ToStored(chain.Blocks.Block(block.Number)));
+        if (missing.Any(block => tip.Find(block) is not null)) instance.Host.Scheduler.After(FetchTime, FetchLostBlocks);
     }
 }

@@ -75,6 +75,12 @@ internal sealed class ConfigFiles(ServiceWorld world, Instance instance)
         Dictionary<string, NodeSetup> nodes = world.Replicas
             .Where(static r => r.Plan.Origin == ReplicaOrigin.File && !r.Has(ServiceEventKind.RemoveNode))
             .ToDictionary(static r => r.Name, r => SetupOf(r, r.Name + network));
+        foreach (DrivenOpNode node in world.OpNodes)
+        {
+            string url = UrlOf(node.Name, Replica.OpNodePort);
+            nodes[node.Name] = new NodeSetup { ChainId = node.Chain.Id, Kind = NodeKind.OpNode, Url = url, IsConfigured = true };
+        }
+
         if (!world.Plan.ListsSource) return nodes;
 
         Replica source = world.SourceClient;
@@ -97,6 +103,7 @@ internal sealed class ConfigFiles(ServiceWorld world, Instance instance)
             Url = UrlOf(host, plan.HasOnlyRpc ? Replica.RpcPort : Replica.EnginePort),
             JwtSecret = plan.HasOnlyRpc ? null : SecretOf(replica.SecretInFile),
             Rpc = plan.HasRpc ? UrlOf(host, Replica.RpcPort) : null,
+            SyncMode = plan.SyncMode,
             IsConfigured = true,
         }.WithDriver(driver);
     }

@@ -13,7 +13,7 @@ internal static class FailureReport
 
         string reports = string.Join('\n', violations.DistinctBy(static v => v.Guarantee).Select(v => Reduce(plan, v)));
         SimulationException fault = new(string.Join("; ", violations.Select(static v => $"{v.Guarantee}: {v.Rule}")));
-        return SeedRun.Describe(plan.Seed, "Guarantees_hold_whatever_the_seed", fault, reports);
+        return SeedRun.Describe(plan.Seed, $"{plan.Preset}_preset", fault, reports);
     }
 
     /// <summary>Removes each event without which the same rule is still violated, and describes the remaining run.</summary>

@@ -5,7 +5,7 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>Runs the plan's commands. In a pair, the operator calls the same instance for as long as it is up.</summary>
 internal sealed class FleetOperator(ServiceWorld world)
 {
-    private const int ScriptSeconds = 20;
+    private const int ScriptSeconds = 20, RepairSeconds = 30;
 
     private readonly Dictionary<Replica, NodeCommands> _commands =
         world.Replicas.ToDictionary(static r => r, r => new NodeCommands(world, r));
@@ -31,12 +31,19 @@ internal sealed class FleetOperator(ServiceWorld world)
         {
             if (_commands[replica].Name != replica.Name) _commands[replica] = new NodeCommands(world, replica);
             _commands[replica].OnSecond(_via);
+            if (world.Now % RepairSeconds == 0 && replica.MayNeedRepair) Repair(replica);
         }
 
         if (_restart is null && _via is not null && world.Find(ServiceEventKind.RollingRestart) is { } due)
             _restart = (due, _via);
         if (_restart is ({ } restart, { Gateway: { } process } via))
             process.Run(() => StepAsync(process.Grains.GetFleet(), restart, via));
+    }
+
+    private void Repair(Replica replica)
+    {
+        if (_via?.Views[replica].Status is { } status && ClientRepairs.TryFollow(status.Text, replica))
+            world.Timeline.Add($"the operator repairs {replica.Name}: {status.Text}");
     }
 
     /// <summary>Acts as <c>opsync nodes rolling-restart</c>, which the operator interrupts at the end of the event.</summary>

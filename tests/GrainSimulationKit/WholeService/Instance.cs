@@ -60,7 +60,14 @@ internal sealed class Instance
 
     public Dictionary<Replica, ReplicaView> Views { get; }
 
-    public bool HasWorkingStore => !Has(ServiceEventKind.StoreOutage) && !Has(ServiceEventKind.FlakyStore);
+    public bool IsStoreHung => Has(ServiceEventKind.StoreHung) || Has(ServiceEventKind.SiloIsolated);
+
+    public bool IsStoreDown => Has(ServiceEventKind.StoreOutage) || IsStoreHung;
+
+    public bool CanWrite => !IsStoreDown && !Has(ServiceEventKind.DiskFull);
+
+    /// <summary>True while the store and fork choice work without faults.</summary>
+    public bool HasWorkingStore => CanWrite && !Has(ServiceEventKind.FlakyStore) && !Has(ServiceEventKind.HeadGrainDown);
 
     /// <summary>True while the file has <c>"observe": true</c>, and until its removal has been reloaded.</summary>
     public bool MayObserve => _world.Plan.Events.Any(e => e.Kind == ServiceEventKind.ObserveService && e.AffectsInstance(Index)
@@ -92,15 +99,14 @@ internal sealed class Instance
     public void OnSecond()
     {
         Host.Silo.ThrowIfFailed();
-        bool isStoreDown = Has(ServiceEventKind.StoreOutage);
-        Host.IsDiskFull = isStoreDown;
+        Host.IsDiskFull = !CanWrite;
         Host.Disk.FailureShare = Has(ServiceEventKind.FlakyStore) ? 1 / 3.0 : 0;
-        if (isStoreDown) Host.Disk.Unwritable.UnionWith(GrainTypes);
-        else Host.Disk.Unwritable.Clear();
+        if (CanWrite) Host.Disk.Unwritable.Clear();
+        else Host.Disk.Unwritable.UnionWith(GrainTypes);
 
         if (Has(ServiceEventKind.Kill)) Kill();
         else if (Has(ServiceEventKind.GracefulRestart)) Process?.Stop();
-        else if (Process is null && !isStoreDown) Host.Disturb(DisturbanceKind.Restart);
+        else if (Process is null && CanWrite) Host.Disturb(DisturbanceKind.Restart);
 
         foreach ((Replica replica, ReplicaView view) in Views)
         {
@@ -112,6 +118,7 @@ internal sealed class Instance
         if (Process is null) return;
 
         UpdateSources();
+        UpdateHeadGrains();
         foreach (ServiceEvent e in _world.Plan.Events.Where(e => e.At == _world.Now)) DisturbActivations(e);
     }
 
@@ -169,9 +176,11 @@ internal sealed class Instance
         host.Disk.Put(SimSilo.IdOf(host.Silo.Grains.GetPair()), version: 1, pairDocument);
         foreach (TrueChain chain in _world.Chains)
         {
-            host.StoreOf(chain.Id).Before = (_, _) =>
+            host.StoreOf(chain.Id).Before = (method, _) =>
             {
-                if (Has(ServiceEventKind.StoreOutage)) throw new IOException("The store is unavailable.");
+                bool isWrite = method is nameof(SimStore.RaiseRankAsync) or nameof(SimStore.LowerRankAsync)
+                    or nameof(SimStore.SetCanonicalAsync);
+                if (isWrite ? !CanWrite : IsStoreDown) throw new IOException("The store is unavailable.");
             };
         }
     }
@@ -184,6 +193,12 @@ internal sealed class Instance
             if (source.IsReachable != isUp)
                 Host.Disturb(isUp ? DisturbanceKind.Reconnect : DisturbanceKind.Disconnect, source.Plan.Name);
         }
+    }
+
+    private void UpdateHeadGrains()
+    {
+        bool isDown = Has(ServiceEventKind.HeadGrainDown) || Has(ServiceEventKind.SiloIsolated);
+        foreach (TrueChain chain in _world.Chains) Host.Silo.SetDown(SimSilo.IdOf(Host.Silo.Grains.GetHeads(chain.Id)), isDown);
     }
 
     private void DisturbActivations(ServiceEvent e)

@@ -9,14 +9,25 @@ internal sealed class PlanGenerator
 {
     private const int FirstEventAt = 60;
 
+    /// <summary>The events of the whole service. Each other preset has its own list.</summary>
+    private static readonly ServiceEventKind[] ServiceKinds =
+    [
+        Halt, ServiceEventKind.Reorg, L1Reorg, SourceLost, StoreOutage, FlakyStore, Kill, Partition, LostActivation,
+        DuplicateActivation, DnsOutage, SlowClient, Crash, Restore, DeadOpNode, EngineLost, PortClosed, PortFailing, PortHanging,
+        WrongToken, .. Enum.GetValues<ServiceEventKind>().Where(static kind => kind >= Pause),
+    ];
+
     private readonly Random _random;
 
     private PlanGenerator(int seed) => _random = new Random(seed);
 
-    public static ServicePlan FromSeed(int seed)
+    public static ServicePlan FromSeed(int seed, Preset preset = Preset.Service)
     {
         PlanGenerator generator = new(seed);
-        return generator.AddEvents(generator.DrawSetup()) with { Seed = seed };
+        ServicePlan plan = preset == Preset.Service
+            ? generator.AddEvents(generator.DrawSetup())
+            : new PresetPlans(generator._random).Draw(preset);
+        return plan with { Seed = seed, Preset = preset, Events = [.. plan.Events.OrderBy(static e => e.At)] };
     }
 
     private ServicePlan DrawSetup()
@@ -60,7 +71,7 @@ internal sealed class PlanGenerator
     /// </remarks>
     private ServicePlan AddEvents(ServicePlan setup)
     {
-        ServiceEventKind[] kinds = [.. Enum.GetValues<ServiceEventKind>().Where(kind => IsPossible(kind, setup))];
+        ServiceEventKind[] kinds = [.. ServiceKinds.Where(kind => IsPossible(kind, setup))];
         _random.Shuffle(kinds);
         int variety = OneIn(3) ? kinds.Length : _random.Next(1, 4);
         ServiceEventKind[] faults = [.. kinds.Where(static kind => kind < Pause).Take(variety)];
@@ -69,15 +80,8 @@ internal sealed class PlanGenerator
         for (int count = OneIn(4) ? 0 : _random.Next(1, 8); count > 0; count--)
             events.Add(DrawEvent(Pick(faults), setup, events));
         for (int count = _random.Next(0, 7); count > 0; count--) events.Add(DrawEvent(Pick(work), setup, events));
-        return setup with { Events = [.. events.Where(e => !IsKnownFault(e, events)).OrderBy(static e => e.At)] };
+        return setup with { Events = [.. events] };
     }
-
-    /// <summary>
-    /// True for an event that is left out, because it triggers a known fault of docs/guide/guarantees.md: a reorg after which the
-    /// sequencer halts, so that the new branch is no higher than the old one.
-    /// </summary>
-    private static bool IsKnownFault(ServiceEvent e, List<ServiceEvent> events) => e.Kind is ServiceEventKind.Reorg or L1Reorg
-        && events.Exists(halt => halt.Kind == Halt && halt.Chain == e.Chain && halt.At - 2 <= e.At && e.At < halt.End);
 
     /// <remarks>Half of the events follow the start or the end of an earlier one within seconds, on the same replica.</remarks>
     private ServiceEvent DrawEvent(ServiceEventKind kind, ServicePlan setup, List<ServiceEvent> earlier)
@@ -91,12 +95,12 @@ internal sealed class PlanGenerator
             ReplacePod or RotateSecret => _random.Next(30, 120),
             _ => _random.Next(5, 300),
         };
-        int at = _random.Next(FirstEventAt, ServicePlan.QuietAt - seconds);
+        int at = _random.Next(FirstEventAt, setup.QuietAt - seconds);
         int replica = Pick([.. Enumerable.Range(0, setup.Replicas.Length).Where(i => CanTarget(kind, setup.Replicas[i]))]);
         if (earlier.Count > 0 && OneIn(2))
         {
             ServiceEvent other = earlier[_random.Next(earlier.Count)];
-            at = Math.Min((OneIn(2) ? other.At : other.End) + _random.Next(15), ServicePlan.QuietAt - seconds);
+            at = Math.Min((OneIn(2) ? other.At : other.End) + _random.Next(15), setup.QuietAt - seconds);
             if (other.Replica is { } same && CanTarget(kind, setup.Replicas[same])) replica = same;
         }
 
@@ -122,7 +126,7 @@ internal sealed class PlanGenerator
     {
         DnsOutage or ReplacePod => replica.Origin == ReplicaOrigin.Dns,
         RemoveNode => replica.Origin != ReplicaOrigin.Dns,
-        DeadOpNode => replica.Driver != NodeSetup.SoleDriver,
+        DeadOpNode => replica.HasOpNode,
         _ => true,
     };
 

@@ -1,7 +1,7 @@
 using System.Net;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Nodes;
 using OpSync.SimulationKit.Nodes;
+using OpSync.Sync.Nodes;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 
@@ -17,6 +17,12 @@ internal sealed class Replica
     private const int AddressDelay = 5, OpNodeDelay = 15;
 
     private const int RestartSeconds = 10;
+
+    /// <summary>The fewest blocks that a pruning op-reth keeps, as in the recordings.</summary>
+    private const ulong RetainedMin = 64;
+
+    /// <summary>Time after which a late op-node gets a block.</summary>
+    public static readonly TimeSpan LateGossip = TimeSpan.FromMilliseconds(300);
 
     private readonly ServiceWorld _world;
     private int _stops;
@@ -34,15 +40,14 @@ internal sealed class Replica
         Name = index is null ? "source-client" : $"replica-{index}";
         if (plan.Origin == ReplicaOrigin.Dns) AssignAddress();
 
-        Model = new ClientModel(Chain.Blocks.IdAt(0), plan.Client) { Clock = () => world.Scheduler.Wall };
-        for (ulong number = 1; number <= Chain.Tip.Number; number++)
+        Model = new ClientModel(Chain.Blocks.IdAt(0), plan.Client, world.Random)
         {
-            BlockId block = Chain.Blocks.IdAt(number);
-            Model.NewPayload(block, Chain.Blocks.Parent(number));
-            Model.Choose(block, null, null);
-        }
-
-        Model.Choose(Model.Head, Chain.Safe, Chain.Finalized);
+            Clock = () => world.Scheduler.Wall,
+            KeepsStates = plan.KeepsStates,
+            Peers = plan.HasPeers ? Chain.Find : null,
+            ReportsDatabaseErrors = world.Random.Next(2) == 0,
+        };
+        ClientDatabase.Fill(Model, Chain, Events);
         CachedHead = Model.Head;
     }
 
@@ -93,10 +98,24 @@ internal sealed class Replica
     /// <summary>True if the head is within 20 s of the sequencer's, which allows for the age of a report.</summary>
     public bool IsNearTip => Chain.TimeOf(Model.Head) + 20 >= Chain.TimeOf(Chain.Tip);
 
-    public TimeSpan ExecutionTime => TimeSpan.FromMilliseconds(Has(ServiceEventKind.SlowClient) ? 4_000 : 30);
+    public TimeSpan ExecutionTime => _world.Plan.Timing.BlockTime * (Has(ServiceEventKind.SlowClient) ? 2 : 0.015);
+
+    /// <summary>True while the client accepts no new blocks, although it responds.</summary>
+    public bool RefusesBlocks =>
+        Has(ServiceEventKind.Reindex) || Has(ServiceEventKind.FalseRejection) || Has(ServiceEventKind.MissedHardfork);
+
+    public bool RejectsCanonicalBlock => Model.Bad.Any(hash => Chain.Find(hash) is var (block, _) && Chain.IsCanonical(block));
+
+    /// <summary>True once the client may lack the state to follow the chain, so that it may need a rewind or a snapshot.</summary>
+    public bool MayNeedRepair => _world.Plan.Events.Any(e => e.At <= _world.Now && e.Kind switch
+    {
+        ServiceEventKind.DeepReorg => true,
+        ServiceEventKind.UncleanCrash or ServiceEventKind.DeadDatabase => Events.Contains(e),
+        _ => e.IsReorg && (Model.KeepsStates ?? Model.Keeps) is not null,
+    });
 
     public bool IsOpNodeRunning =>
-        IsUp && Plan.Driver != NodeSetup.SoleDriver && !Has(ServiceEventKind.DeadOpNode) && !Has(ServiceEventKind.ReplacePod);
+        IsUp && Plan.HasOpNode && !Has(ServiceEventKind.DeadOpNode) && !Has(ServiceEventKind.ReplacePod);
 
     /// <summary>Returns the active event of a kind, or null.</summary>
     public ServiceEvent? Find(ServiceEventKind kind, Instance? at = null)
@@ -121,11 +140,20 @@ internal sealed class Replica
         return block is { Id: var common } ? Model.Head.Number - common.Number : 0;
     }
 
+    /// <summary>Returns the height of the client's highest canonical block.</summary>
+    public ulong FindCanonicalHeight()
+    {
+        ulong height = Model.Head.Number;
+        while (!Chain.IsCanonical(Model.At(height)!.Value)) height--;
+        return height;
+    }
+
     /// <summary>Stops the client until each stop has been followed by a <see cref="Start"/>.</summary>
-    public void Stop(int lostBlocks)
+    /// <param name="isFrozen">See <see cref="ClientModel.Restart"/>.</param>
+    public void Stop(int lostBlocks, bool isFrozen = false)
     {
         _stops++;
-        Model.Restart(lostBlocks);
+        Model.Restart(lostBlocks, isFrozen);
     }
 
     public void Start()
@@ -160,8 +188,13 @@ internal sealed class Replica
                     if (_world.Now == e.At + AddressDelay) AssignAddress();
                     StopBetween(e.At, e.End - OpNodeDelay, lostBlocks: 0);
                     break;
+                default:
+                    ApplyDatabaseEvent(e);
+                    break;
             }
         }
+
+        Model.IsAtWork = Has(ServiceEventKind.Reindex);
     }
 
     /// <summary>
@@ -173,9 +206,10 @@ internal sealed class Replica
         if (_isExecuting || !IsOpNodeRunning || BusyUntil > _world.Scheduler.Now) return;
 
         BlockId head = Model.Head;
-        ulong common = head.Number;
-        while (!Chain.IsCanonical(Model.At(common)!.Value)) common--;
+        ulong common = FindCanonicalHeight();
         if (common == Chain.Tip.Number || (common < head.Number && Chain.Safe.Number <= common)) return;
+
+        if (Plan.HasLateOpNode && Chain.Blocks.Spec.TimeOf(common + 1) + LateGossip > _world.Scheduler.Wall) return;
 
         BlockRecord next = Chain.Blocks.Block(common + 1);
         _isExecuting = true;
@@ -184,7 +218,8 @@ internal sealed class Replica
             _isExecuting = false;
             if (IsOpNodeRunning && Model.Head == head && Chain.IsCanonical(next.Id))
             {
-                Model.NewPayload(next.Id, next.ParentHash);
+                if (Model.NewPayload(next.Id, next.ParentHash).Status != NodeStatusCode.Valid) return;
+
                 Model.Choose(next.Id, UpTo(Chain.Safe), UpTo(Chain.Finalized));
             }
 
@@ -194,9 +229,37 @@ internal sealed class Replica
         BlockId UpTo(BlockId tag) => tag.Number <= next.Number ? tag : next.Id;
     }
 
-    private void StopBetween(int stopAt, int startAt, int lostBlocks)
+    private void ApplyDatabaseEvent(ServiceEvent e)
     {
-        if (_world.Now == stopAt) Stop(lostBlocks);
+        bool begins = _world.Now == e.At;
+        bool ends = _world.Now == e.End;
+        switch (e.Kind)
+        {
+            case ServiceEventKind.UncleanCrash:
+                StopBetween(e.At, e.End, 1 + (e.Size % 70), isFrozen: Plan.Client == ClientKind.Geth && e.Size % 3 == 0);
+                break;
+            case ServiceEventKind.Reindex:
+                StopBetween(e.At, e.At + 2, lostBlocks: e.Size % 70);
+                break;
+            case ServiceEventKind.Prune when begins:
+                Model.Keeps = RetainedMin + ((ulong)e.Size % 128);
+                break;
+            case ServiceEventKind.FalseRejection:
+                if (begins) Model.Bad.Add(Chain.Blocks.Hash(Chain.Tip.Number + 1));
+                if (ends) Model.Bad.IntersectWith(Chain.Invalid);
+                StopBetween(e.End, e.End + 2, lostBlocks: 0);
+                break;
+            case ServiceEventKind.MissedHardfork:
+                if (begins) Model.OutdatedFrom ??= Chain.Tip.Number + 1;
+                if (ends) Model.OutdatedFrom = null;
+                StopBetween(e.End, e.End + 2, lostBlocks: 0);
+                break;
+        }
+    }
+
+    private void StopBetween(int stopAt, int startAt, int lostBlocks, bool isFrozen = false)
+    {
+        if (_world.Now == stopAt) Stop(lostBlocks, isFrozen);
         if (_world.Now == startAt) Start();
     }
 

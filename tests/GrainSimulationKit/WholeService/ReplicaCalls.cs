@@ -67,16 +67,20 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         NodeStep.UpdateForkchoice update = (NodeStep.UpdateForkchoice)step;
         (BlockId? safe, BlockId? finalized) = update.Tags;
         if (world.Plan.Sabotage == Sabotage.G1) finalized = safe;
+        if (world.Plan.Sabotage == Sabotage.Driver) safe = update.Head;
         if (world.Plan.Sabotage == Sabotage.G2) (safe, finalized) = (null, null);
         if (world.Plan.Sabotage == Sabotage.G3 && world.Now % 20 < 2) safe = Target.Model.Finalized;
 
+        world.Drivers.OnForkchoiceUpdate(instance, Target, update, safe);
         TimeSpan work = Target.CountReplaced(update.Head) * SimEngineCalls.Replacing;
         Target.BusyUntil = world.Scheduler.Now + work;
         await Client.Pass(work);
         if (!Target.IsUp) return new NodeStepResult.Failed(Reset);
 
         return new NodeStepResult.ForkchoiceUpdated(
-            world.Heads.OnForkchoiceUpdate(Target, finalized, () => Target.Model.Choose(update.Head, safe, finalized)));
+            world.Heads.OnForkchoiceUpdate(instance, Target, finalized, Apply));
+
+        NodeRpcResponse Apply() => Target.Model.Choose(update.Head, safe, finalized);
     }
 
     private async Task<NodeRpcResponse?> BeginWriteAsync()

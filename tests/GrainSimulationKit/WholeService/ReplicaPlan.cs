@@ -1,3 +1,4 @@
+using OpSync.Contracts.Nodes;
 using OpSync.SimulationKit.Nodes;
 
 namespace OpSync.GrainSimulationKit.WholeService;
@@ -12,7 +13,7 @@ internal enum ReplicaOrigin
     Dns,
 }
 
-/// <param name="Driver">The <c>driver</c> setting. Only with <c>opsync</c> does the client have no op-node.</param>
+/// <param name="Driver">The <c>driver</c> setting.</param>
 /// <param name="HasRpc">True if the <c>rpc</c> setting names the port that users call.</param>
 internal sealed record ReplicaPlan(string? Driver, bool HasRpc = true, ClientKind Client = ClientKind.Reth)
 {
@@ -27,7 +28,22 @@ internal sealed record ReplicaPlan(string? Driver, bool HasRpc = true, ClientKin
     /// <summary>True if a proxy in front of the port caches the latest block for a second.</summary>
     public bool IsCached { get; init; }
 
+    public bool HasOpNode { get; init; } = Driver != NodeSetup.SoleDriver;
+
+    /// <summary>True if the op-node gets each block later than OpSync, so that only a probe shows that it runs.</summary>
+    public bool HasLateOpNode { get; init; }
+
+    /// <summary>True if the client can fetch blocks from its own peers.</summary>
+    public bool HasPeers { get; init; }
+
+    public NodeSyncMode SyncMode { get; init; }
+
+    /// <inheritdoc cref="ClientModel.KeepsStates"/>
+    public ulong? KeepsStates { get; init; }
+
     public override string ToString() =>
         $"{Client} on chain {Chain}, from {Origin}, driver {Driver ?? "any"}"
-        + $"{(HasRpc ? ", rpc" : "")}{(HasOnlyRpc ? " only" : "")}{(IsCached ? ", cached" : "")}";
+        + $"{(HasRpc ? ", rpc" : "")}{(HasOnlyRpc ? " only" : "")}{(IsCached ? ", cached" : "")}"
+        + $"{(HasOpNode ? ", op-node" : "")}{(HasLateOpNode ? " late" : "")}{(HasPeers ? ", peers" : "")}"
+        + $", {SyncMode} sync, states: {KeepsStates?.ToString(null, null) ?? "all"}";
 }

@@ -40,4 +40,7 @@ internal enum Sabotage
 
     /// <summary>The route of the node list caches its response forever.</summary>
     G12,
+
+    /// <summary>The Engine API link sends the head as safe.</summary>
+    Driver,
 }

@@ -12,8 +12,35 @@ internal enum ServiceEventKind
     /// <summary>L1 drops the latest batch, and the sequencer replaces its blocks.</summary>
     L1Reorg,
 
+    /// <summary>L1 drops several batches, so that a client may lack the state for the reorg.</summary>
+    DeepReorg,
+
+    /// <summary>The sequencer returns to the branch that it has last replaced.</summary>
+    BranchReturn,
+
+    /// <summary>The sequencer signs an invalid block, and builds on it for a while.</summary>
+    InvalidBlock,
+
+    /// <summary>OpSync misses every seventh gossiped block.</summary>
+    LostGossip,
+
+    /// <summary>An op-node that OpSync drives restarts, and its client loses blocks.</summary>
+    OpNodeRestart,
+
     SourceLost,
     StoreOutage,
+
+    /// <summary>A store outage in which the reads for nodes time out instead of failing.</summary>
+    StoreHung,
+
+    /// <summary>Reads succeed and writes fail.</summary>
+    DiskFull,
+
+    /// <summary>Fork choice cannot be reached, and then starts from its stored state.</summary>
+    HeadGrainDown,
+
+    /// <summary>The nodes' silo reaches neither the store nor fork choice, and suspects that it was replaced.</summary>
+    SiloIsolated,
 
     /// <summary>A third of the writes of grain state fail, some after they were stored.</summary>
     FlakyStore,
@@ -39,6 +66,27 @@ internal enum ServiceEventKind
 
     /// <summary>A client is stopped, and starts from an older snapshot.</summary>
     Restore,
+
+    /// <summary>A client loses up to 70 blocks in a crash. op-geth may still index them, without their state.</summary>
+    UncleanCrash,
+
+    /// <summary>op-reth restarts, and accepts no blocks while it rebuilds its indexes.</summary>
+    Reindex,
+
+    /// <summary>op-reth begins to prune all but its latest blocks.</summary>
+    Prune,
+
+    /// <summary>A client rejects a valid block until it is restarted.</summary>
+    FalseRejection,
+
+    /// <summary>A client lacks a hardfork until it is upgraded.</summary>
+    MissedHardfork,
+
+    /// <summary>A client has an old or empty database when the run starts.</summary>
+    OldDatabase,
+
+    /// <summary>A client has finalized a non-canonical branch when the run starts.</summary>
+    DeadDatabase,
 
     DeadOpNode,
 
@@ -104,7 +152,9 @@ internal sealed record ServiceEvent(int At, ServiceEventKind Kind, int Seconds, 
     public bool TargetsReplica => Kind is >= ServiceEventKind.LostActivation and not (ServiceEventKind.DnsOutage
         or ServiceEventKind.RollingRestart or ServiceEventKind.GracefulRestart or ServiceEventKind.ObserveService);
 
-    public bool TargetsInstance => Kind is ServiceEventKind.StoreOutage or ServiceEventKind.FlakyStore or ServiceEventKind.Kill
+    public bool IsReorg => Kind is >= ServiceEventKind.Reorg and <= ServiceEventKind.BranchReturn;
+
+    public bool TargetsInstance => Kind is (>= ServiceEventKind.StoreOutage and <= ServiceEventKind.Kill)
         or ServiceEventKind.EngineLost or ServiceEventKind.GracefulRestart or ServiceEventKind.ObserveService;
 
     /// <summary>True if the event changes the configuration file or a node's definition.</summary>

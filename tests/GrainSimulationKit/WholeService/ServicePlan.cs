@@ -1,3 +1,5 @@
+using OpSync.SimulationKit.Nodes;
+
 namespace OpSync.GrainSimulationKit.WholeService;
 
 internal enum Deployment
@@ -7,17 +9,27 @@ internal enum Deployment
 
     /// <summary>One grain directory whose activations can be lost or duplicated. Membership is not simulated.</summary>
     Cluster,
+
+    /// <summary>Two instances that do not know of each other. The guarantees except G1 do not cover them.</summary>
+    Unpaired,
 }
 
 /// <summary>The setup and the events of one run of the whole service.</summary>
 internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events)
 {
-    /// <summary>All events of a seed have ended after this many seconds.</summary>
-    public const int QuietAt = 600;
-
     public int Seed { get; init; }
 
-    public int Seconds { get; init; } = QuietAt + 1_200;
+    public Preset Preset { get; init; }
+
+    /// <summary>All drawn events have ended after this many seconds.</summary>
+    public int QuietAt { get; init; } = 600;
+
+    public int Seconds { get; init; } = 1_800;
+
+    public ChainTiming Timing { get; init; } = ChainTiming.Mainnet;
+
+    /// <summary>The op-nodes of the first chain to which OpSync sends blocks. They take no user traffic.</summary>
+    public OpNodeKind[] OpNodes { get; init; } = [];
 
     public Deployment Deployment { get; init; }
 
@@ -39,7 +51,7 @@ internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events
 
     public int ChainCount => Replicas.Max(static r => r.Chain) + 1;
 
-    public int InstanceCount => Deployment == Deployment.Pair ? 2 : 1;
+    public int InstanceCount => Deployment is Deployment.Pair or Deployment.Unpaired ? 2 : 1;
 
     /// <summary>True if an event targets a replica. An edit of one discovered replica applies to all of them.</summary>
     public bool Affects(ServiceEvent e, int replica)
@@ -54,6 +66,7 @@ internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events
     public override string ToString() => string.Join('\n', (IEnumerable<string>)[
         $"  {Deployment}; gossip: {HasGossip}, sidecars: {HasSidecars}, source listed: {ListsSource}, "
             + $"pod names: {HasPodNames}, two networks: {HasTwoNetworks}",
+        $"  {Timing.BlockMilliseconds} ms blocks; op-nodes: [{string.Join(", ", OpNodes)}]",
         .. Replicas.Select(static (replica, index) => $"  replica {index}: {replica}"),
         .. Events.Select(static e => $"  {e}"),
     ]);

@@ -157,7 +157,7 @@ internal sealed class ServiceProcess
         services.AddSingleton<INodePlacement>(new SimPlacement(_world, _instance));
         services.AddSingleton(_silo.Get<IHeadSourcePoller>());
         services.AddSingleton(StubProxy.Of<IClusterStatus>((_, _) => new ClusterSnapshot(
-            IsDatabaseDown: _world.Plan.Deployment == Deployment.Cluster && _instance.Has(ServiceEventKind.StoreOutage))));
+            IsDatabaseDown: _world.Plan.Deployment == Deployment.Cluster && _instance.IsStoreDown)));
         services.AddSingleton(StubProxy.Of<ITrieStores>(
             static (method, _) => method.ReturnType == typeof(bool) ? false : (object)default(ValueTask<ITrieStore?>)));
         return services.BuildServiceProvider();

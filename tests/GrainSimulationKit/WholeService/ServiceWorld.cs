@@ -23,25 +23,31 @@ internal sealed class ServiceWorld
     public ServiceWorld(ServicePlan plan)
     {
         Plan = plan;
-        QuietSince = plan.Events.Select(static e => e.End).Append(ServicePlan.QuietAt).Max();
+        QuietSince = plan.Events.Select(static e => e.End).Append(plan.QuietAt).Max();
+        Random = new Random(plan.Seed);
         Timeline = new Timeline(this);
         Violations = new ViolationLog(this);
-        Chains = [.. Enumerable.Range(0, plan.ChainCount).Select(static i => new TrueChain(10 + (ulong)i, TimeAt(0)))];
+        Chains = [.. Enumerable.Range(0, plan.ChainCount).Select(i => new TrueChain(10 + (ulong)i, TimeAt(0), plan.Timing))];
         Replicas = [.. plan.Replicas.Select((replica, index) => new Replica(this, replica, index))];
         SourceClient = new Replica(this, new ReplicaPlan(NodeSetup.Observe) { HasOnlyRpc = true }, index: null);
         _clients = plan.ListsSource ? [.. Replicas, SourceClient] : Replicas;
+        OpNodes = [.. plan.OpNodes.Select((kind, index) => new DrivenOpNode(this, kind, index))];
         Sidecars = Replicas.Where(_ => plan.HasSidecars).ToDictionary(static r => r, r => new Sidecar(this, r));
         Operator = new FleetOperator(this);
         Heads = new HeadOracle(this);
+        Drivers = new DriverOracle(this);
         Traffic = new TrafficOracle(this);
         Control = new ControlOracle(this);
         _alerts = new AlertOracle(this);
-        foreach (TrueChain chain in Chains) chain.Produced += block => Gossip(chain, block);
+        foreach (TrueChain chain in Chains) chain.Signed += block => Gossip(chain, block);
     }
 
     public ServicePlan Plan { get; }
 
     public EventScheduler Scheduler { get; } = new(TimeSpan.Zero);
+
+    /// <summary>Decides the races of the other programs.</summary>
+    public Random Random { get; }
 
     public TrueChain[] Chains { get; }
 
@@ -50,6 +56,8 @@ internal sealed class ServiceWorld
     /// <summary>The client of the first chain's source.</summary>
     public Replica SourceClient { get; }
 
+    public DrivenOpNode[] OpNodes { get; }
+
     public Dictionary<Replica, Sidecar> Sidecars { get; }
 
     public List<Instance> Instances { get; } = [];
@@ -57,6 +65,8 @@ internal sealed class ServiceWorld
     public FleetOperator Operator { get; }
 
     public HeadOracle Heads { get; }
+
+    public DriverOracle Drivers { get; }
 
     public TrafficOracle Traffic { get; }
 
@@ -94,6 +104,9 @@ internal sealed class ServiceWorld
 
     public bool Has(ServiceEventKind kind, TrueChain? chain = null) => Find(kind, chain) is not null;
 
+    /// <summary>True while the sequencer produces no valid blocks.</summary>
+    public bool IsHalted(TrueChain chain) => Has(ServiceEventKind.Halt, chain) || Has(ServiceEventKind.InvalidBlock, chain);
+
     /// <summary>Returns the active event of a kind, or null.</summary>
     public ServiceEvent? Find(ServiceEventKind kind, TrueChain? chain = null)
     {
@@ -127,9 +140,9 @@ internal sealed class ServiceWorld
         RunUntil(second);
         Now = second;
         ApplyEvents();
-        foreach (TrueChain chain in Chains)
-            chain.AdvanceTo((ulong)Scheduler.Wall.ToUnixTimeSeconds(), blocksMax: Has(ServiceEventKind.Halt, chain) ? 0 : 10);
-        foreach (Replica client in _clients) client.RunOpNode();
+        foreach (TrueChain chain in Chains) chain.AdvanceL1(Scheduler.Wall);
+        for (TimeSpan delay = default; delay.TotalSeconds < 1; delay += Plan.Timing.BlockTime)
+            Scheduler.AfterAnyway(delay, ProduceBlocks);
 
         RunUntil(second + 0.4);
         foreach (Replica client in _clients) client.CachedHead = client.Model.Head;
@@ -142,6 +155,9 @@ internal sealed class ServiceWorld
         foreach (Sidecar sidecar in Sidecars.Values) sidecar.Poll();
         Timeline.OnSecond();
         Heads.OnSecond();
+        Drivers.OnSecond();
+        if (Plan.Deployment == Deployment.Unpaired) return;
+
         Traffic.OnSecond();
         Control.OnSecond();
         _alerts.OnSecond();
@@ -149,9 +165,28 @@ internal sealed class ServiceWorld
 
     private void RunUntil(double second) => Instances[0].Host.RunOn(TimeSpan.FromSeconds(second) - Scheduler.Now);
 
+    private void ProduceBlocks()
+    {
+        foreach (TrueChain chain in Chains)
+        {
+            if (Has(ServiceEventKind.InvalidBlock, chain)) chain.SignInvalidBlock(Scheduler.Wall);
+            else if (!Has(ServiceEventKind.Halt, chain)) chain.ProduceUntil(Scheduler.Wall);
+        }
+
+        foreach (Replica client in _clients)
+        {
+            client.Model.Bad.UnionWith(client.Chain.Invalid);
+            client.RunOpNode();
+            if (client.Plan.HasLateOpNode) Scheduler.AfterAnyway(Replica.LateGossip, client.RunOpNode);
+        }
+    }
+
     private void Gossip(TrueChain chain, L2BlockRef block)
     {
         if (!Plan.HasGossip || block.Timestamp + GossipAgeMax < (ulong)Scheduler.Wall.ToUnixTimeSeconds()) return;
+
+        foreach (DrivenOpNode node in OpNodes.Where(node => node.Chain == chain)) node.OnGossip(block);
+        if (Has(ServiceEventKind.LostGossip, chain) && block.Id.Number % 7 == 0) return;
 
         foreach (Instance instance in Instances)
             Scheduler.AfterAnyway(GossipDelay * (1 + (instance.Index / 10.0)), () => instance.Process?.OnGossip(chain, block));
@@ -169,14 +204,18 @@ internal sealed class ServiceWorld
         }
 
         foreach (Replica replica in Replicas) replica.OnSecond();
+        foreach (DrivenOpNode node in OpNodes) node.OnSecond();
         foreach (Instance instance in Instances) instance.OnSecond();
     }
 
     private void Begin(ServiceEvent e)
     {
         Timeline.Add($"{e.Kind} begins");
+        if (e.IsReorg || e.Kind == ServiceEventKind.InvalidBlock) Heads.OnReorg(Chains[e.Chain]);
         if (e.Kind == ServiceEventKind.Reorg) Chains[e.Chain].Reorg(depth: 1 + ((ulong)e.Size % 8));
         if (e.Kind == ServiceEventKind.L1Reorg) Chains[e.Chain].ReorgL1();
+        if (e.Kind == ServiceEventKind.DeepReorg) Chains[e.Chain].DropBatches(1 + (e.Size % 6));
+        if (e.Kind == ServiceEventKind.BranchReturn) Chains[e.Chain].ReturnToReplacedBranch();
         if (e is { Kind: ServiceEventKind.SourceLost, Chain: 0 }) SourceClient.Stop(lostBlocks: 0);
     }
 }

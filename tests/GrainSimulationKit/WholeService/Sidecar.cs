@@ -49,7 +49,7 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
 
     private TimedHead? ReadChainHead()
     {
-        BlockId? latest = world.Instances.Where(static i => !i.Has(ServiceEventKind.StoreOutage))
+        BlockId? latest = world.Instances.Where(static i => !i.IsStoreDown)
             .Select(i => i.Gateway?.FindHeads(replica.Chain)?.Stored).FirstOrDefault(static head => head is not null);
         return latest is { } block ? ToHead(block) : null;
     }

@@ -1,4 +1,6 @@
 using OpSync.Codec.Primitives;
+using OpSync.GrainSimulationKit.WholeService.Oracles;
+using OpSync.Silo.Nodes;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
@@ -8,6 +10,8 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>Connects the production <see cref="NodeStepExecutor"/> to the simulated stores and clients.</summary>
 internal sealed class SimNodeLinks(ServiceWorld world, Instance instance) : INodeLinks
 {
+    private static readonly TimeSpan HungReadTime = TimeSpan.FromSeconds(30);
+
     private readonly Dictionary<ulong, TipBuffer> _tips =
         world.Chains.ToDictionary(static c => c.Id, static _ => new TipBuffer());
 
@@ -25,27 +29,52 @@ internal sealed class SimNodeLinks(ServiceWorld world, Instance instance) : INod
         ulong chainId, NodeSyncTarget tip, ulong height, CancellationToken cancellationToken) =>
         ExecutorOf(chainId).FindTipAsync(tip, height);
 
-    public Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken) =>
-        ExecutorOf(node.ChainId).DoAsync(step, new ReplicaCalls(world, instance, node, cancellationToken));
+    public Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken)
+    {
+        INodeCalls calls = Array.Find(world.OpNodes, n => n.Name == node.Url.Host)?.Connect(instance, cancellationToken)
+            ?? new ReplicaCalls(world, instance, node, cancellationToken);
+        return ExecutorOf(node.ChainId, step.Store).DoAsync(step, calls);
+    }
 
-    private NodeStepExecutor ExecutorOf(ulong chainId) => new(new NodeStore(instance.Host.StoreOf(chainId)));
+    private NodeStepExecutor ExecutorOf(ulong chainId, StoreAccess access = StoreAccess.Normal) =>
+        new(new NodeStore(instance.Host.StoreOf(chainId), () => BeginReadAsync(access)));
 
-    private sealed class NodeStore(SimStore store) : INodeStore
+    private async ValueTask BeginReadAsync(StoreAccess access)
+    {
+        if (access == StoreAccess.None) world.Violations.Fail(DriverOracle.Name, "a step of the tip path read the store", "");
+        if (!instance.IsStoreHung) return;
+
+        await Task.Delay(access == StoreAccess.Brief ? StoreReadGuard.BriefTimeout : HungReadTime, instance.Host.Time);
+        throw new IOException("The read timed out.");
+    }
+
+    private sealed class NodeStore(SimStore store, Func<ValueTask> beginRead) : INodeStore
     {
         public BlockId Genesis => new(0, store.GenesisHash);
 
-        public ValueTask<CanonicalEntry?> FindAsync(ulong number) => store.GetCanonicalAsync(number, default);
+        public async ValueTask<CanonicalEntry?> FindAsync(ulong number)
+        {
+            await beginRead();
+            return await store.GetCanonicalAsync(number, default);
+        }
 
-        public ValueTask<StoredBlock?> GetAsync(BlockId block) => store.GetAsync(block.Hash, default);
+        public async ValueTask<StoredBlock?> GetAsync(BlockId block)
+        {
+            await beginRead();
+            return await store.GetAsync(block.Hash, default);
+        }
 
-        public async ValueTask<ulong> FindRunEndAsync(ulong number) =>
-            await store.GetRunsAsync(new BlockRange(number, long.MaxValue), TrustRank.Signed, default) is [var run, ..]
-            && run.Range.First == number
-                ? run.Range.Last
-                : number;
+        public async ValueTask<ulong> FindRunEndAsync(ulong number)
+        {
+            await beginRead();
+            IReadOnlyList<BlockRun> runs =
+                await store.GetRunsAsync(new BlockRange(number, long.MaxValue), TrustRank.Signed, default);
+            return runs is [var run, ..] && run.Range.First == number ? run.Range.Last : number;
+        }
 
         public async ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(BlockRange range)
         {
+            await beginRead();
             List<BlockLink> links = [];
             for (ulong number = range.First; number <= range.Last; number++)
             {

@@ -12,9 +12,9 @@ internal sealed class SimPlacement(ServiceWorld world, Instance instance) : INod
 
     public string? SiloName => null;
 
-    public bool IsIsolated => false;
+    public bool IsIsolated => instance.Has(ServiceEventKind.SiloIsolated);
 
-    public bool MayHaveDuplicates => !instance.Has(ServiceEventKind.StoreOutage) && world.Plan.Events.Any(e =>
+    public bool MayHaveDuplicates => !instance.IsStoreDown && world.Plan.Events.Any(e =>
         e.Kind is ServiceEventKind.LostActivation or ServiceEventKind.DuplicateActivation
         && e.At <= world.Now && world.Now < e.At + RecentSeconds);
 

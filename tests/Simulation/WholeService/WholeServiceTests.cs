@@ -51,6 +51,15 @@ public sealed class WholeServiceTests
         ["replaced pod behind DNS caches"] = Short([Pod, Pod], new ServiceEvent(60, ReplacePod, 50, 0, Size: 0)),
         ["restart without the op-node"] = Short(
             [Observed, Observed], new ServiceEvent(60, Crash, 10, 0), new ServiceEvent(60, DeadOpNode, 230, 0)),
+        ["failover while both instances drive"] = Pair(
+            [Added with { Driver = null, HasOpNode = true }, Driven], new ServiceEvent(72, DeadOpNode, 200, 0),
+            new ServiceEvent(78, RotateSecret, 32, 0)),
+        ["reorg beside a failing port without an Engine API"] = Short(
+            [Observed, Observed with { HasOnlyRpc = true }], new ServiceEvent(127, PortFailing, 150, Replica: 1),
+            new ServiceEvent(134, ServiceEventKind.Reorg, 0, Size: 3)) with
+        {
+            HasSidecars = true,
+        },
         ["pause of a duplicate activation"] = Short(
             [Driven, Driven], new ServiceEvent(60, DuplicateActivation, 0, 0), new ServiceEvent(62, Pause, 60, 0)) with
         {
@@ -74,6 +83,7 @@ public sealed class WholeServiceTests
         [Sabotage.G10] = Pair([Driven, Driven], new ServiceEvent(60, GracefulRestart, 120) { Instance = 0 }),
         [Sabotage.G11] = Regressions["failing port"] with { Seconds = 1_520 },
         [Sabotage.G12] = Regressions["failing port"],
+        [Sabotage.Driver] = Short([Driven, Driven]),
     };
 
     public static TheoryData<string> SabotageNames => [.. Enum.GetNames<Sabotage>().Except([nameof(Sabotage.None)])];
@@ -81,11 +91,11 @@ public sealed class WholeServiceTests
     public static TheoryData<string> RegressionNames => [.. Regressions.Keys];
 
     [Fact]
-    public void Guarantees_hold_for_a_few_seeds() => AssertNone(SeedRun.Faults(first: 0, count: 2, RunSeed));
+    public void Service_preset_keeps_the_guarantees_for_a_few_seeds() => AssertNone(SeedRun.Faults(first: 0, count: 2, RunSeed));
 
     [Long]
     [Fact]
-    public void Guarantees_hold_whatever_the_seed() => AssertNone(SeedRun.Play(usual: 40, RunSeed));
+    public void Service_preset_keeps_the_guarantees_whatever_the_seed() => AssertNone(SeedRun.Play(usual: 40, RunSeed));
 
     [Theory]
     [MemberData(nameof(RegressionNames))]
@@ -119,6 +129,17 @@ public sealed class WholeServiceTests
         Assert.Equal(first.Scheduler.Steps, second.Scheduler.Steps);
         Assert.Equal(2, first.Operator.ScriptsRun);
         Assert.InRange(first.Heads.HighestFinalized, 1UL, first.Chains[0].Finalized.Number);
+    }
+
+    /// <summary>The oracles exempt a halt after a reorg, because OpSync may have missed the new branch's signatures.</summary>
+    [Fact]
+    public void Clients_follow_a_signed_reorg_after_which_the_sequencer_halts()
+    {
+        ServiceWorld world = new(new ServicePlan(
+            [Driven, new(Driver: null)], [new(130, Halt, 300), new(130, ServiceEventKind.Reorg, 0, Size: 3)]) { Seconds = 170 });
+
+        Assert.Empty(world.Run());
+        Assert.All(world.Replicas, static replica => Assert.Equal(replica.Chain.Tip, replica.Model.Head));
     }
 
     [Fact]

@@ -2,7 +2,6 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Nodes;
-using OpSync.Sync.Nodes.Engine;
 using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Following;
@@ -11,7 +10,7 @@ namespace OpSync.SimulationKit.Following;
 /// An execution client driven by a service. It receives the heads published by the reconcile pass, and its executed and rejected
 /// blocks become fork choice inputs. It crashes occasionally and may not support the simulation's hardfork.
 /// </summary>
-public sealed class FollowClient : IFedChain, IFeedWorld
+public sealed class FollowClient : INodeStore
 {
     private readonly GossipWorld _world;
     private readonly FollowNode _node;
@@ -32,40 +31,43 @@ public sealed class FollowClient : IFedChain, IFeedWorld
         Model.Choose(world.Tree.Ancestor(world.Tip, has).Id, null, null);
         if (world.Random.Next(2) == 0) Model.OutdatedFrom = world.Plan.UpgradeAt;
 
-        ClientPlan plan = new(kind, 0, IsDeadFinal: false, Short(), HasPeers: false, NodeSyncMode.ConsensusLayer);
-        Feed = new ClientFeed(this, Model, plan, this, name)
-        {
-            Options = new EngineDriverOptions { BlockTime = world.Plan.BlockTime },
-            Said = node.Take,
-            Ordered = Fetch,
-        };
+        Feed = new ClientFeed(world, node, this);
     }
 
     public ClientModel Model { get; }
 
     public ClientFeed Feed { get; }
 
-    public EventScheduler Scheduler => _world.Scheduler;
-
-    public Trace Trace => _world.Trace;
-
     public BlockId Genesis => _world.Chain.Genesis;
 
+    /// <summary>The highest stored block up to which the chain is contiguous.</summary>
     public BlockId? Stored => _node.IsUnsure ? null : _node.Heads.ContiguousHead;
 
-    public BlockId? Safe => _node.Heads.Safe?.Id;
-
-    public BlockId? Finalized => _node.Heads.Finalized?.Id;
+    private EventScheduler Scheduler => _world.Scheduler;
 
     public override string ToString() => _name;
 
-    public CanonicalEntry? At(ulong number) => _node.Store.Find(number);
+    ValueTask<CanonicalEntry?> INodeStore.FindAsync(ulong number) => new(At(number));
 
-    public Hash32? ParentOf(Hash32 hash) => _node.Store.Has(hash) ? _world.Tree.Find(hash)?.ParentHash : null;
+    ValueTask<ulong> INodeStore.FindRunEndAsync(ulong number)
+    {
+        while (At(number + 1) is { Rank: >= TrustRank.Signed } next && ParentOf(next.Hash) == At(number)?.Hash) number++;
+        return new ValueTask<ulong>(number);
+    }
 
-    public TimeSpan Short() => _world.Short();
+    ValueTask<StoredBlock?> INodeStore.GetAsync(BlockId block) =>
+        new(ParentOf(block.Hash) is { } parent ? new StoredBlock(block.Number, block.Hash, parent, 0, default) : null);
 
-    public void OnChoose(NodeStep.UpdateForkchoice heads, BlockId? said)
+    ValueTask<IReadOnlyList<BlockLink>> INodeStore.ReadLinksAsync(BlockRange range)
+    {
+        List<BlockLink> blocks = [];
+        for (ulong n = range.First; n <= range.Last && At(n) is { Rank: >= TrustRank.Signed } row; n++)
+            blocks.Add(new BlockLink(new BlockId(n, row.Hash), ParentOf(row.Hash)!.Value));
+        return new ValueTask<IReadOnlyList<BlockLink>>(blocks);
+    }
+
+    /// <summary>Checks an update before the client applies it.</summary>
+    public void OnForkchoiceUpdate(NodeStep.UpdateForkchoice heads)
     {
         if (heads.Finalized is { } final) _node.Checks.OnFinal(final);
         L2BlockRef head = _world.Tree.Find(heads.Head.Hash) ?? new L2BlockRef(Genesis, default, 0, null, 0);
@@ -84,7 +86,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
     /// <summary>Kills the client, which loses its latest blocks and restarts after the given time.</summary>
     public void Kill(TimeSpan time)
     {
-        Trace.Add(Scheduler.Now, "killed", _name, 0, time);
+        _world.Trace.Add(Scheduler.Now, "killed", _name, 0, time);
         Feed.Calls.Die();
         Model.Restart(_world.Random.Next(4));
         Scheduler.AfterAnyway(time, () => Feed.Calls.IsUp = true);
@@ -98,11 +100,15 @@ public sealed class FollowClient : IFedChain, IFeedWorld
     }
 
     /// <summary>Simulates a range that backfills the blocks that the client needs below the stored ones.</summary>
-    private void Fetch(NodeStep.Fetch wanted)
+    public void Backfill(NodeStep.Fetch wanted)
     {
         if (Stored is not { } top || _world.Fetch(_node, top.Hash) is not { } anchor) return;
         foreach (L2BlockRef block in Down(anchor, wanted.First)) _node.Store.Append(block.Id, block.ParentHash, TrustRank.Signed);
     }
+
+    private CanonicalEntry? At(ulong number) => _node.Store.Find(number);
+
+    private Hash32? ParentOf(Hash32 hash) => _node.Store.Has(hash) ? _world.Tree.Find(hash)?.ParentHash : null;
 
     private IEnumerable<L2BlockRef> Down(L2BlockRef top, ulong first)
     {

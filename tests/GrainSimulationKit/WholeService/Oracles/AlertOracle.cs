@@ -1,5 +1,4 @@
 using OpSync.Contracts.Monitoring;
-using OpSync.Contracts.Nodes;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;
@@ -23,6 +22,8 @@ internal sealed class AlertOracle(ServiceWorld world)
         [SlowClient] = (2 * Deadline, ["nodeTooSlow", "nodeBehind"]),
         [Crash] = (Deadline, ["nodeUnreachable"]),
         [Restore] = (Deadline, ["nodeUnreachable"]),
+        [FalseRejection] = (Deadline, ["nodeStopped"]),
+        [MissedHardfork] = (Deadline, ["nodeStopped"]),
         [DeadOpNode] = (Deadline, ["nodeFailover", "nodeStalled"]),
         [EngineLost] = (Deadline, ["nodeUnreachable"]),
         [PortClosed] = (Deadline, ["nodeRpcClosed", "nodeUnreachable"]),
@@ -57,6 +58,7 @@ internal sealed class AlertOracle(ServiceWorld world)
 
         // Beside other events, OpSync may report only the one that it takes for the cause.
         (int seconds, string[] codes) = Expected[fault.Kind];
+        if (fault.Kind == SourceLost && !world.Plan.HasGossip) codes = ["chainSilent"];   // no new blocks arrive either
         bool isAlone = FindRecentEvents(since: fault.At).All(e => e == fault);
         ulong? chain = fault.TargetsChain || fault.TargetsReplica ? world.Chains[fault.Chain].Id : null;
         bool isReported = observers.SelectMany(static i => i.Warnings).Any(w => isAlone
@@ -81,7 +83,8 @@ internal sealed class AlertOracle(ServiceWorld world)
         {
             PortClosed or PortFailing or PortHanging => instance.Views[replica].HasPortResponded,
             EngineLost => !replica.Plan.HasOnlyRpc,
-            DeadOpNode => replica.Plan.Driver != NodeSetup.SoleDriver,
+            DeadOpNode => replica.Plan.HasOpNode,
+            FalseRejection => replica.RejectsCanonicalBlock,
             _ => true,
         };
     }

@@ -1,5 +1,4 @@
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Nodes;
 using OpSync.Sync.Nodes;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
@@ -13,6 +12,9 @@ internal sealed class HeadOracle(ServiceWorld world)
 
     private const int TagSeconds = 30;
 
+    /// <summary>The documented limit for a client that has pruned its safe block, and so cannot report it.</summary>
+    private const int PrunedTagSeconds = 90;
+
     /// <summary>Seconds within which OpSync has seen a reorg, while it runs and has its store and its source.</summary>
     private const int ReorgSeconds = 60;
 
@@ -20,13 +22,16 @@ internal sealed class HeadOracle(ServiceWorld world)
     private readonly Dictionary<Replica, Queue<(ulong Safe, ulong Finalized)>> _dueTags =
         world.Replicas.ToDictionary(static r => r, static _ => new Queue<(ulong, ulong)>());
 
+    /// <summary>Counts the seconds in which an instance had its store and its source, and the sequencer was running.</summary>
+    private readonly Dictionary<(Instance, TrueChain), int> _secondsSinceReorg = [];
+
     private readonly Dictionary<TrueChain, ulong> _finalizedWhenQuiet = [];
 
     /// <summary>Height of the highest block that OpSync sent as finalized.</summary>
     public ulong HighestFinalized { get; private set; }
 
     /// <summary>Checks a forkchoice update from OpSync, and its effect.</summary>
-    public NodeRpcResponse OnForkchoiceUpdate(Replica client, BlockId? finalized, Func<NodeRpcResponse> apply)
+    public NodeRpcResponse OnForkchoiceUpdate(Instance sender, Replica client, BlockId? finalized, Func<NodeRpcResponse> apply)
     {
         // The world never reorgs a block that L1 has finalized, and may reorg any other.
         TrueChain chain = client.Chain;
@@ -37,20 +42,39 @@ internal sealed class HeadOracle(ServiceWorld world)
         BlockId? safeBefore = client.Model.Safe;
         BlockId? finalizedBefore = client.Model.Finalized;
         NodeRpcResponse response = apply();
+        if (world.Plan.Deployment == Deployment.Unpaired) return response;
+
         if (IsLowered(chain, finalizedBefore, client.Model.Finalized))
             world.Violations.Fail("G3", "a finalized head was lowered", $"{client.Name} had {finalizedBefore}, got {finalized}");
-        if (IsLowered(chain, safeBefore, client.Model.Safe) && !HasJustReorged(client))
+        if (IsLowered(chain, safeBefore, client.Model.Safe) && !MayMissReorg(sender, chain))
             world.Violations.Fail("G3", "a safe head was lowered", $"{client.Name} had {safeBefore}, got {client.Model.Safe}");
         return response;
     }
 
+    /// <summary>True from a reorg until an instance has had time to learn of it.</summary>
+    public bool MayMissReorg(Instance instance, TrueChain chain) =>
+        _secondsSinceReorg.TryGetValue((instance, chain), out int seconds) && seconds <= ReorgSeconds;
+
+    /// <summary>Called when a chain reorgs, or begins a branch that it will leave.</summary>
+    public void OnReorg(TrueChain chain)
+    {
+        foreach (Instance instance in world.Instances) _secondsSinceReorg[(instance, chain)] = 0;
+    }
+
     public void OnSecond()
     {
+        foreach (((Instance instance, TrueChain chain), int seconds) in _secondsSinceReorg)
+        {
+            bool canLearn = instance.IsListening && HasSourceAndStore(instance, chain) && !world.IsHalted(chain);
+            if (canLearn) _secondsSinceReorg[(instance, chain)] = seconds + 1;
+        }
+
         foreach (Replica replica in world.Replicas)
         {
             Instance[] drivers = [.. world.Instances.Where(i => CanDrive(i, replica))];
             bool isBehind = !replica.IsNearTip || !replica.IsOnCanonicalChain;
-            if (isBehind && !replica.Has(SlowClient) && drivers.Any(i => HasBlocks(i, replica)))
+            bool canFollow = !replica.Has(SlowClient) && !replica.MayNeedRepair;
+            if (isBehind && canFollow && drivers.Any(i => HasBlocks(i, replica) && !AwaitsHigherBranch(i, replica.Chain)))
                 world.Violations.FailAfter(CatchUpSeconds, "G2", "a driven client does not reach the tip", null, replica);
 
             CheckTags(replica, drivers);
@@ -61,33 +85,31 @@ internal sealed class HeadOracle(ServiceWorld world)
     private static bool IsLowered(TrueChain chain, BlockId? before, BlockId? after) =>
         before is { } block && chain.IsCanonical(block) && after?.Number < block.Number;
 
-    private bool HasJustReorged(Replica client) => world.Plan.Events.Any(e =>
-        e.Kind is ServiceEventKind.Reorg or L1Reorg && e.Chain == client.Plan.Chain && e.At <= world.Now
-        && world.Now - e.At <= ReorgSeconds);
+    /// <summary>The documented limit for a reorg after which the sequencer halts.</summary>
+    private bool AwaitsHigherBranch(Instance instance, TrueChain chain) => world.IsHalted(chain) && MayMissReorg(instance, chain);
 
     private bool CanDrive(Instance instance, Replica replica) =>
-        instance.IsListening && replica.IsUp && !replica.Has(EngineLost, instance)
+        instance.IsListening && replica.IsUp && !replica.RefusesBlocks && !replica.Has(EngineLost, instance)
         && world.Control.FindDefinition(instance, replica) is { IsDriven: true } definition
         && definition.Secret == replica.Secret && world.Operator[replica].Pause.At(instance) == false;
 
-    private bool HasSourceAndStore(Instance instance, Replica replica) =>
-        instance.HasWorkingStore && !world.Has(SourceLost, replica.Chain);
+    private bool HasSourceAndStore(Instance instance, TrueChain chain) =>
+        instance.HasWorkingStore && !world.Has(SourceLost, chain);
 
     /// <summary>Without its source or its store, an instance has only gossip, which fills no gap.</summary>
     private bool HasBlocks(Instance instance, Replica replica) =>
-        HasSourceAndStore(instance, replica)
+        HasSourceAndStore(instance, replica.Chain)
         || (world.Plan.HasGossip && !world.Plan.Events.Any(e => e.At <= world.Now && MayCauseGap(e)));
 
-    private static bool MayCauseGap(ServiceEvent e) => e.Kind is not (SourceLost or StoreOutage or FlakyStore
-        or PortClosed or PortFailing or PortHanging or WrongToken or Drain or Partition or DnsOutage);
+    private static bool MayCauseGap(ServiceEvent e) => e.Kind is not (SourceLost or StoreOutage or StoreHung or DiskFull
+        or HeadGrainDown or FlakyStore or PortClosed or PortFailing or PortHanging or WrongToken or Drain or Partition or DnsOutage);
 
     /// <summary>A running op-node sets its client's tags itself.</summary>
     private void CheckTags(Replica replica, Instance[] drivers)
     {
         Queue<(ulong Safe, ulong Finalized)> due = _dueTags[replica];
-        bool isOnlyDriver = replica.Plan.Driver == NodeSetup.SoleDriver
-            || (replica.Has(DeadOpNode) && !world.Has(Halt, replica.Chain));
-        bool hasInputs = drivers.Length > 0 && drivers.All(i => HasSourceAndStore(i, replica));
+        bool isOnlyDriver = !replica.Plan.HasOpNode || (replica.Has(DeadOpNode) && !world.IsHalted(replica.Chain));
+        bool hasInputs = drivers.Length > 0 && drivers.All(i => HasSourceAndStore(i, replica.Chain));
         if (!isOnlyDriver || !hasInputs || !replica.IsOnCanonicalChain)
         {
             due.Clear();
@@ -98,7 +120,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         due.Enqueue((
             Math.Min(head, drivers.Min(i => i.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number ?? 0)),
             Math.Min(head, drivers.Min(i => i.Process!.FindHeads(replica.Chain)?.Finalized?.Id.Number ?? 0))));
-        if (due.Count <= TagSeconds + ViolationLog.PollDelay) return;
+        if (due.Count <= (replica.Model.Keeps is null ? TagSeconds : PrunedTagSeconds) + ViolationLog.PollDelay) return;
 
         ulong safe = replica.Model.Safe?.Number ?? 0;
         ulong finalized = replica.Model.Finalized?.Number ?? 0;
@@ -114,7 +136,7 @@ internal sealed class HeadOracle(ServiceWorld world)
     /// <summary>OpSync's own heads must advance too, or following them would prove nothing.</summary>
     private void CheckFinality(Replica replica)
     {
-        if (world.Now == ServicePlan.QuietAt) _finalizedWhenQuiet[replica.Chain] = replica.Chain.Finalized.Number;
+        if (world.Now == world.Plan.QuietAt) _finalizedWhenQuiet[replica.Chain] = replica.Chain.Finalized.Number;
         if (world.Now - world.QuietSince == 1_100 && !(replica.Model.Finalized?.Number > _finalizedWhenQuiet[replica.Chain]))
             world.Violations.Fail("G2", "finality does not resume", $"{replica.Name} has {replica.Model.Finalized}");
     }

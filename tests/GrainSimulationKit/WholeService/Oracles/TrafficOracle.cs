@@ -131,9 +131,13 @@ internal sealed class TrafficOracle(ServiceWorld world)
             world.Violations.FailAfter(30, "G4", "a current replica fails", balancer.Name, replica);
 
         bool isAmongBest = _bestHeadTimes[replica.Chain].Max() - replica.Chain.TimeOf(replica.Model.Head) <= AllowedLag;
-        if (isAmongBest && !balancer.Pool.Any(balancer.Passes))
+        if (isAmongBest && !balancer.Pool.Any(r => balancer.Passes(r) || IsPreferredButRejected(balancer, r)))
             world.Violations.FailAfter(15, "G5", "a replica can serve, but none passes", balancer.Name, replica);
     }
+
+    /// <summary>The documented limit of fail-open: a gateway does not know that the best replica's sidecar ignores it.</summary>
+    private static bool IsPreferredButRejected(Balancer balancer, Replica replica) =>
+        balancer.IsSidecars && replica.Has(WrongToken) && replica.Responds;
 
     private void CheckAgreement(Instance instance, Replica replica)
     {

@@ -1,0 +1,70 @@
+using OpSync.GrainSimulationKit.WholeService;
+using OpSync.SimulationKit;
+using OpSync.TestKit;
+using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
+
+namespace OpSync.Simulation.WholeService;
+
+/// <summary>The presets of the whole service that concentrate on how nodes are driven.</summary>
+public sealed class PresetTests
+{
+    [Theory]
+    [InlineData(nameof(Preset.Nodes))]
+    [InlineData(nameof(Preset.Fleet))]
+    [InlineData(nameof(Preset.Drivers))]
+    [InlineData(nameof(Preset.Outages))]
+    public void Invariants_hold_for_a_few_seeds(string preset) =>
+        AssertNone(SeedRun.Faults(first: 0, count: 2, seed => RunSeed(seed, Enum.Parse<Preset>(preset))));
+
+    [Long]
+    [Fact]
+    public void Nodes_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Nodes, seeds: 30);
+
+    [Long]
+    [Fact]
+    public void Fleet_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Fleet, seeds: 30);
+
+    [Long]
+    [Fact]
+    public void Drivers_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Drivers, seeds: 10);
+
+    [Long]
+    [Fact]
+    public void Outages_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Outages, seeds: 30);
+
+    [Theory]
+    [InlineData(nameof(StoreOutage), null, 2)]
+    [InlineData(nameof(StoreHung), null, 2)]
+    [InlineData(nameof(DiskFull), null, 2)]
+    [InlineData(nameof(HeadGrainDown), null, 2)]
+    [InlineData(nameof(SiloIsolated), null, 12)]
+    [InlineData(nameof(StoreHung), nameof(LostGossip), 3)]
+    [InlineData(nameof(StoreHung), nameof(Crash), 6)]   // the clients are down for 3 s
+    public void Clients_keep_advancing_during_an_outage(string outage, string? other, int stallMax)
+    {
+        List<ServiceEvent> events = [new(170, Enum.Parse<ServiceEventKind>(outage), 60)];
+        if (other is nameof(LostGossip)) events.Add(new ServiceEvent(160, LostGossip, 80));
+        if (other is nameof(Crash)) events.Add(new ServiceEvent(190, Crash, 3, Size: 2));
+        ServiceWorld world = new(PresetPlans.OutageSetup([.. events]) with { Seconds = 260 });
+
+        Assert.Empty(world.Run());
+        Assert.InRange(world.Drivers.LongestStall.TotalSeconds, 0.5, stallMax);
+        Assert.True(world.Heads.HighestFinalized > 0);
+    }
+
+    /// <summary>Shows that the simulated outage stops everything but the tip path.</summary>
+    [Fact]
+    public void Clients_without_gossip_stall_during_an_outage()
+    {
+        ServiceWorld world = new(PresetPlans.OutageSetup(new ServiceEvent(170, StoreOutage, 60)) with { HasGossip = false });
+
+        Assert.Empty(world.Run());
+        Assert.InRange(world.Drivers.LongestStall.TotalSeconds, 55, 100);
+    }
+
+    private static void Play(Preset preset, int seeds) => AssertNone(SeedRun.Play(seeds, seed => RunSeed(seed, preset)));
+
+    private static string? RunSeed(int seed, Preset preset) => FailureReport.Of(PlanGenerator.FromSeed(seed, preset));
+
+    private static void AssertNone(string failures) => Assert.True(failures.Length == 0, failures);
+}
