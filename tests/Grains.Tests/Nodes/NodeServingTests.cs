@@ -1,3 +1,10 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Monitoring;
 using OpSync.Grains.Nodes;
@@ -57,22 +64,33 @@ public sealed class NodeServingTests
             static n => n is { State: NodeState.Standby, BlockSeconds: null });
     }
 
+    /// <remarks>
+    /// A killed process resets its connections. <see cref="ScriptedEngine"/> stops gracefully instead, and may answer a request
+    /// in flight with "Connection: close", as a running server also does after some requests.
+    /// </remarks>
     [Fact]
     public async Task Restart_detector_notices_an_instant_restart_and_nothing_else()
     {
         await using SiloWorld world = await StartAsync(1);
-        await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        NodeSetup setup =
-            new() { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = $"{engine.Url}", JwtSecret = engine.JwtSecret };
+        ConcurrentQueue<IConnectionLifetimeFeature> requests = new();
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(static k => k.Listen(IPAddress.Loopback, 0));
+        await using WebApplication node = builder.Build();
+        node.Run(context =>
+        {
+            requests.Enqueue(context.Features.GetRequiredFeature<IConnectionLifetimeFeature>());
+            return context.Response.WriteAsync("""{"jsonrpc":"2.0","id":1,"result":"0xa"}""");
+        });
+        await node.StartAsync(Token);
+        NodeSetup setup = new() { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = node.Urls.Single() };
         using CancellationTokenSource stop = new();
         TaskCompletionSource restarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = world.Service<IProcessRestartDetector>()
             .RunAsync(NodePorts.AddressOf(setup), () => restarted.TrySetResult(), stop.Token);
-        await TestTime.UntilAsync(() => Task.FromResult(engine.Calls.GetValueOrDefault("eth_chainId")), static n => n > 5);
+        await TestTime.UntilAsync(() => Task.FromResult(requests.Count), static n => n > 5);
         Assert.False(restarted.Task.IsCompleted);
 
-        engine.IsUp = false;
-        engine.IsUp = true;
+        requests.Last().Abort();
 
         await restarted.Task.WaitAsync(TestTime.Max, Token);
         await stop.CancelAsync();
