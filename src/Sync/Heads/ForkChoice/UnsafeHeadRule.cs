@@ -45,10 +45,13 @@ internal sealed class UnsafeHeadRule(
         Instant? opposedSince = _ancestry.Diverge(best, head) ? context.Previous.OpposedSince ?? context.Now : null;
         UnsafeHeadChoice choice =
             new(head ?? context.Finalized, _ancestry.Descends(head, lead) ? lead : null, unresolved, opposedSince);
-        if (opposedSince is not { } since || !IsReorgDue(since, head)) return choice;
+        if (opposedSince is not { } since) return choice;
+
+        BlockId other = best!.Value;
+        bool hasHaltedOnOther = lead is null && HasSequencerLeft(head, other);
+        if (!hasHaltedOnOther && !IsReorgDue(since, head)) return choice;
 
         // The reorg rewinds the clients, so it waits until the other branch is known to fit the finalized head.
-        BlockId other = best!.Value;
         if (!context.ExtendsFinalized(other))
             return choice with { BlockToFetch = _ancestry.AncestorAt(other, context.FinalizedHeight) };
         return choice with { Head = other, Signed = lead, Abandoned = _ancestry.AncestorAt(head!.Value, other.Number) };
@@ -86,6 +89,10 @@ internal sealed class UnsafeHeadRule(
         BlockId?[] heads = [context.CanonicalHead, .. inputs.SignedTips, inputs.AdminTarget?.Id, reported];
         return heads.OfType<BlockId>();
     }
+
+    /// <summary>A source that is on the branch of the latest signature has not diverged from the sequencer.</summary>
+    private bool HasSequencerLeft(BlockId? head, BlockId other) => context.Inputs.Signed is [.., { Tip.Id: var latest }]
+        && _ancestry.Descends(other, latest) && _ancestry.Diverge(head, latest);
 
     private bool IsReorgDue(Instant since, BlockId? head)
     {
