@@ -118,6 +118,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>True if a probe found no other driver and none was ever seen. Persisted, it shortens the next start.</summary>
     public bool IsAlone => _otherDriver == OtherDriver.Absent;
 
+    /// <summary>True if the client has had another driver, which may return at any time.</summary>
+    public bool HasSeenOtherDriver => _otherDriver == OtherDriver.Seen;
+
     /// <summary>The latest failover, or null.</summary>
     public Failover? Latest { get; private set; } = options.IsSoleDriver ? null : options.OpenFailover;
 
@@ -164,7 +167,11 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             return Activate(now);
         }
 
+        if (IsStandby) PassOnFailover(now);
         if (!IsActive) return false;
+
+        // Both instances may have taken over, and the one that saw the op-node stop may have yielded.
+        if (Latest is not { FailbackAt: null }) Latest = openFailover ?? Latest;
         if (role != PairRole.Driving) _pair.OnActive();
         else if (now - _activatedAt > PairDriverTracker.ReportDelay) AddEvidence(Evidence.Indirect, now);
         return false;
@@ -361,16 +368,26 @@ internal sealed class DriverFailover(EngineDriverOptions options)
 
     private void EnterStandby(Instant now)
     {
-        // The op-node has not returned, so this is no failback. The other instance reports the failover from now on.
-        if (_pair.Role == PairRole.Driving && Latest is { FailbackAt: null, IsFromPair: not true }) Latest = null;
-        if (Latest is { FailbackAt: null } open)
-        {
-            Latest = open with { FailbackAt = now, FailbackBlock = _known.Head };
-            _failbacks = (now - _failbacks.At < FlapWindow ? _failbacks.Times + 1 : 0, now);
-        }
-
+        bool yieldsToPair = _pair.Role == PairRole.Driving && Latest is { IsFromPair: not true };
+        if (yieldsToPair) PassOnFailover(now);
+        else FailBack(now);
         _stage = Stage.Standby;
         _otherDriver = OtherDriver.Seen;
+    }
+
+    /// <summary>After yielding to the other instance, this one reports its failover until that one does.</summary>
+    private void PassOnFailover(Instant now)
+    {
+        if (Latest is not { FailbackAt: null }) return;
+        if (_pair.OpenFailover is not null || Latest.IsFromPair is null) Latest = null;
+        else if (_pair.IsPairDriving == false) FailBack(now);
+    }
+
+    private void FailBack(Instant now)
+    {
+        if (Latest is not { FailbackAt: null } open) return;
+        Latest = open with { FailbackAt = now, FailbackBlock = _known.Head };
+        _failbacks = (now - _failbacks.At < FlapWindow ? _failbacks.Times + 1 : 0, now);
     }
 
     /// <summary>Grows while the other driver flaps. Jittered, so that one of two OpSyncs takes over first.</summary>

@@ -442,7 +442,7 @@ public sealed class EngineDriver : NodeDriver
         switch (reply)
         {
             case NodeStepResult.Pushed pushed: OnPushed(blocks, pushed, now); break;
-            case NodeStepResult.Confirmed confirmed: _planner.OnConfirmed(confirmed.Tags); break;
+            case NodeStepResult.Confirmed confirmed: OnConfirmed(confirmed.Tags); break;
             case NodeStepResult.ForkchoiceUpdated updated: OnForkchoiceUpdated(blocks, updated.Response, now); break;
             case NodeStepResult.Compared compared: OnRejectionRechecked(compared.Ours); break;
             case NodeStepResult.BlockUnavailable unavailable: OnRejectionRechecked(unavailable.Ours); break;
@@ -451,6 +451,14 @@ public sealed class EngineDriver : NodeDriver
                 StartOver(RetryStatus.ForChain(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
                 break;
         }
+    }
+
+    private void OnConfirmed(HeadTags tags)
+    {
+        _planner.OnConfirmed(tags);
+
+        // An op-node that has returned since the last poll may have set higher tags, which these would lower.
+        if (tags != default && _failover.HasSeenOtherDriver) _polls.Require();
     }
 
     private void OnPushed(PayloadDeliveryCursor blocks, NodeStepResult.Pushed pushed, Instant now)

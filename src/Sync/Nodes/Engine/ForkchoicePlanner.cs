@@ -6,7 +6,7 @@ namespace OpSync.Sync.Nodes.Engine;
 internal sealed class ForkchoicePlanner(ClientHeads heads)
 {
     /// <summary>
-    /// After a takeover, the client keeps a higher safe head for this long. The previous driver has its own view of the trusted
+    /// The client keeps a higher safe head from another driver for this long. That driver has its own view of the trusted
     /// source, which may be a few polls ahead, and proxyd bans a backend whose safe head falls.
     /// </summary>
     private static readonly TimeSpan TakeoverHold = TimeSpan.FromMinutes(1);
@@ -16,7 +16,8 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
 
     private readonly SafeFinalizedTracker _confirmations = new();
     private BlockId? _acceptedSafe;   // the last safe block that this driver has set
-    private Instant? _takenOverAt;    // since when this driver has a safe head for the client
+    private BlockId? _seenSafe;
+    private Instant? _takenOverAt;    // since when only this driver has had a safe head for the client
     private Instant? _tagsCheckedAt;
 
     /// <summary>Proposes a forkchoice update, or the query that must precede it. Null if the client is up to date.</summary>
@@ -26,7 +27,7 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
         NodeHeads known = heads.Known!;
         bool isBatch = state.Blocks.SinceForkchoice > 0;
         bool isCurrent = !isBatch && known.Unsafe == head;
-        if (target is { Safe: not null, IsSafeHeld: false }) _takenOverAt ??= now;
+        TrackTakeover(known.Safe, target, now);
 
         // op-reth ignores the tags of an update to an ancestor of its head.
         bool mayCarryTags = isBatch || (isCurrent && state is DriverState.Following);
@@ -79,6 +80,14 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
 
     /// <inheritdoc cref="SafeFinalizedTracker.Reset"/>
     public void OnPositionLost() => _confirmations.Reset();
+
+    private void TrackTakeover(BlockId? safe, NodeSyncTarget target, Instant now)
+    {
+        // An op-node that has returned sets the safe head before this driver yields to it.
+        if (safe != _seenSafe && safe != _acceptedSafe) _takenOverAt = null;
+        _seenSafe = safe;
+        if (target is { Safe: not null, IsSafeHeld: false }) _takenOverAt ??= now;
+    }
 
     /// <summary>Drops the tags that would lower one that the client must keep.</summary>
     private HeadTags Limit(HeadTags tags, DriverState state, NodeSyncTarget target, Instant now)
