@@ -7,7 +7,7 @@ namespace OpSync.Contracts.Nodes;
 /// Synchronizes with the other instance of the HA pair, if one is configured. A singleton, accessed through
 /// <see cref="PairGrainKey"/>.
 /// </summary>
-[Alias("opsync.IPairGrain"), Version(1)]
+[Alias("opsync.IPairGrain"), Version(2)]
 public interface IPairGrain : IGrainWithIntegerKey
 {
     /// <summary>Handles a sync message from the other instance.</summary>
@@ -20,6 +20,14 @@ public interface IPairGrain : IGrainWithIntegerKey
     /// <param name="alertedKeys">Keys of the fleet incidents for which this instance has sent alerts.</param>
     [Alias("look"), AlwaysInterleave]
     Task<PairReport?> ExchangeStatus(string healthText, string[] alertedKeys);
+
+    /// <summary>
+    /// Records a command for a node as the latest decision, even if it changed nothing here. The other instance may have had the
+    /// opposite command while the two had no contact. Call it only if <see cref="NodeReport.IsPaired"/>.
+    /// </summary>
+    /// <param name="isDrain">True for a drain or undrain; false for the node's settings.</param>
+    [Alias("recordCommand")]
+    Task RecordCommand(string node, bool isDrain);
 }
 
 /// <summary>Builds the reference to the HA pair grain.</summary>

@@ -181,6 +181,9 @@ public sealed record NodeReport
     /// <summary>True if another program changes the client's heads, although OpSync is configured as its only driver.</summary>
     [Id(112), JsonIgnore] public bool HasSecondDriver { get; init; }
 
+    /// <summary>True if this instance is part of an HA pair. Silos before 0.5.0 do not set it.</summary>
+    [Id(113), JsonIgnore] public bool IsPaired { get; init; }
+
     /// <summary>Name of the silo that drives the node; null outside a cluster.</summary>
     [Id(42), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
 

@@ -74,17 +74,15 @@ internal static class NodeEndpoints
     {
         if (Validate(body, chains) is { } error) return error;
         return await ChangeAsync(
-            body.Name, new NodeCatalog(grains).PutAsync(body.Name, NodeOrigin.Command, ToSetup(body, chains)),
+            body.Name, PutAsync(body.Name, _ => ToSetup(body, chains), grains),
             change => TypedResults.Created($"/v1/nodes/{body.Name}", change.Report));
     }
 
     internal static async Task<IResult> EditAsync(string node, NodeEditJson body, GatewayChains chains, IGrainFactory grains)
     {
-        NodeCatalog catalog = new(grains);
-        if (!await catalog.IsRegisteredAsync(node)) return NoNode(node);
+        if (!await new NodeCatalog(grains).IsRegisteredAsync(node)) return NoNode(node);
         IResult? error = null;
-        IResult result = await ChangeAsync(
-            node, catalog.PutAsync(node, NodeOrigin.Command, Merge), static change => TypedResults.Ok(change.Report));
+        IResult result = await ChangeAsync(node, PutAsync(node, Merge, grains), static change => TypedResults.Ok(change.Report));
         return error ?? result;
 
         NodeSetup? Merge(NodeSetup? previous)
@@ -98,6 +96,13 @@ internal static class NodeEndpoints
 
     internal static Task<IResult> RemoveAsync(string node, IGrainFactory grains) =>
         ChangeAsync(node, new NodeCatalog(grains).DeleteAsync(node, NodeOrigin.Command), static _ => TypedResults.NoContent());
+
+    private static async Task<NodeChangeResult> PutAsync(string node, Func<NodeSetup?, NodeSetup?> define, IGrainFactory grains)
+    {
+        NodeChangeResult change = await new NodeCatalog(grains).PutAsync(node, NodeOrigin.Command, define);
+        if (change.Report is { IsPaired: true }) await grains.GetPair().RecordCommand(node, isDrain: false);
+        return change;
+    }
 
     /// <summary>Awaits a change of the catalog, and converts its outcome to a response.</summary>
     private static async Task<IResult> ChangeAsync(
@@ -205,6 +210,7 @@ internal static class NodeEndpoints
         if (await FindAsync(node, grains) is not { } report) return NoNode(node);
         RollingRestartReport fleet = await grains.GetFleet().SetDrained(node, isDrained);
         statusCache.InvalidateFleet();
+        if (report.IsPaired) await grains.GetPair().RecordCommand(node, isDrain: true);
         return TypedResults.Ok(await reports.WithServingAsync(report, fleet));
     }
 

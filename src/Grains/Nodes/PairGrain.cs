@@ -16,6 +16,7 @@ namespace OpSync.Grains.Nodes;
 /// </summary>
 /// <remarks>
 /// Code that makes a decision need not notify this grain: every 2 seconds it compares the current state with the last known one.
+/// Only a command that changes nothing needs <see cref="RecordCommand"/>.
 /// <para>
 /// Resuming a node during a fleet-wide pause exempts it from that version of the pause only. Each instance reports its exemptions
 /// and adopts the other's for the same version, so a resume cannot end a pause that its instance has not received yet.
@@ -134,6 +135,12 @@ internal sealed class PairGrain(
             Told = received?.Told ?? [],
             IsSecond = received is not null && IsFirst(received),
         });
+    }
+
+    public Task RecordCommand(string node, bool isDrain)
+    {
+        _replica.Repeat((isDrain ? Drain : Node) + node, Now);
+        return StoreAsync();
     }
 
     private async Task OnTick()

@@ -52,6 +52,13 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         else Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end, Mark = mark });
     }
 
+    /// <summary>Makes the last applied decision, or the default, the latest one. Call <see cref="RecordLocal"/> next.</summary>
+    public void Repeat(string key, Instant now)
+    {
+        PairDecision last = Find(key) ?? new PairDecision(key, Value: "", Own: 0, Others: 0, now) { Mark = "" };
+        if (last.Mark is not null) Set(last with { Own = last.Own + 1, At = now });
+    }
+
     /// <summary>Merges a decision of the other instance, whose counters are given from this instance's perspective.</summary>
     /// <returns>True if the decision must be applied locally.</returns>
     public bool Merge(PairDecision theirs)
