@@ -78,8 +78,7 @@ public static class ServingPolicy
     /// because users may still reach it. A reorged branch counts only if there is no other.
     /// </summary>
     public static ReplicaHead? FindBestHead(ReplicaObservation node, IEnumerable<ReplicaObservation> others) =>
-        FindRivals(node, [.. others]).Prepend(node)
-            .Where(static r => r is { IsDrained: false, IsRestarting: false } && (!r.IsOnExcludedBranch || r.IsReorgedOut))
+        FindRivals(node, [.. others]).Prepend(node).Where(IsCandidate)
             .OrderBy(static r => r.IsOnExcludedBranch).ThenByDescending(static r => HeadOf(r)?.Number)
             .Select(HeadOf).FirstOrDefault(static head => head is not null);
 
@@ -105,7 +104,11 @@ public static class ServingPolicy
 
     private static bool HasWorkingPort(ReplicaObservation replica, ServingLimits limits) =>
         StatusOf(replica, limits) == ServingStatus.Serving
-        || replica is { Rpc: RpcPortStatus.Responding, IsDrained: false, IsRestarting: false, IsOnExcludedBranch: false };
+        || (replica.Rpc == RpcPortStatus.Responding && IsCandidate(replica));
+
+    /// <summary>False for a replica that fail-open never passes, whatever its head and its port.</summary>
+    private static bool IsCandidate(ReplicaObservation replica) =>
+        replica is { IsDrained: false, IsRestarting: false } && (!replica.IsOnExcludedBranch || replica.IsReorgedOut);
 
     private static ServingVerdict WithUnknownPort(ServingVerdict verdict) => verdict.Status == ServingStatus.Serving
         ? new ServingVerdict(

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -101,7 +102,7 @@ internal sealed class GrainReportReader(
         LastKnown<NodeReport?> known = _nodes.GetOrAdd(name, _ => LastKnown.ForStatus<NodeReport?>(time, outages));
         (NodeReport? report, TimeSpan? staleFor) = await known.ReadAsync(() => grains.GetNode(name).GetReport());
         if (report is null) return null;
-        if (staleFor is not { } age) return new NodeReading(report, WithPair(report));
+        if (staleFor is not { } age) return new NodeReading(report, await FindCurrentAsync(report));
         NodeReport? polled = (await statusCache.PollAsync(name))?.Value;
         NodeReport shown = report with
         {
@@ -116,6 +117,20 @@ internal sealed class GrainReportReader(
             BlocksPerSecond = 0,
         };
         return new NodeReading(shown, polled);
+    }
+
+    /// <summary>A grain that has not polled its node yet has only a stored head, which the health check does not use.</summary>
+    private async Task<NodeReport?> FindCurrentAsync(NodeReport report)
+    {
+        if (report.State != NodeState.Starting) return WithPair(report);
+        try
+        {
+            return WithPair((await statusCache.FindAsync(report.Name)).Value ?? report);
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            return null;
+        }
     }
 
     /// <summary>Runs a query. On failure, logs the error once, with the given identifiers, and returns a fallback.</summary>

@@ -41,6 +41,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             IsPausedWithFleet = Settings.Pause is { Fleet: not null, Individual.IsPaused: false },
             IsConfigured = Settings.IsConfigured,
             KeptAt = Settings.KeptAt,
+            IsPaired = silo.Pair.Address is not null,
             HasRpc = Settings.Rpc is not null,
             State = status.State,
             Text = status.Text,
@@ -56,14 +57,14 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             IsStuck = session.PendingCall is { } call && PendingCallStatus.IsStuck(call.Step, session.Now - call.Since),
             HasSlowCall = session.HasSlowCall,
             RpcPort = GetRpcPortStatus(observed),
-            IsRpcFailing = session.Rpc.IsFailing,
+            IsRpcFailing = session.Rpc.IsFailing || session.Driver is PassiveNodeDriver { IsRpcFailing: true },
             Stall = BuildStallReport(),
             Finality = session.Finality,
             IsOnExcludedBranch = session.IsOnExcludedBranch,
             IsReorgedOut = session.IsReorgedOut,
             Failover = BuildFailoverReport(),
         };
-        if (silo.Pair.Address is not null)
+        if (report.IsPaired)
         {
             TimeSpan sinceChange = session.Now - session.StartedAt;
             report = PairNodeMapper.AddToReport(report, session.Driver, silo.PairView.GetSnapshot(), sinceChange);

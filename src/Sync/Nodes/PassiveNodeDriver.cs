@@ -18,6 +18,7 @@ public sealed class PassiveNodeDriver : NodeDriver
 
     private readonly NodeKind _kind;
     private readonly StallDetector? _stalls;
+    private readonly RpcPortTracker _port = new(RpcPortHistory.Responded);
     private Instant _movedAt;
     private bool _isPolled;
     private NodeHeads? _heads;   // null if the last poll failed
@@ -36,6 +37,9 @@ public sealed class PassiveNodeDriver : NodeDriver
     /// <summary>True if the client is polled on its regular JSON-RPC port.</summary>
     public bool HasOnlyRpc { get; init; }
 
+    /// <summary>True if the client is polled on the port that its users call, and that port fails every request.</summary>
+    public bool IsRpcFailing => HasOnlyRpc && _port.IsFailing;
+
     /// <summary>The latest stall in which OpSync would have taken over, or null.</summary>
     public NodeStall? LatestStall => _stalls?.Latest;
 
@@ -43,6 +47,7 @@ public sealed class PassiveNodeDriver : NodeDriver
     {
         _isPolled = true;
         _heads = (reply as NodeStepResult.HeadsReported)?.Heads;
+        _port.OnPolled((reply as NodeStepResult.Failed)?.Response);
         switch (reply)
         {
             case NodeStepResult.HeadsReported { Heads: var heads }:
