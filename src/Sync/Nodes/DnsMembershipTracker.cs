@@ -26,10 +26,10 @@ public sealed class DnsMembershipTracker
     private readonly HashSet<string> _done = [];
     private readonly Dictionary<string, TimeSpan> _missedSince = [];
     private readonly Dictionary<string, TimeSpan> _resolvedAt = [];   // entries expire after RemoveAfter
+    private readonly Dictionary<string, TimeSpan> _cameBackAt = [];   // likewise
     private readonly HashSet<string> _wereUnresponsive = [];   // when they were last missing
     private HashSet<string> _newest = [];   // the nodes that first appeared at _changedAt
     private TimeSpan? _changedAt;
-    private TimeSpan? _cameBackAt;
 
     /// <summary>Handles the result of one lookup.</summary>
     /// <param name="nodes">The known nodes, which may have been changed elsewhere.</param>
@@ -43,6 +43,8 @@ public sealed class DnsMembershipTracker
         _done.IntersectWith(nodes);
         foreach (string missed in _missedSince.Keys.Where(n => !nodes.Contains(n)).ToArray()) _missedSince.Remove(missed);
         _wereUnresponsive.IntersectWith(_missedSince.Keys);
+        foreach (string old in _cameBackAt.Keys.Where(n => now - _cameBackAt[n] >= RemoveAfter).ToArray())
+            _cameBackAt.Remove(old);
         if (resolved is not null) RecordLookup(resolved, now);
         foreach (string node in nodes)
         {
@@ -56,7 +58,7 @@ public sealed class DnsMembershipTracker
 
         TimeSpan GracePeriodFor(string node)
         {
-            bool isStable = _cameBackAt is not { } cameBackAt || now - cameBackAt >= RemoveAfter;
+            bool isStable = _cameBackAt.Count == 0;
             return resolved is not null && unresponsive.Contains(node) && isStable ? GoneAfter : RemoveAfter;
         }
     }
@@ -85,6 +87,11 @@ public sealed class DnsMembershipTracker
         _missedSince.TryAdd(node, now);
         if (isUnresponsive) _wereUnresponsive.Add(node);
         else _wereUnresponsive.Remove(node);
+
+        // A cache can return a deleted pod before a call to it has failed, and before its successor has an address.
+        bool wasCached = isUnresponsive && now - _changedAt < CacheTime
+            && _cameBackAt.TryGetValue(node, out TimeSpan cameBackAt) && now - cameBackAt < CacheTime;
+        if (wasCached) _cameBackAt.Remove(node);
     }
 
     private void OnResolved(string node, bool isUnresponsive, TimeSpan now)
@@ -94,6 +101,6 @@ public sealed class DnsMembershipTracker
 
         // A cached response must not restart the grace period of a replaced address.
         if (mayBeCached && wasUnresponsive && !_newest.Contains(node)) return;
-        if (_missedSince.Remove(node) && !mayBeCached && !wasUnresponsive) _cameBackAt = now;
+        if (_missedSince.Remove(node) && !mayBeCached && !wasUnresponsive) _cameBackAt[node] = now;
     }
 }
