@@ -112,6 +112,7 @@ internal sealed class Instance
         {
             bool isGone = replica is { Plan.Origin: ReplicaOrigin.Dns, Address: null }
                 || replica.Has(ServiceEventKind.RemoveNode);
+            view.HasSeenOpNode |= replica.IsOpNodeRunning && view.Status is { State: NodeState.Standby, IsObserved: false };
             if (isGone) view.OnRemoved();
         }
 

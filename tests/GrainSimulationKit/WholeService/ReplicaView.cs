@@ -28,6 +28,9 @@ internal sealed class ReplicaView
     /// <summary>True if the client has rejected the instance's last JWT.</summary>
     public bool IsRejected { get; private set; }
 
+    /// <summary>True once the instance has been on standby for the replica's op-node, which shows that there is one.</summary>
+    public bool HasSeenOpNode { get; set; }
+
     public void OnCall(bool isRpc, NodeRpcResponse? error)
     {
         IsKnown = true;
@@ -40,6 +43,7 @@ internal sealed class ReplicaView
     {
         IsKnown = false;
         HasPortResponded = false;
+        HasSeenOpNode = false;
     }
 
     public void OnProcessStopped()

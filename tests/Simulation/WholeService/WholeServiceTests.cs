@@ -36,6 +36,9 @@ public sealed class WholeServiceTests
         ["pause while the other instance is stopped"] = Pair(
             [Driven, Driven], new ServiceEvent(60, GracefulRestart, 60) { Instance = 1 }, new ServiceEvent(70, Pause, 150, 0),
             new ServiceEvent(90, GracefulRestart, 60) { Instance = 0 }),
+        ["commands undone on an instance that has missed them"] = Pair(
+            [Added, Driven], new ServiceEvent(40, GracefulRestart, 60) { Instance = 1 }, new ServiceEvent(50, RemoveNode, 80, 0),
+            new ServiceEvent(50, Drain, 80, 1), new ServiceEvent(90, GracefulRestart, 70) { Instance = 0 }),
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
         ["Engine API lost by one instance"] = Pair([Driven, Driven], new ServiceEvent(60, EngineLost, 90, 0) { Instance = 1 }),
@@ -49,6 +52,7 @@ public sealed class WholeServiceTests
             HasPodNames = true,
         },
         ["replaced pod behind DNS caches"] = Short([Pod, Pod], new ServiceEvent(60, ReplacePod, 50, 0, Size: 0)),
+        ["deleted pod that a DNS cache returns at once"] = Short([Pod, Pod], new ServiceEvent(99, ReplacePod, 103, 0, Size: 0)),
         ["restart without the op-node"] = Short(
             [Observed, Observed], new ServiceEvent(60, Crash, 10, 0), new ServiceEvent(60, DeadOpNode, 230, 0)),
         ["failover while both instances drive"] = Pair(
@@ -136,7 +140,7 @@ public sealed class WholeServiceTests
     public void Clients_follow_a_signed_reorg_after_which_the_sequencer_halts()
     {
         ServiceWorld world = new(new ServicePlan(
-            [Driven, new(Driver: null)], [new(130, Halt, 300), new(130, ServiceEventKind.Reorg, 0, Size: 3)]) { Seconds = 170 });
+            [Driven, new(Driver: null)], [new(130, Halt, 300), new(130, ServiceEventKind.Reorg, 0, Size: 3)]) { Seconds = 190 });
 
         Assert.Empty(world.Run());
         Assert.All(world.Replicas, static replica => Assert.Equal(replica.Chain.Tip, replica.Model.Head));

@@ -1,4 +1,5 @@
 using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;
@@ -83,7 +84,7 @@ internal sealed class AlertOracle(ServiceWorld world)
         {
             PortClosed or PortFailing or PortHanging => instance.Views[replica].HasPortResponded,
             EngineLost => !replica.Plan.HasOnlyRpc,
-            DeadOpNode => replica.Plan.HasOpNode,
+            DeadOpNode => replica.Plan.Driver == NodeSetup.Observe || instance.Views[replica].HasSeenOpNode,
             FalseRejection => replica.RejectsCanonicalBlock,
             _ => true,
         };

@@ -108,8 +108,12 @@ internal sealed class HeadOracle(ServiceWorld world)
     private void CheckTags(Replica replica, Instance[] drivers)
     {
         Queue<(ulong Safe, ulong Finalized)> due = _dueTags[replica];
-        bool isOnlyDriver = !replica.Plan.HasOpNode || (replica.Has(DeadOpNode) && !world.IsHalted(replica.Chain));
-        bool hasInputs = drivers.Length > 0 && drivers.All(i => HasSourceAndStore(i, replica.Chain));
+
+        // The documented limit: only a missing block shows that another driver has stopped.
+        bool mayBeOnStandby = world.IsHalted(replica.Chain) && (replica.Plan.HasOpNode || drivers.Length < world.Instances.Count);
+        bool isOnlyDriver = (!replica.Plan.HasOpNode || replica.Has(DeadOpNode)) && !mayBeOnStandby;
+        bool hasInputs = drivers.Length > 0
+            && world.Instances.All(i => !i.IsListening || HasSourceAndStore(i, replica.Chain));
         if (!isOnlyDriver || !hasInputs || !replica.IsOnCanonicalChain)
         {
             due.Clear();

@@ -131,13 +131,14 @@ internal sealed class TrafficOracle(ServiceWorld world)
             world.Violations.FailAfter(30, "G4", "a current replica fails", balancer.Name, replica);
 
         bool isAmongBest = _bestHeadTimes[replica.Chain].Max() - replica.Chain.TimeOf(replica.Model.Head) <= AllowedLag;
-        if (isAmongBest && !balancer.Pool.Any(r => balancer.Passes(r) || IsPreferredButRejected(balancer, r)))
+        if (isAmongBest && !balancer.Pool.Any(r => balancer.Passes(r) || IsOnlySidecarFailing(balancer, r)))
             world.Violations.FailAfter(15, "G5", "a replica can serve, but none passes", balancer.Name, replica);
     }
 
-    /// <summary>The documented limit of fail-open: a gateway does not know that the best replica's sidecar ignores it.</summary>
-    private static bool IsPreferredButRejected(Balancer balancer, Replica replica) =>
-        balancer.IsSidecars && replica.Has(WrongToken) && replica.Responds;
+    /// <summary>The documented limit of fail-open: a gateway passes a replica, and cannot know that its sidecar fails it.</summary>
+    private static bool IsOnlySidecarFailing(Balancer balancer, Replica replica) => balancer.IsSidecars && balancer.Gateways.Any(
+        g => g.Views[replica] is { FailOpenCheck.Passes: true } view
+            && (replica.Responds ? replica.Has(WrongToken) : !view.HasPortResponded));
 
     private void CheckAgreement(Instance instance, Replica replica)
     {
