@@ -118,8 +118,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>True if a probe found no other driver and none was ever seen. Persisted, it shortens the next start.</summary>
     public bool IsAlone => _otherDriver == OtherDriver.Absent;
 
-    /// <summary>True if the client has had another driver, which may return at any time.</summary>
-    public bool HasSeenOtherDriver => _otherDriver == OtherDriver.Seen;
+    /// <summary>True if another driver may change the client's heads at any time.</summary>
+    public bool MayHaveOtherDriver => _otherDriver == OtherDriver.Seen || _pair.Role == PairRole.Driving;
 
     /// <summary>The latest failover, or null.</summary>
     public Failover? Latest { get; private set; } = options.IsSoleDriver ? null : options.OpenFailover;

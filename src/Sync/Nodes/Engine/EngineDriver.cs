@@ -457,8 +457,8 @@ public sealed class EngineDriver : NodeDriver
     {
         _planner.OnConfirmed(tags);
 
-        // An op-node that has returned since the last poll may have set higher tags, which these would lower.
-        if (tags != default && _failover.HasSeenOtherDriver) _polls.Require();
+        // Since the last poll, another driver may have set higher tags, which these would lower.
+        if (tags != default && _failover.MayHaveOtherDriver) _polls.Require();
     }
 
     private void OnPushed(PayloadDeliveryCursor blocks, NodeStepResult.Pushed pushed, Instant now)
