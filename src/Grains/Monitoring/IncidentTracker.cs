@@ -129,6 +129,10 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
                 _problems.Add(finding.Key, problem = new TrackedProblem(began) { BeganAt = clock - (now - began) });
             }
 
+            // The time for which a problem was only minor does not count toward the grace period of its warning.
+            if (finding.ResolvesWarning) problem.MinorAt = clock;
+            else if (clock - problem.MinorAt < finding.GracePeriod) seen[finding.Key] = finding with { IsMinor = true };
+
             problem.SeenAt = finding.Until ?? now;
             problem.SeenLast = clock;
             if (clock - _startedAt >= StartupTime) problem.IsUnconfirmed = false;
@@ -290,6 +294,9 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         public TimeSpan SeenLast { get; set; }
 
         public TimeSpan? CriticalAt { get; set; }
+
+        /// <summary>When a finding last proved that the problem is only minor.</summary>
+        public TimeSpan? MinorAt { get; set; }
 
         public HealthFinding? CriticalFinding { get; set; }
 

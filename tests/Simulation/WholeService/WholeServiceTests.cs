@@ -41,6 +41,10 @@ public sealed class WholeServiceTests
             new ServiceEvent(50, Drain, 80, 1), new ServiceEvent(90, GracefulRestart, 70) { Instance = 0 }),
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
+        ["replaced pod of a pair in two networks"] = Pair([Pod, Driven], new ServiceEvent(147, ReplacePod, 31, 0)) with
+        {
+            HasTwoNetworks = true,
+        },
         ["Engine API lost by one instance"] = Pair([Driven, Driven], new ServiceEvent(60, EngineLost, 90, 0) { Instance = 1 }),
         ["reorg while one instance has lost the Engine API"] = Pair(
             [Driven, Driven], new ServiceEvent(116, EngineLost, 90) { Instance = 1 }, new ServiceEvent(116, L1Reorg, 0)),
