@@ -22,6 +22,9 @@ internal sealed class ReplicaView
     /// <summary>True once the instance has called the replica at its current address.</summary>
     public bool IsKnown { get; private set; }
 
+    /// <summary>True once any port of the replica's current address has responded to the instance.</summary>
+    public bool HasResponded { get; private set; }
+
     /// <summary>True once the port that users call has responded to the instance.</summary>
     public bool HasPortResponded { get; private set; }
 
@@ -34,6 +37,7 @@ internal sealed class ReplicaView
     public void OnCall(bool isRpc, NodeRpcResponse? error)
     {
         IsKnown = true;
+        HasResponded |= error is null;
         if (isRpc) HasPortResponded |= error is null;
         else if (error is null or { Status: NodeStatusCode.Forbidden }) IsRejected = error is not null;
     }
@@ -42,6 +46,7 @@ internal sealed class ReplicaView
     public void OnRemoved()
     {
         IsKnown = false;
+        HasResponded = false;
         HasPortResponded = false;
         HasSeenOpNode = false;
     }

@@ -9,6 +9,9 @@ internal sealed class AlertOracle(ServiceWorld world)
 {
     private const int Deadline = 120;
 
+    /// <summary>The documented time for the first response of a discovered pod.</summary>
+    private const int PodStartSeconds = 300;
+
     /// <summary>Seconds after an event in which its effects may still explain or replace an incident.</summary>
     private const int Aftermath = 180;
 
@@ -78,7 +81,7 @@ internal sealed class AlertOracle(ServiceWorld world)
         if (fault.Kind == Kill) return !world.Has(GracefulRestart);
         if (!fault.AffectsInstance(instance.Index)) return false;
         if (replica is null) return true;
-        if (!instance.Views[replica].IsKnown || IsInMaintenance(replica)) return false;
+        if (!instance.Views[replica].IsKnown || IsInMaintenance(replica) || IsStartingPod(instance, replica)) return false;
 
         return fault.Kind switch
         {
@@ -93,6 +96,9 @@ internal sealed class AlertOracle(ServiceWorld world)
     private bool IsInMaintenance(Replica replica) =>
         world.Operator[replica].Pause.Confirmed != false || world.Operator[replica].Drain.Confirmed != false
         || world.Operator.MayBeRestarting(replica) || replica.Events.Any(e => e.Kind == ReplacePod && e.IsActiveAt(world.Now));
+
+    private bool IsStartingPod(Instance instance, Replica replica) => !instance.Views[replica].HasResponded
+        && replica.Events.Any(e => e.Kind == ReplacePod && e.At <= world.Now && world.Now < e.At + PodStartSeconds);
 
     private void CheckOutage(Instance instance, TrueChain chain)
     {
