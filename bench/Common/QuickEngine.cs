@@ -54,6 +54,9 @@ internal sealed class QuickEngine : IDisposable
         }
     }
 
+    /// <summary>Height of the last finalized block that it was sent, or 0.</summary>
+    public ulong Finalized => _finalized?.Number ?? 0;
+
     /// <summary>Called with the parent hash of each received block.</summary>
     public Action<string> BlockGot { get; set; } = static _ => { };
 

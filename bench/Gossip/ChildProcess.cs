@@ -7,9 +7,10 @@ internal sealed class ChildProcess : IDisposable
 {
     private readonly Process _process;
 
-    public ChildProcess(string program, string[] arguments)
+    public ChildProcess(string program, string[] arguments, params (string Name, string Value)[] variables)
     {
         ProcessStartInfo start = new(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        foreach ((string name, string value) in variables) start.Environment[name] = value;
         _process = Process.Start(start)!;
         _process.StandardInput.AutoFlush = true;
         Input = TextWriter.Synchronized(_process.StandardInput);

@@ -1,5 +1,6 @@
 using OpSync.Bench.Gossip;
 using OpSync.Bench.Gossip.CatchUp;
+using OpSync.Bench.Gossip.ManyChains;
 
 // A silo in its own process receives 30 kB blocks from a sequencer and relays them to the other peers in its mesh.
 // With clients, blocks are 60 kB and the silo also drives the clients.
@@ -9,6 +10,8 @@ const string Usage = """
            [MODE] CHAINS BLOCK-MILLISECONDS SECONDS PEERS [CLIENTS [WORK]], such as 1 200 60 8, or plain 1 200 60 1 40
            catch-up RUNS CLIENTS KILOBYTES LAG WORK sqlite|postgres [OPSYNC...]   a lagging fleet, such as 5 400 60 600 0 sqlite
            tip-cpu RUNS SECONDS [OPSYNC...]   four clients at the tip; OPSYNC is an executable, by default that of this build
+           chains CHAINS SILOS,... BLOCK-SECONDS SECONDS CONTAINER-MIB [OPSYNC...]   a cluster, such as 12 1,3 2 20 512
+           locks CHAINS DAYS [OPSYNC...]   locks per query with many partitions, such as 12 365
     modes:
       default   the clients have no other driver, which the silo has to detect
       sole      the clients have "driver": "opsync"
@@ -37,6 +40,14 @@ switch (args)
     case ["tip-cpu", _, _, .. string[] programs] when args[1..3].All(IsNumber):
         int[] periods = Array.ConvertAll(args[1..3], int.Parse);
         await TipCpuRun.RunAsync(runs: periods[0], seconds: periods[1], OrThisBuild(programs));
+        return 0;
+    case ["chains", string chains, string silos, string blockSeconds, string duration, string memory, .. string[] programs]
+        when ((string[])[chains, .. silos.Split(','), blockSeconds, duration, memory]).All(IsNumber):
+        ChainsLoad many = new(int.Parse(chains), int.Parse(blockSeconds), int.Parse(duration), int.Parse(memory));
+        await ChainsComparison.RunAsync(many, Array.ConvertAll(silos.Split(','), int.Parse), OrThisBuild(programs));
+        return 0;
+    case ["locks", string chains, string days, .. string[] programs] when IsNumber(chains) && IsNumber(days):
+        await LocksRun.RunAsync(int.Parse(chains), int.Parse(days), OrThisBuild(programs));
         return 0;
     case ["compare", .. string[] numbers] when numbers.All(IsNumber):
         int[] values = Array.ConvertAll(numbers, int.Parse);

@@ -44,10 +44,13 @@ public sealed class PostgresServer : IAsyncDisposable
     /// <summary>Creates and starts a database cluster.</summary>
     /// <param name="isDurable">False disables fsync, which is faster and differs only on power loss.</param>
     /// <param name="address">A local address on which to also accept connections from its /24; null for the socket only.</param>
-    public static async Task<PostgresServer> StartAsync(bool isDurable = false, string? address = null)
+    /// <param name="countsStatements">True to load <c>pg_stat_statements</c>.</param>
+    public static async Task<PostgresServer> StartAsync(
+        bool isDurable = false, string? address = null, bool countsStatements = false)
     {
+        string[] libraries = countsStatements ? ["-c", "shared_preload_libraries=pg_stat_statements"] : [];
         string[] durability = isDurable ? [] : ["-c", "fsync=off", "-c", "full_page_writes=off"];
-        string[] settings = ["-c", $"listen_addresses={address}", "-c", "max_connections=150", .. durability];
+        string[] settings = ["-c", $"listen_addresses={address}", "-c", "max_connections=150", .. durability, .. libraries];
         PostgresServer server = new(FindBinaries()!, await MakeDirectoryAsync(), settings);
         await RunAsync(AsServerUser(
             [
