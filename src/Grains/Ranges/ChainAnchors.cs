@@ -193,7 +193,10 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
             // A different block may still be canonical at the height of the source's head. Walk the other anchors before
             // retrying.
             bool isDone = _raised.IsCompletedSuccessfully && !_raiseAgain && (_hasRaised || !walked.IsHead);
-            walked.Raised = hasChanged = isDone;
+            walked.Raised = isDone;
+
+            // A head is soon replaced, and repeating its walk after a restart costs less than a write for each one.
+            hasChanged = isDone && !walked.IsHead;
             next = document.Anchors.IndexOf(walked) + 1;
         }
 
@@ -202,6 +205,9 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         if (_raising is { } open) _raised = RaiseAsync(open.ToAnchor(), LowestOf(open), _raiseStop.Token);
         return hasChanged;
     }
+
+    /// <summary>Returns the running walk if it is for this anchor, and otherwise a completed task.</summary>
+    public Task WalkOf(Anchor anchor) => _raising?.ToAnchor() == anchor ? _raised : Task.CompletedTask;
 
     private async Task RaiseAsync(Anchor anchor, ulong lowest, CancellationToken stop)
     {

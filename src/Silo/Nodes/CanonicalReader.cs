@@ -12,6 +12,9 @@ internal sealed class CanonicalReader
     private readonly CoalescedReads<ulong, CanonicalEntry?> _entries = new(
         static (store, number) => store.GetCanonicalAsync(number, CancellationToken.None));
 
+    private readonly CoalescedReads<Heights, IReadOnlyList<CanonicalEntry>> _entrySets = new(
+        static (store, heights) => store.GetCanonicalEntriesAsync(heights.Numbers, CancellationToken.None));
+
     private readonly CoalescedReads<BlockRange, IReadOnlyList<BlockLink>> _links = new(
         static (store, range) => store.ReadLinksAsync(range, TrustRank.Signed, CancellationToken.None));
 
@@ -25,9 +28,20 @@ internal sealed class CanonicalReader
     public ValueTask<CanonicalEntry?> FindAsync(IBlockStore store, ulong number, CancellationToken cancellationToken) =>
         _entries.ReadAsync(store, number, cancellationToken);
 
+    public ValueTask<IReadOnlyList<CanonicalEntry>> FindEntriesAsync(
+        IBlockStore store, IReadOnlyList<ulong> numbers, CancellationToken cancellationToken) =>
+        _entrySets.ReadAsync(store, new Heights(numbers), cancellationToken);
+
     public ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(
         IBlockStore store, BlockRange range, CancellationToken cancellationToken) =>
         _links.ReadAsync(store, range, cancellationToken);
+
+    private readonly record struct Heights(IReadOnlyList<ulong> Numbers)
+    {
+        public bool Equals(Heights other) => Numbers.SequenceEqual(other.Numbers);
+
+        public override int GetHashCode() => Numbers.Aggregate(0, static (hash, number) => HashCode.Combine(hash, number));
+    }
 
     private sealed class CoalescedReads<TKey, TResult>(Func<IBlockStore, TKey, ValueTask<TResult>> query)
     {

@@ -18,6 +18,9 @@ internal sealed class StoredView(
     public ValueTask<CanonicalEntry?> FindAsync(ulong number) =>
         GuardAsync(token => canonical.FindAsync(chain.Store, number, token));
 
+    public ValueTask<IReadOnlyList<CanonicalEntry>> FindEntriesAsync(IReadOnlyList<ulong> numbers) =>
+        GuardAsync(token => canonical.FindEntriesAsync(chain.Store, numbers, token));
+
     public async ValueTask<ulong> FindRunEndAsync(ulong number)
     {
         IReadOnlyList<BlockRun> runs = await GuardAsync(

@@ -18,6 +18,9 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     /// <summary>Heights per commit of a long-running change, so that appends can run in between.</summary>
     private const int PageLength = 1_024;
 
+    /// <summary>The runs of a range up to this length are computed from its rows, which is cheaper than merging.</summary>
+    private const int ShortRangeMax = 64;
+
     /// <summary>Maximum attempts for an append whose partitions are dropped concurrently.</summary>
     private const int PartitionTries = 8;
 
@@ -71,6 +74,13 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     public async ValueTask RaiseRankAsync(Anchor anchor, ulong first, CancellationToken cancellationToken)
     {
         if (anchor.Number > StoreRules.NumberMax || first > anchor.Number) return;
+        bool isShort = anchor.Number - first < PageLength;
+        if (isShort && await WriteAsync(
+            c => PostgresBlockWriter.TryRaiseLinkedAsync(c, _chain, anchor, first), cancellationToken).ConfigureAwait(false))
+        {
+            return;
+        }
+
         BlockId above = new(anchor.Number, anchor.Hash);
         IReadOnlyList<StoredRun> runs = await ReadRunsAsync(
             new BlockRange(first, anchor.Number), cancellationToken).ConfigureAwait(false);
@@ -140,6 +150,12 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
             .ConfigureAwait(false);
         return found is [var entry] ? entry : null;
     }
+
+    public async ValueTask<IReadOnlyList<CanonicalEntry>> GetCanonicalEntriesAsync(
+        IReadOnlyList<ulong> numbers, CancellationToken cancellationToken) => await ListAsync(
+        "SELECT number, hash, rank FROM opsync_canonical WHERE chain_id = $1 AND number = ANY ($2)",
+        static r => new CanonicalEntry(r.UInt64(0), r.Hash(1), (TrustRank)r.GetInt16(2)), cancellationToken, _chain,
+        numbers.Where(static n => n <= StoreRules.NumberMax).Select(static n => (long)n).ToArray()).ConfigureAwait(false);
 
     /// <remarks>
     /// Checks the highest partition first, which nearly always has the head. Computing the runs of the whole chain is slow on a
@@ -221,7 +237,14 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         if (!StoreRules.TryClip(range, out BlockRange clipped)) return [];
-        return StoredRun.Join(await ReadRunsAsync(clipped, cancellationToken).ConfigureAwait(false), rankMin);
+        if (clipped.Count > ShortRangeMax)
+            return StoredRun.Join(await ReadRunsAsync(clipped, cancellationToken).ConfigureAwait(false), rankMin);
+
+        List<StoredRun> rows = await ListAsync("""
+            SELECT number, number, rank, 1, hash, parent FROM opsync_canonical
+            WHERE chain_id = $1 AND number BETWEEN $2 AND $3 ORDER BY 1
+            """, PostgresRuns.ReadRun, cancellationToken, _chain, (long)clipped.First, (long)clipped.Last).ConfigureAwait(false);
+        return StoredRun.Join(rows, rankMin);
     }
 
     public async ValueTask<long> CountAsync(CancellationToken cancellationToken)
@@ -234,15 +257,12 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     public async ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)
     {
         long blocks = await CountAsync(cancellationToken).ConfigureAwait(false);
-        long bytes = await ReadAsync(_partitions.SizeAsync, cancellationToken).ConfigureAwait(false);
-        bool isReadOnly = await ReadAsync(
-            static c => c.ScalarAsync("SHOW transaction_read_only"), cancellationToken).ConfigureAwait(false) is "on";
+        List<(long, long, bool)> rows = await ListAsync(
+            $"SELECT ({PostgresPartitions.SizeSql}), ({PostgresReceiptStore.SizeSql}), current_setting('transaction_read_only')",
+            static r => (r.GetInt64(0), r.GetInt64(1), r.GetString(2) == "on"), cancellationToken, _chain).ConfigureAwait(false);
+        (long bytes, long receiptBytes, bool isReadOnly) = rows[0];
         string? problem = isReadOnly ? $"The database does not accept writes. {PostgresFaults.ReadOnlyAdvice}" : null;
-        return new StoreUsage(blocks, bytes, Free: null, problem)
-        {
-            IsReadOnly = isReadOnly,
-            ReceiptBytes = await Receipts.SizeFromAsync(0, cancellationToken).ConfigureAwait(false),
-        };
+        return new StoreUsage(blocks, bytes, Free: null, problem) { IsReadOnly = isReadOnly, ReceiptBytes = receiptBytes };
     }
 
     public async ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken)

@@ -28,38 +28,37 @@ internal static class PostgresBlockWriter
     public static async Task<AppendResult[]> AppendAsync(NpgsqlConnection connection, long chain, AppendGroup group)
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
-
-        // Created once per session and emptied after every transaction. Blocks are copied there before any lock is taken.
-        await connection.ExecuteAsync("""
-            CREATE TEMPORARY TABLE IF NOT EXISTS opsync_incoming (LIKE opsync_blocks INCLUDING STORAGE) ON COMMIT DELETE ROWS
-            """).ConfigureAwait(false);
-        await CopyAsync(connection, chain, group.Blocks).ConfigureAwait(false);
-
+        (string incoming, object[] values) = await StageAsync(connection, chain, group.Blocks).ConfigureAwait(false);
         HashSet<ulong> claimed;
         Dictionary<ulong, CanonicalRow> existing;
         HashSet<BlockId> inserted;
         await using (NpgsqlBatch batch = new(connection))
         {
-            // The no-op update locks existing rows without writing new row versions.
-            batch.Add("""
-                INSERT INTO opsync_canonical AS c (chain_id, number, rank, length, hash, parent)
-                SELECT $1, n.* FROM unnest($2, $3, $4, $5, $6) AS n (number, rank, length, hash, parent) ORDER BY n.number
-                ON CONFLICT (chain_id, number) DO UPDATE SET rank = c.rank WHERE false RETURNING number
-                """, [chain, .. Claims(group.Claims)]);
-            batch.Add(LockChain, chain);
+            // The no-op update locks existing rows without writing new row versions. Each step reads the result of the previous
+            // one, which orders the locks.
+            batch.Add($"""
+                WITH claimed AS (
+                  INSERT INTO opsync_canonical AS c (chain_id, number, rank, length, hash, parent)
+                  SELECT $1, n.* FROM unnest($2, $3, $4, $5, $6) AS n (number, rank, length, hash, parent) ORDER BY n.number
+                  ON CONFLICT (chain_id, number) DO UPDATE SET rank = c.rank WHERE false RETURNING number),
+                locked AS MATERIALIZED ({LockChain}, count(*) FROM claimed),
+                inserted AS (
+                  INSERT INTO opsync_blocks ({BlockColumns}) SELECT b.* FROM locked, ({incoming}) b
+                  ON CONFLICT DO NOTHING RETURNING number, hash)
+                SELECT number, NULL FROM claimed UNION ALL SELECT number, hash FROM inserted
+                """, [chain, .. Claims(group.Claims), .. values]);
+
+            // This is a separate statement, so that it sees what other writers committed before the lock was granted.
             (ulong lowest, ulong highest) = group.Span;
             batch.Add(
                 $"{SelectRows} AND number = ANY ($2) AND number BETWEEN $3 AND $4", chain, group.Heights.ToArray(),
                 (long)lowest - 1, (long)highest + (highest < long.MaxValue ? 1 : 0));
-            batch.Add($"""
-                INSERT INTO opsync_blocks ({BlockColumns}) SELECT {BlockColumns} FROM opsync_incoming ON CONFLICT DO NOTHING
-                RETURNING number, hash
-                """);
             await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
-            claimed = [.. await reader.ListAsync(static r => r.UInt64(0)).ConfigureAwait(false)];
-            await reader.NextResultAsync().ConfigureAwait(false);
+            List<(ulong Number, Hash32? Hash)> written = await reader.ListAsync(
+                static r => (r.UInt64(0), r.IsDBNull(1) ? (Hash32?)null : r.Hash(1))).ConfigureAwait(false);
+            claimed = [.. written.Where(static w => w.Hash is null).Select(static w => w.Number)];
+            inserted = [.. from w in written where w.Hash is not null select new BlockId(w.Number, w.Hash!.Value)];
             existing = (await reader.ListAsync(Row).ConfigureAwait(false)).Where(r => !claimed.Contains(r.Number)).ToDictionary();
-            inserted = [.. await reader.ListAsync(static r => r.Block(0)).ConfigureAwait(false)];
         }
 
         (AppendResult[] results, List<AppendGroup.Claim> changes) = group.Resolve(existing, inserted);
@@ -91,6 +90,24 @@ internal static class PostgresBlockWriter
         StorageMetrics.BlocksStored.Add(inserted.Count);
         return results;
     }
+
+    /// <summary>Raises the rank of a short span in one statement, if readers see all of it and it links to the anchor.</summary>
+    /// <remarks>No block becomes visible, so the locks on the rows suffice.</remarks>
+    /// <returns>False, with no changes, for any other span.</returns>
+    public static async Task<bool> TryRaiseLinkedAsync(NpgsqlConnection connection, long chain, Anchor anchor, ulong first) =>
+        await connection.ScalarAsync($"""
+            WITH locked AS MATERIALIZED ({SelectRows} AND number BETWEEN $2 AND $3 ORDER BY number FOR UPDATE),
+            checked AS MATERIALIZED (
+              SELECT count(*) = $3 - $2 + 1 AS linked FROM (
+                SELECT hash, rank, lead(parent, 1, $4) OVER (ORDER BY number) AS expected FROM locked) l
+              WHERE hash = expected AND rank >= $6),
+            raised AS (
+              UPDATE opsync_canonical c SET rank = $5 FROM locked, checked
+              WHERE checked.linked AND locked.rank < $5 AND c.chain_id = $1 AND c.number BETWEEN $2 AND $3
+                AND c.number = locked.number)
+            SELECT linked FROM checked
+            """, chain, (long)first, (long)anchor.Number, anchor.Hash.ToArray(), (short)anchor.Rank, (short)TrustRank.Signed)
+            .ConfigureAwait(false) is true;
 
     /// <summary>
     /// Raises the rank of up to <paramref name="countMax"/> linked blocks, from <paramref name="from"/> downward.
@@ -182,6 +199,30 @@ internal static class PostgresBlockWriter
 
     private static (ulong Number, CanonicalRow Row) Row(NpgsqlDataReader row) =>
         (row.UInt64(0), new CanonicalRow(row.Hash(1), row.Hash(2), (TrustRank)row.GetInt16(3)));
+
+    /// <summary>Prepares blocks so that the server has received them before any lock is taken.</summary>
+    /// <returns>A query for the <see cref="BlockColumns"/> of the blocks, and its parameters from $7 on.</returns>
+    private static async Task<(string Sql, object[] Values)> StageAsync(
+        NpgsqlConnection connection, long chain, IReadOnlyList<StoredBlock> blocks)
+    {
+        // At the tip, blocks arrive one at a time.
+        if (blocks is [var block])
+        {
+            object[] values =
+            [
+                (long)block.Number, unchecked((long)block.Timestamp), block.Hash.ToArray(), block.ParentHash.ToArray(),
+                block.Signature ?? (object)DBNull.Value, block.Header ?? (object)DBNull.Value, block.WireArray,
+            ];
+            return ("SELECT $1, $7, $8, $9, $10, $11::bytea, $12::bytea, $13", values);
+        }
+
+        // Created once per session and emptied after every transaction.
+        await connection.ExecuteAsync("""
+            CREATE TEMPORARY TABLE IF NOT EXISTS opsync_incoming (LIKE opsync_blocks INCLUDING STORAGE) ON COMMIT DELETE ROWS
+            """).ConfigureAwait(false);
+        await CopyAsync(connection, chain, blocks).ConfigureAwait(false);
+        return ($"SELECT {BlockColumns} FROM opsync_incoming", []);
+    }
 
     /// <summary>Copies blocks into the temporary staging table.</summary>
     private static async Task CopyAsync(NpgsqlConnection connection, long chain, IReadOnlyList<StoredBlock> blocks)

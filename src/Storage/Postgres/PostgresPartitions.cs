@@ -14,6 +14,11 @@ namespace OpSync.Storage.Postgres;
 /// </remarks>
 internal sealed class PostgresPartitions
 {
+    /// <summary>Selects the size of the canonical blocks of chain $1. Scans only partitions without a recorded size.</summary>
+    public const string SizeSql = """
+        SELECT coalesce(sum(coalesce(bytes, opsync_page_bytes(chain_id, page))), 0)::bigint FROM opsync_pages WHERE chain_id = $1
+        """;
+
     /// <summary>How long a drop waits for other sessions that use the chain's tables. New queries queue behind it.</summary>
     private static readonly TimeSpan DropLockTimeout = TimeSpan.FromSeconds(2);
 
@@ -95,13 +100,6 @@ internal sealed class PostgresPartitions
     public Task<List<long>> ListAsync(NpgsqlConnection connection, string condition = "true") => connection.ListAsync(
         $"SELECT page FROM opsync_pages WHERE chain_id = $1 AND {condition} ORDER BY page DESC",
         static r => r.GetInt64(0), _chainKey);
-
-    /// <summary>
-    /// Returns the total size of the canonical blocks. The server scans only partitions whose size is not recorded yet.
-    /// </summary>
-    public async Task<long> SizeAsync(NpgsqlConnection connection) => (long)(await connection.ScalarAsync("""
-        SELECT coalesce(sum(coalesce(bytes, opsync_page_bytes(chain_id, page))), 0)::bigint FROM opsync_pages WHERE chain_id = $1
-        """, _chainKey).ConfigureAwait(false))!;
 
     /// <summary>Updates the recorded sizes of the partitions that these spans touch.</summary>
     public void UpdateSizes(NpgsqlBatch batch, IEnumerable<BlockRange> spans)

@@ -8,6 +8,9 @@ namespace OpSync.Storage.Postgres;
 /// <remarks>Thread-safe; other processes may write to the same chain concurrently.</remarks>
 public sealed class PostgresReceiptStore : PostgresStore, IReceiptStore
 {
+    /// <summary>Selects the total size of the receipts of chain $1.</summary>
+    internal const string SizeSql = "SELECT coalesce(sum(bytes), 0)::bigint FROM opsync_receipt_sections WHERE chain_id = $1";
+
     private readonly long _chain;
 
     internal PostgresReceiptStore(PostgresDatabase database, ChainIdentity chain)
@@ -84,6 +87,7 @@ public sealed class PostgresReceiptStore : PostgresStore, IReceiptStore
         foreach ((string column, ulong below) in ((string, ulong)[])[("number", blocksBelow), ("head", fetchedBelow)])
         {
             long end = (long)Math.Min(below, StoreRules.NumberMax);
+            if (end == 0) continue;
             while (await WriteAsync(c => DeleteAsync(c, column, end), cancellationToken).ConfigureAwait(false)
                 >= ReceiptRules.StepLength)
             {

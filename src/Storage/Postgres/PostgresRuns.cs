@@ -9,6 +9,9 @@ namespace OpSync.Storage.Postgres;
 /// Triggers record changed heights in <c>opsync_changes</c>, whichever version of OpSync made the change. A query reads the
 /// stored runs and rescans only the changed heights. When there are many, the runs are updated and exactly the change records
 /// that were read are deleted. This happens in one snapshot, so a concurrent change keeps its record.
+///
+/// The heights to rescan must be parameters, or the server would lock every partition. Changes are nearly always close to the
+/// previous ones, so a query rescans those heights in the same statement, and needs more only if others have changed.
 /// </remarks>
 internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
 {
@@ -24,11 +27,32 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
     /// <summary>Spans that are read by one batch.</summary>
     private const int SpansMax = 64;
 
+    /// <summary>Heights on each side of a change in which the next ones are expected.</summary>
+    private const int Margin = 32;
+
+    /// <summary>Maximum number of spans in which changes are expected, such as those around the three heads.</summary>
+    private const int ExpectedSpansMax = 4;
+
+    /// <summary>Selects the stored runs of chain $1 that overlap the heights $2 to $3.</summary>
+    private const string SelectStored = """
+        SELECT first, last, rank, blocks, last_hash, first_parent FROM opsync_runs
+        WHERE chain_id = $1 AND first <= $3 AND last >= $2
+          AND first >= coalesce((SELECT max(first) FROM opsync_runs WHERE chain_id = $1 AND first <= $2), $2)
+        """;
+
+    private volatile BlockRange[] _expected = [];
+
+    /// <summary>Reads a run from the first six columns of a row.</summary>
+    public static StoredRun ReadRun(NpgsqlDataReader row) =>
+        new(ReadRange(row), (TrustRank)row.GetInt16(2), row.GetInt32(3), row.Hash(4), row.Hash(5));
+
     /// <summary>Returns the runs in a range, ascending and clipped to it.</summary>
     /// <param name="readAllChanges">True to rescan all changes, because the runs cannot be stored.</param>
     /// <returns>Null if so much has changed that <see cref="StoreAsync"/> must be called first.</returns>
     public async Task<IReadOnlyList<StoredRun>?> GetAsync(NpgsqlConnection connection, BlockRange part, bool readAllChanges)
     {
+        if (await TryGetInOneStatementAsync(connection, part).ConfigureAwait(false) is { } found) return found;
+
         await using NpgsqlTransaction transaction =
             await connection.BeginTransactionAsync(IsolationLevel.RepeatableRead).ConfigureAwait(false);
         Remembered known = await ReadAsync(connection, part).ConfigureAwait(false);
@@ -70,6 +94,60 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
         }
     }
 
+    /// <summary>Returns null if heights outside the expected spans have changed, or if it is time to store the runs.</summary>
+    private async Task<IReadOnlyList<StoredRun>?> TryGetInOneStatementAsync(NpgsqlConnection connection, BlockRange part)
+    {
+        const int changeRows = -1;
+        const int storedRows = -2;
+        const int endRows = -3;
+        BlockRange[] spans = [.. new ChangedSpans(_expected, part, gapMax: 0).Take(ulong.MaxValue, ExpectedSpansMax)];
+        BlockRange[] windows = Array.ConvertAll(spans, WindowOf);
+
+        // All rows have the columns of a run. The last column is one of the constants, or the index of a window. Change records
+        // are grouped by 64 heights, with their count as the number of blocks.
+        IEnumerable<string> rescans = windows.Select(
+            static (_, i) => $"UNION ALL SELECT *, {i} FROM ({SelectScanned(firstParameter: 6 + (2 * i))}) scanned");
+        string sql = $"""
+            SELECT *, {storedRows} FROM ({SelectStored}) stored
+            UNION ALL SELECT min(first), max(last), 0::smallint, count(*)::integer, NULL, NULL, {changeRows}
+              FROM opsync_changes WHERE chain_id = $1 GROUP BY first >> 6
+            UNION ALL SELECT number, number, rank, 1, hash, parent, {endRows}
+              FROM opsync_canonical WHERE chain_id = $1 AND number IN ($4, $5)
+            {string.Join('\n', rescans)}
+            ORDER BY 1
+            """;
+        IEnumerable<object> bounds = ((BlockRange[])[WindowOf(part), part, .. windows])
+            .SelectMany(static r => (object[])[(long)r.First, (long)r.Last]);
+        List<(int Kind, StoredRun Run)> rows = await connection.ListAsync(
+            sql, static r => (r.GetInt32(6), r.IsDBNull(4) ? ReadChanges(r) : ReadRun(r)), [chain, .. bounds])
+            .ConfigureAwait(false);
+        ILookup<int, StoredRun> byKind = rows.ToLookup(static r => r.Kind, static r => r.Run);
+
+        BlockRange[] changes = [.. byKind[changeRows].Select(static r => r.Range)];
+        if (changes.Length > 0) _expected = ExpectAround(changes);
+        ChangedSpans changed = new(changes, part);
+        int changeCount = byKind[changeRows].Where(r => r.Range.Overlaps(part)).Sum(static r => r.Blocks);
+        if (changeCount > InlineChangesMax || !changed.IsWithin(InlineHeightsMax)) return null;
+        bool areRescanned = changed.Take(InlineHeightsMax, InlineHeightsMax)
+            .TrueForAll(c => Array.Exists(spans, s => s.Contains(c.First) && s.Contains(c.Last)));
+        if (!areRescanned) return null;
+
+        RunMap runs = new([.. byKind[storedRows]]);
+        foreach ((int index, BlockRange window) in windows.Index()) runs.Replace(window, [.. byKind[index]]);
+        return runs.Clip(part, byKind[endRows].ToDictionary(static r => r.Range.First, static r => (r.LastHash, r.FirstParent)));
+
+        static StoredRun ReadChanges(NpgsqlDataReader row) => new(ReadRange(row), default, row.GetInt32(3), default, default);
+    }
+
+    /// <summary>Returns the highest short spans around changes, ascending.</summary>
+    private static BlockRange[] ExpectAround(BlockRange[] changes)
+    {
+        IEnumerable<BlockRange> widened = changes.Select(
+            static c => new BlockRange(c.First - Math.Min(c.First, Margin), Math.Min(c.Last + Margin, long.MaxValue)));
+        List<BlockRange> spans = new ChangedSpans(widened, new BlockRange(0, long.MaxValue)).Take(ulong.MaxValue, int.MaxValue);
+        return [.. spans.Where(static s => s.Count <= InlineHeightsMax + (2 * Margin)).TakeLast(ExpectedSpansMax)];
+    }
+
     /// <summary>Reads the stored runs and change records of a range, extended by one height on each side.</summary>
     private async Task<Remembered> ReadAsync(NpgsqlConnection connection, BlockRange part)
     {
@@ -78,24 +156,16 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
         batch.Add(
             "SELECT first, last FROM opsync_changes WHERE chain_id = $1 AND last >= $2 AND first <= $3 ORDER BY first",
             chain, (long)part.First, (long)part.Last);
-        batch.Add("""
-            SELECT first, last, rank, blocks, last_hash, first_parent FROM opsync_runs
-            WHERE chain_id = $1 AND first <= $3 AND last >= $2
-              AND first >= coalesce((SELECT max(first) FROM opsync_runs WHERE chain_id = $1 AND first <= $2), $2)
-            ORDER BY first
-            """, chain, (long)window.First, (long)window.Last);
+        batch.Add($"{SelectStored} ORDER BY first", chain, (long)window.First, (long)window.Last);
         batch.Add(
             "SELECT number, hash, parent FROM opsync_canonical WHERE chain_id = $1 AND number IN ($2, $3)",
             chain, (long)part.First, (long)part.Last);
         await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
-        List<BlockRange> changeRows = await reader.ListAsync(Range).ConfigureAwait(false);
-        List<StoredRun> runs = await reader.ListAsync(static r => new StoredRun(
-            Range(r), (TrustRank)r.GetInt16(2), r.GetInt32(3), r.Hash(4), r.Hash(5))).ConfigureAwait(false);
+        List<BlockRange> changeRows = await reader.ListAsync(ReadRange).ConfigureAwait(false);
+        List<StoredRun> runs = await reader.ListAsync(ReadRun).ConfigureAwait(false);
         Dictionary<ulong, (Hash32 Hash, Hash32 Parent)> ends = (await reader.ListAsync(
             static r => (r.UInt64(0), (r.Hash(1), r.Hash(2)))).ConfigureAwait(false)).ToDictionary();
         return new Remembered(runs, new ChangedSpans(changeRows, part), changeRows.Count, ends);
-
-        static BlockRange Range(NpgsqlDataReader row) => new(row.UInt64(0), row.UInt64(1));
     }
 
     /// <summary>Reads the rows of the lowest changed heights.</summary>
@@ -108,57 +178,47 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
         await using NpgsqlBatch batch = new(connection);
         foreach (BlockRange window in windows)
         {
-            // The query returns the first row of each run, with the end of the previous run, and the last row. Blocks are counted
-            // per height only if some height has several.
-            batch.Add("""
-                SELECT number, hash, parent, rank, blocks, before, before_hash, starts, ends FROM (
-                  SELECT number, hash, parent, rank, blocks, lag(number) OVER w AS before, lag(hash) OVER w AS before_hash,
-                    lag(number) OVER w IS DISTINCT FROM number - 1 OR lag(hash) OVER w <> parent
-                      OR lag(rank) OVER w <> rank OR lag(blocks) OVER w <> blocks AS starts,
-                    lead(number) OVER w IS NULL AS ends
-                  FROM (
-                    SELECT number, hash, parent, rank, CASE
-                      WHEN (SELECT count(*) FROM opsync_blocks WHERE chain_id = $1 AND number BETWEEN $2 AND $3)
-                        = (SELECT count(*) FROM opsync_canonical WHERE chain_id = $1 AND number BETWEEN $2 AND $3) THEN 1
-                      ELSE (SELECT count(*)::integer FROM opsync_blocks b
-                        WHERE b.chain_id = $1 AND b.number = c.number AND b.number BETWEEN $2 AND $3) END AS blocks
-                    FROM opsync_canonical c WHERE chain_id = $1 AND number BETWEEN $2 AND $3 ORDER BY number OFFSET 0) heights
-                  WINDOW w AS (ORDER BY number)) links
-                WHERE starts OR ends ORDER BY number
-                """, chain, (long)window.First, (long)window.Last);
+            batch.Add($"{SelectScanned(firstParameter: 2)} ORDER BY first", chain, (long)window.First, (long)window.Last);
         }
 
         await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
-        foreach (BlockRange window in windows)
-        {
-            runs.Replace(window, await RunsAsync(reader).ConfigureAwait(false));
-            await reader.NextResultAsync().ConfigureAwait(false);
-        }
-
+        foreach (BlockRange window in windows) runs.Replace(window, await reader.ListAsync(ReadRun).ConfigureAwait(false));
         return windows;
     }
 
-    private static async Task<List<StoredRun>> RunsAsync(NpgsqlDataReader reader)
+    /// <summary>Returns a query that computes the runs of chain $1 from its rows between two heights.</summary>
+    /// <param name="firstParameter">Number of the parameter with the lowest height. The next one has the highest.</param>
+    /// <remarks>
+    /// The inner query finds the first row of each run, with the end of the previous run, and the last row. Blocks are counted
+    /// per height only if some height has several.
+    /// </remarks>
+    private static string SelectScanned(int firstParameter)
     {
-        List<StoredRun> runs = [];
-        (ulong First, TrustRank Rank, int Blocks, Hash32 Parent) open = default;
-        while (await reader.ReadAsync().ConfigureAwait(false))
-        {
-            ulong number = reader.UInt64(0);
-            if (reader.GetBoolean(7))
-            {
-                if (!reader.IsDBNull(5)) End(reader.UInt64(5), reader.Hash(6));
-                open = (number, (TrustRank)reader.GetInt16(3), reader.GetInt32(4), reader.Hash(2));
-            }
-
-            if (reader.GetBoolean(8)) End(number, reader.Hash(1));
-        }
-
-        return runs;
-
-        void End(ulong last, Hash32 hash) =>
-            runs.Add(new StoredRun(new BlockRange(open.First, last), open.Rank, open.Blocks, hash, open.Parent));
+        string between = $"BETWEEN ${firstParameter} AND ${firstParameter + 1}";
+        return $"""
+            SELECT first, last, rank, blocks, last_hash, first_parent FROM (
+              SELECT number AS first, rank, blocks, parent AS first_parent, starts,
+                CASE WHEN ends THEN number ELSE lead(CASE WHEN starts THEN before ELSE number END) OVER e END AS last,
+                CASE WHEN ends THEN hash ELSE lead(CASE WHEN starts THEN before_hash ELSE hash END) OVER e END AS last_hash
+              FROM (
+                SELECT number, hash, parent, rank, blocks, lag(number) OVER w AS before, lag(hash) OVER w AS before_hash,
+                  lag(number) OVER w IS DISTINCT FROM number - 1 OR lag(hash) OVER w <> parent
+                    OR lag(rank) OVER w <> rank OR lag(blocks) OVER w <> blocks AS starts,
+                  lead(number) OVER w IS NULL AS ends
+                FROM (
+                  SELECT number, hash, parent, rank, CASE
+                    WHEN (SELECT count(*) FROM opsync_blocks WHERE chain_id = $1 AND number {between})
+                      = (SELECT count(*) FROM opsync_canonical WHERE chain_id = $1 AND number {between}) THEN 1
+                    ELSE (SELECT count(*)::integer FROM opsync_blocks b
+                      WHERE b.chain_id = $1 AND b.number = c.number AND b.number {between}) END AS blocks
+                  FROM opsync_canonical c WHERE chain_id = $1 AND number {between} ORDER BY number OFFSET 0) heights
+                WINDOW w AS (ORDER BY number)) links
+              WHERE starts OR ends WINDOW e AS (ORDER BY number)) edges
+            WHERE starts
+            """;
     }
+
+    private static BlockRange ReadRange(NpgsqlDataReader row) => new(row.UInt64(0), row.UInt64(1));
 
     private async Task WriteAsync(
         NpgsqlConnection connection, BlockRange part, IReadOnlyList<StoredRun> known, IReadOnlyList<StoredRun> runs,

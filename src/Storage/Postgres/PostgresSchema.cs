@@ -34,6 +34,7 @@ internal static class PostgresSchema
                 migration.Checksum);
             await insert.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
         }
+        await PostgresFunctions.UpdateAsync(connection).ConfigureAwait(false);
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
         return missing;
     }

@@ -34,6 +34,18 @@ public interface INodeStore
     /// <summary>The canonical entry of a height, or null.</summary>
     ValueTask<CanonicalEntry?> FindAsync(ulong number);
 
+    /// <summary>Returns the canonical entries that exist at a few distinct heights, in any order.</summary>
+    async ValueTask<IReadOnlyList<CanonicalEntry>> FindEntriesAsync(IReadOnlyList<ulong> numbers)
+    {
+        List<CanonicalEntry> entries = [];
+        foreach (ulong number in numbers)
+        {
+            if (await FindAsync(number) is { } entry) entries.Add(entry);
+        }
+
+        return entries;
+    }
+
     /// <summary>Returns the last height of the contiguous run that contains a stored canonical block.</summary>
     ValueTask<ulong> FindRunEndAsync(ulong number);
 

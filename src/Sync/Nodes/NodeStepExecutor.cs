@@ -11,8 +11,11 @@ public sealed class NodeStepExecutor(INodeStore store)
     private const int BranchReadsMax = 2_048;
 
     /// <summary>Returns the sync target, with the safe and finalized heads only if the store confirms their rank.</summary>
-    public async Task<NodeSyncTarget> FindTipAsync(BlockId top, BlockId? safe, BlockId? finalized) => new(
-        top, await ConfirmRankAsync(safe, TrustRank.Safe), await ConfirmRankAsync(finalized, TrustRank.Finalized));
+    public async Task<NodeSyncTarget> FindTipAsync(BlockId top, BlockId? safe, BlockId? finalized)
+    {
+        CanonicalSnapshot stored = await ReadAsync(safe, finalized);
+        return new NodeSyncTarget(top, stored.Confirm(safe, TrustRank.Safe), stored.Confirm(finalized, TrustRank.Finalized));
+    }
 
     /// <inheritdoc cref="INodeLinks.FindTipAsync(ulong, NodeSyncTarget, ulong, CancellationToken)"/>
     public async Task<NodeSyncTarget?> FindTipAsync(NodeSyncTarget tip, ulong height)
@@ -82,14 +85,15 @@ public sealed class NodeStepExecutor(INodeStore store)
 
     private async Task<NodeStepResult> RelateAsync(NodeHeads heads)
     {
-        return new NodeStepResult.HeadsReported(heads, await GetRelationAsync(heads.Unsafe))
+        CanonicalSnapshot stored = await ReadAsync(heads.Unsafe, heads.Safe, heads.Finalized);
+        return new NodeStepResult.HeadsReported(heads, await GetRelationAsync(heads.Unsafe, stored))
         {
             IsSafeReorgedOut = await IsReorgedOutAsync(heads.Safe),
             IsFinalizedReorgedOut = await IsReorgedOutAsync(heads.Finalized),
         };
 
         async ValueTask<bool> IsReorgedOutAsync(BlockId? tag) =>
-            tag is { } block && await GetRelationAsync(block) is HeadRelation.Replaced or HeadRelation.Left;
+            tag is { } block && await GetRelationAsync(block, stored) is HeadRelation.Replaced or HeadRelation.Left;
     }
 
     private async Task<NodeStepResult> ResendAsync(NodeStep.Resend resend, INodeCalls node)
@@ -117,7 +121,7 @@ public sealed class NodeStepExecutor(INodeStore store)
     {
         for (int reads = 0; block.Number > number; reads++)
         {
-            if (await ConfirmRankAsync(block, TrustRank.Signed) is not null)
+            if ((await FindAsync(block.Number))?.Hash == block.Hash)
             {
                 return canonical is not null && await AreLinkedAsync(number, block.Number) ? canonical : null;
             }
@@ -225,9 +229,10 @@ public sealed class NodeStepExecutor(INodeStore store)
     /// </summary>
     private async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.UpdateForkchoice forkchoice, INodeCalls node)
     {
-        bool isCurrent = (forkchoice.KeepsHead || await ConfirmRankAsync(forkchoice.Head, TrustRank.Signed) == forkchoice.Head)
-            && await ConfirmRankAsync(forkchoice.Safe, TrustRank.Safe) == forkchoice.Safe
-            && await ConfirmRankAsync(forkchoice.Finalized, TrustRank.Finalized) == forkchoice.Finalized;
+        BlockId? head = forkchoice.KeepsHead ? null : forkchoice.Head;
+        CanonicalSnapshot stored =
+            await ReadAsync(head, forkchoice.Safe, forkchoice.Finalized, forkchoice.Own.Safe, forkchoice.Own.Finalized);
+        bool isCurrent = stored.Confirm(head, TrustRank.Signed) == head && stored.Confirms(forkchoice.Safe, forkchoice.Finalized);
         if (!isCurrent) return new NodeStepResult.Outdated();
         if (forkchoice.Own == default) return await node.DoAsync(forkchoice);
         return await node.DoAsync(
@@ -235,23 +240,24 @@ public sealed class NodeStepExecutor(INodeStore store)
 
         // A client's own tag is never sent back once it is above the new head or known to be on another branch.
         async ValueTask<BlockId?> KeepAsync(BlockId? own) => own is { } block && block.Number <= forkchoice.Head.Number
-            && await GetRelationAsync(block) is HeadRelation.Canonical or HeadRelation.Unknown ? own : null;
+            && await GetRelationAsync(block, stored) is HeadRelation.Canonical or HeadRelation.Unknown ? own : null;
     }
 
     /// <summary>Returns the relation of a node's block to the stored chain.</summary>
-    private async ValueTask<HeadRelation> GetRelationAsync(BlockId block)
+    private async ValueTask<HeadRelation> GetRelationAsync(BlockId block, CanonicalSnapshot stored)
     {
         if (block == store.Genesis) return HeadRelation.Canonical;
-        if (await store.FindAsync(block.Number) is { Rank: >= TrustRank.Signed } existing)
+        if (block.Number != store.Genesis.Number && stored.Find(block.Number) is { } existing)
             return existing.Hash == block.Hash ? HeadRelation.Canonical : HeadRelation.Replaced;
         return await store.GetAsync(block) is null ? HeadRelation.Unknown : HeadRelation.Left;
     }
 
-    /// <summary>Returns the block if it is canonical with at least the given rank; otherwise null.</summary>
-    private async ValueTask<BlockId?> ConfirmRankAsync(BlockId? block, TrustRank rankMin) =>
-        block is { } named && await FindAsync(named.Number) is { } existing
-            && existing.Hash == named.Hash && existing.Rank >= rankMin
-            ? block : null;
+    /// <summary>Reads the canonical entries at the heights of the blocks that are not null, with one call.</summary>
+    private async ValueTask<CanonicalSnapshot> ReadAsync(params BlockId?[] blocks)
+    {
+        ulong[] heights = CanonicalSnapshot.HeightsOf(store.Genesis, blocks);
+        return new CanonicalSnapshot(store.Genesis, heights.Length == 0 ? [] : await store.FindEntriesAsync(heights));
+    }
 
     /// <summary>Returns the canonical entry at a height, or null.</summary>
     private async ValueTask<CanonicalEntry?> FindAsync(ulong number)

@@ -79,6 +79,19 @@ public interface IBlockStore : IAsyncDisposable
     /// <summary>The canonical entry of a height, or null.</summary>
     ValueTask<CanonicalEntry?> GetCanonicalAsync(ulong number, CancellationToken cancellationToken);
 
+    /// <summary>Returns the canonical entries that exist at a few distinct heights, in any order.</summary>
+    async ValueTask<IReadOnlyList<CanonicalEntry>> GetCanonicalEntriesAsync(
+        IReadOnlyList<ulong> numbers, CancellationToken cancellationToken)
+    {
+        List<CanonicalEntry> entries = [];
+        foreach (ulong number in numbers)
+        {
+            if (await GetCanonicalAsync(number, cancellationToken) is { } entry) entries.Add(entry);
+        }
+
+        return entries;
+    }
+
     /// <summary>The highest canonical block, or null where there is none.</summary>
     /// <param name="rankMin">Blocks below this rank count as absent.</param>
     ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken);

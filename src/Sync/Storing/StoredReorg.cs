@@ -13,9 +13,7 @@ namespace OpSync.Sync.Storing;
 /// <param name="NewHead">The highest block that became canonical; the block below <paramref name="First"/> if none did.</param>
 public readonly record struct StoredReorg(long Sequence, ulong First, Hash32 Parent, BlockId OldHead, BlockId NewHead)
 {
-    /// <summary>
-    /// Number of reorgs that a store retains. The component that publishes them polls several times per second.
-    /// </summary>
+    /// <summary>Number of reorgs that a store retains. The head grain reads them at least every 2 s.</summary>
     public const int KeptMax = 64;
 
     /// <summary>The common ancestor; null if there is none.</summary>

@@ -95,6 +95,30 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         await AssertFoundByHashAsync(connection);
     }
 
+    /// <summary>A query expects changes near the previous ones, and must notice those elsewhere.</summary>
+    [Fact]
+    public async Task Queries_match_a_row_scan_while_the_tip_grows_and_ranks_change_far_below_it()
+    {
+        await using NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(Token);
+        await _store.PruneBelowAsync(ulong.MaxValue, Token);
+        await _store.AppendAsync(Chains[0].Items(1, 400, TrustRank.Signed), Token);
+        Random random = Seeds.Create(1);
+        for (ulong tip = 401; tip <= 412; tip++)
+        {
+            await _store.AppendAsync([Chains[0].Item(tip, TrustRank.Signed)], Token);
+            ulong below = (ulong)random.Next(5, 400);
+            if (tip % 3 == 0) await _store.RaiseRankAsync(new Anchor(below, Chains[0].Hash(below), Ranks[2]), below - 4, Token);
+            if (tip % 4 == 0) await _store.LowerRankAsync(new BlockRange(below, below), TrustRank.None, Token);
+
+            BlockRange part = new(below / 2, (ulong)random.Next(400, 420));
+            foreach (TrustRank rank in (TrustRank[])[TrustRank.Signed, TrustRank.Safe])
+            {
+                Assert.Equal(await WalkAsync(connection, part, rank), await _store.GetRunsAsync(part, rank, Token));
+                Assert.Equal(await WalkAsync(connection, Everything, rank), await _store.GetRunsAsync(Everything, rank, Token));
+            }
+        }
+    }
+
     /// <summary>Tables do not shrink when rows are deleted, and an older version measured table size.</summary>
     [Fact]
     public async Task Reported_size_equals_the_bytes_of_the_remaining_blocks_after_pruning()
