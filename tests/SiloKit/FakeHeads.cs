@@ -57,6 +57,8 @@ internal sealed class FakeHeads
                 lock (_lock) return Task.FromResult(_report);
             case nameof(IHeadGrain.Wait):
                 return WaitAsync((long)arguments[0]!, (TimeSpan)arguments[1]!);
+            case nameof(IHeadGrain.Poke):
+                return Task.CompletedTask;
             case nameof(IHeadGrain.OfferSource):
                 Offers.Enqueue((GatewaySourceConfig)arguments[0]!);
                 return Task.CompletedTask;

@@ -11,24 +11,24 @@ namespace OpSync.Codec.OpStack;
 /// <code>
 /// data = snappy block format( signature (65) || SSZ of the payload, with its envelope from version 3 on )
 /// </code>
-/// Not thread-safe. Holds a 10 MiB buffer, of which the operating system commits only the pages that the largest block so far has
-/// touched.
+/// Not thread-safe. Holds a buffer of up to 10 MiB, so one reader per thread should serve all chains.
 /// </remarks>
 /// <param name="chain">The expected chain.</param>
-public sealed class GossipedBlockReader(ChainSpec chain)
+/// <param name="bufferSize">Initial size of the buffer, which grows as needed.</param>
+public sealed class GossipedBlockReader(ChainSpec chain, int bufferSize = 0)
 {
     /// <summary>Bytes of an id.</summary>
     public const int IdSize = 20;
 
-    private readonly byte[] _scratch = GC.AllocateUninitializedArray<byte>(PayloadByNumber.SizeMax);
+    private readonly ScratchBuffer _scratch = new(bufferSize);
     private int _length;
     private PayloadVersion _version;
 
-    /// <summary>The rules that this reader applies. A cached reader must be replaced when they are reloaded.</summary>
-    public ChainSpec Chain => chain;
+    /// <summary>The rules that the next read applies.</summary>
+    public ChainSpec Chain { get; set; } = chain;
 
     /// <summary>The signature of the last block that broke no rule. Valid until the next read.</summary>
-    public ReadOnlySpan<byte> Signature => _scratch.AsSpan(0, BlockSignature.Size);
+    public ReadOnlySpan<byte> Signature => _scratch.Bytes.AsSpan(0, BlockSignature.Size);
 
     /// <summary>Timestamp of the last correctly signed block, even if it was out of range.</summary>
     public ulong Timestamp { get; private set; }
@@ -47,8 +47,8 @@ public sealed class GossipedBlockReader(ChainSpec chain)
         GossipRule rule = Decompress(data, out int length);
         if (rule != GossipRule.None) return rule;
         if (signers.Current is null) return GossipRule.NoSigner;
-        ReadOnlySpan<byte> ssz = _scratch.AsSpan(BlockSignature.Size, length - BlockSignature.Size);
-        if (!BlockSignature.TryRecover(chain.ChainId, ssz, Signature, out signer) || !signers.Contains(signer))
+        ReadOnlySpan<byte> ssz = _scratch.Bytes.AsSpan(BlockSignature.Size, length - BlockSignature.Size);
+        if (!BlockSignature.TryRecover(Chain.ChainId, ssz, Signature, out signer) || !signers.Contains(signer))
             return GossipRule.WrongSigner;
         if (ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView payload) != PayloadFault.None)
             return GossipRule.BadPayload;
@@ -56,7 +56,7 @@ public sealed class GossipedBlockReader(ChainSpec chain)
         Timestamp = payload.Timestamp;
         rule = Validate(payload, unixSeconds);
         if (rule != GossipRule.None) return rule;
-        if (!L2BlockRef.TryRead(payload, chain, out block)) return GossipRule.BadPayload;
+        if (!L2BlockRef.TryRead(payload, Chain, out block)) return GossipRule.BadPayload;
         _length = length;
         _version = version;
         return GossipRule.None;
@@ -65,14 +65,16 @@ public sealed class GossipedBlockReader(ChainSpec chain)
     /// <summary>The last block that broke no rule, as a success response of payload_by_number.</summary>
     /// <exception cref="InvalidOperationException">The last read did not accept a block.</exception>
     public byte[] ToWire() => _length > 0
-        ? PayloadResponse.Encode(_scratch.AsSpan(BlockSignature.Size, _length - BlockSignature.Size), _version)
+        ? PayloadResponse.Encode(_scratch.Bytes.AsSpan(BlockSignature.Size, _length - BlockSignature.Size), _version)
         : throw new InvalidOperationException("No block was accepted.");
 
     /// <summary>Writes the id that op-node gives a message: SHA-256 over its unpacked content where it can be unpacked.</summary>
     /// <param name="id">Room for <see cref="IdSize"/> bytes.</param>
     public void WriteId(string topic, ReadOnlySpan<byte> data, Span<byte> id)
     {
-        SnappyFault fault = SnappyBlock.Decompress(data, _scratch, out int length);
+        SnappyFault fault = SnappyBlock.TryReadLength(data, out int length, out _);
+        if (length > PayloadByNumber.SizeMax) fault = SnappyFault.TooLarge;
+        if (fault == SnappyFault.None) fault = SnappyBlock.Decompress(data, _scratch.Reserve(length), out length);
         _length = 0;
         bool isDecompressed = fault == SnappyFault.None;
         Span<byte> head = stackalloc byte[sizeof(uint) + sizeof(ulong)];
@@ -82,7 +84,7 @@ public sealed class GossipedBlockReader(ChainSpec chain)
         using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         hash.AppendData(head);
         hash.AppendData(Encoding.UTF8.GetBytes(topic));
-        hash.AppendData(isDecompressed ? _scratch.AsSpan(0, length) : data);
+        hash.AppendData(isDecompressed ? _scratch.Bytes.AsSpan(0, length) : data);
         Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];
         hash.GetCurrentHash(digest);
         digest[..IdSize].CopyTo(id);
@@ -92,11 +94,12 @@ public sealed class GossipedBlockReader(ChainSpec chain)
     {
         // Stop early if the data cannot produce the declared length. op-node detects this during decompression.
         SnappyFault fault = SnappyBlock.TryReadLength(data, out length, out _);
-        if (fault == SnappyFault.TooLarge || length > _scratch.Length) return GossipRule.TooLarge;
+        if (fault == SnappyFault.TooLarge || length > PayloadByNumber.SizeMax) return GossipRule.TooLarge;
         if (fault == SnappyFault.BadHeader || data.IsEmpty) return GossipRule.BadLength;
         if (fault != SnappyFault.None) return GossipRule.BadSnappy;
         if (length <= BlockSignature.Size) return GossipRule.TooShort;
-        return SnappyBlock.Decompress(data, _scratch, out length) == SnappyFault.None ? GossipRule.None : GossipRule.BadSnappy;
+        fault = SnappyBlock.Decompress(data, _scratch.Reserve(length), out length);
+        return fault == SnappyFault.None ? GossipRule.None : GossipRule.BadSnappy;
     }
 
     private GossipRule Validate(in ExecutionPayloadView payload, long unixSeconds)
@@ -105,10 +108,10 @@ public sealed class GossipedBlockReader(ChainSpec chain)
         if (payload.Timestamp > (ulong)Math.Max(0, unixSeconds + GossipTimes.FutureMaxSeconds)) return GossipRule.TooEarly;
         if (payload.ComputeBlockHash() != payload.BlockHash) return GossipRule.WrongHash;
         if (payload.ExcessBlobGas != 0) return GossipRule.BlobGas;
-        if (payload.BlobGasUsed != 0 && chain.ForkAt(payload.Timestamp) < Fork.Jovian)
-            return chain.Forks[Fork.Jovian] is null ? GossipRule.OtherLayout : GossipRule.BlobGas;
-        if (chain.VersionAt(payload.Timestamp) != payload.Version) return GossipRule.OtherLayout;
-        return TimeDeposit.IsValid(chain, in payload) ? GossipRule.None : GossipRule.TimeDeposit;
+        if (payload.BlobGasUsed != 0 && Chain.ForkAt(payload.Timestamp) < Fork.Jovian)
+            return Chain.Forks[Fork.Jovian] is null ? GossipRule.OtherLayout : GossipRule.BlobGas;
+        if (Chain.VersionAt(payload.Timestamp) != payload.Version) return GossipRule.OtherLayout;
+        return TimeDeposit.IsValid(Chain, in payload) ? GossipRule.None : GossipRule.TimeDeposit;
     }
 }
 

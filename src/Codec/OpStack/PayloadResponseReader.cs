@@ -9,29 +9,27 @@ namespace OpSync.Codec.OpStack;
 /// Fully verifies payload_by_number responses: result code, version, snappy, SSZ, number, hardfork and block hash. It does not
 /// establish that the block is canonical.
 /// </summary>
-/// <remarks>
-/// Not thread-safe. Holds a buffer of <see cref="PayloadByNumber.SizeMax"/> bytes, of which the operating system commits only the
-/// pages that the largest block so far has touched.
-/// </remarks>
+/// <remarks>Not thread-safe. Holds a buffer of up to 10 MiB, so one reader per thread should serve all chains.</remarks>
 /// <param name="chain">The expected chain.</param>
 /// <param name="backend">Instruction set for hashing.</param>
-public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend = KeccakBackend.Auto)
+/// <param name="bufferSize">Initial size of the buffer, which grows as needed.</param>
+public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend = KeccakBackend.Auto, int bufferSize = 0)
 {
     private const uint BareVersion = 0;
     private const uint EnvelopeVersion = 1;
 
-    private readonly byte[] _scratch = GC.AllocateUninitializedArray<byte>(PayloadByNumber.SizeMax);
+    private readonly ScratchBuffer _scratch = new(bufferSize);
     private readonly byte[] _header = new byte[BlockHeaderView.SizeMax];
     private int _length;
     private int _headerLength;
     private PayloadVersion _version;
     private bool _isOurFraming;
 
-    /// <summary>The rules that this reader applies. A cached reader must be replaced when they are reloaded.</summary>
-    public ChainSpec Chain => chain;
+    /// <summary>The rules that the next read applies.</summary>
+    public ChainSpec Chain { get; set; } = chain;
 
     /// <summary>SSZ of the last block, envelope included; empty when it was not accepted. Valid until the next read.</summary>
-    public ReadOnlySpan<byte> Ssz => _scratch.AsSpan(0, _length);
+    public ReadOnlySpan<byte> Ssz => _scratch.Bytes.AsSpan(0, _length);
 
     /// <summary>Header of the last block in RLP, which its hash was made from. Valid until the next read.</summary>
     public ReadOnlySpan<byte> Header => _header.AsSpan(0, _length > 0 ? _headerLength : 0);
@@ -64,18 +62,18 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
         if (response.Length > PayloadByNumber.SizeMax) return PayloadFault.TooLarge;
         if (response.Length < PayloadByNumber.ResponseHeaderSize) return PayloadFault.Truncated;
 
-        _version = chain.VersionAt(chain.TimestampOf(number));
+        _version = Chain.VersionAt(Chain.TimestampOf(number));
         uint wireVersion = BinaryPrimitives.ReadUInt32LittleEndian(response[1..]);
         PayloadFault fault = CheckWireVersion(wireVersion);
         if (fault != PayloadFault.None) return fault;
 
         int length = response.Length - PayloadByNumber.ResponseHeaderSize;
         bool hasOptionalChunks = false;
-        if (isPlain) response[PayloadByNumber.ResponseHeaderSize..].CopyTo(_scratch);
+        if (isPlain) response[PayloadByNumber.ResponseHeaderSize..].CopyTo(_scratch.Reserve(length));
         else fault = Decompress(response, out length, out hasOptionalChunks);
         if (fault != PayloadFault.None) return fault;
 
-        fault = ReadBlock(_scratch.AsSpan(0, length), number, out info);
+        fault = ReadBlock(_scratch.Bytes.AsSpan(0, length), number, out info);
         if (fault != PayloadFault.None) return IsCutBetweenChunks(fault, length) ? PayloadFault.Truncated : fault;
 
         _length = length;
@@ -92,8 +90,10 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
     public ChainRulesMismatch? FindRulesMismatch(ReadOnlySpan<byte> response, ulong number, bool isPlain = false)
     {
         _length = 0;
-        return ChainRulesMismatchFinder.Find(
-            chain, isPlain ? PayloadResponse.Pack(response) : response, number, _scratch, backend);
+        if (isPlain) response = PayloadResponse.Pack(response);
+        if (response.Length < PayloadByNumber.ResponseHeaderSize) return null;
+        byte[] scratch = ReserveFor(response[PayloadByNumber.ResponseHeaderSize..]);
+        return ChainRulesMismatchFinder.Find(Chain, response, number, scratch, backend);
     }
 
     /// <summary>True if the last response held a block and may be kept and served as it is.</summary>
@@ -130,8 +130,9 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
 
     private PayloadFault Decompress(ReadOnlySpan<byte> response, out int length, out bool hasOptionalChunks)
     {
-        SnappyFault fault = SnappyFraming.Decode(
-            response[PayloadByNumber.ResponseHeaderSize..], _scratch, out length, out FramingInfo framing);
+        ReadOnlySpan<byte> stream = response[PayloadByNumber.ResponseHeaderSize..];
+        SnappyFault fault = SnappyFraming.Decode(stream, _scratch.Bytes, out length, out FramingInfo framing);
+        if (fault == SnappyFault.TooLarge) fault = SnappyFraming.Decode(stream, ReserveFor(stream), out length, out framing);
         hasOptionalChunks = framing.HasOptionalChunks;
         return fault switch
         {
@@ -142,13 +143,20 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
         };
     }
 
+    /// <summary>A stream that cannot be measured gets the largest buffer, so that decoding finds its first fault.</summary>
+    private byte[] ReserveFor(ReadOnlySpan<byte> stream)
+    {
+        bool isMeasured = SnappyFraming.Measure(stream, PayloadByNumber.SizeMax, out int length) == SnappyFault.None;
+        return _scratch.Reserve(isMeasured ? length : PayloadByNumber.SizeMax);
+    }
+
     private PayloadFault ReadBlock(ReadOnlySpan<byte> ssz, ulong number, out BlockInfo info)
     {
         info = default;
         PayloadFault fault = ExecutionPayloadView.Read(ssz, _version, out ExecutionPayloadView payload);
         if (fault != PayloadFault.None) return fault;
         if (payload.BlockNumber != number) return PayloadFault.WrongNumber;
-        if (chain.VersionAt(payload.Timestamp) != _version) return PayloadFault.WrongFork;
+        if (Chain.VersionAt(payload.Timestamp) != _version) return PayloadFault.WrongFork;
         if (payload.Transactions.ContainsEmpty()) return PayloadFault.EmptyTransaction;
 
         _headerLength = BlockHeaderView.From(payload, payload.Transactions.ComputeRoot(backend)).Write(_header);

@@ -117,6 +117,11 @@ public sealed record HeadsReport
     /// <summary>True if the safe head is held above the sources' reports, as during their restart; false up to 0.4.0.</summary>
     [Id(84)] public bool IsSafeHeld { get; init; }
 
+    /// <summary>
+    /// True if the store had <see cref="Safe"/> and <see cref="Finalized"/> with their ranks in the last 3 s; false up to 0.4.0.
+    /// </summary>
+    [Id(85)] public bool AreRanksConfirmed { get; init; }
+
     /// <summary>Describes the condition for which the finalized head waits, and what ends the wait; or null.</summary>
     [Id(25)] public string? FinalityWait { get; init; }
 

@@ -43,7 +43,7 @@ public interface IHeadGrain : IGrainWithIntegerKey
     [Alias("client-stands"), AlwaysInterleave]
     Task ReportClientHead(ClientHeadUpdate update);
 
-    /// <summary>Activates the grain.</summary>
+    /// <summary>Activates the grain, and makes it check the store for reorgs.</summary>
     [Alias("poke")]
     Task Poke();
 
@@ -89,6 +89,9 @@ public sealed record GossipedBlocks(
 {
     /// <summary>The silo's peers; null if not reported.</summary>
     [Id(6)] public GossipPeerCounts? Peers { get; init; }
+
+    /// <summary>Blocks that the silo will write unless another silo has stored them. Null up to 0.4.0.</summary>
+    [Id(7)] public BlockId[]? Deferred { get; init; }
 }
 
 /// <summary>A signed block and the result of storing it.</summary>
@@ -130,6 +133,9 @@ public sealed record SignerSet(
 {
     /// <summary>The lowest rejected blocks. Null if none is known.</summary>
     [Id(3)] public BlockId[]? Excluded { get; init; }
+
+    /// <summary>The <see cref="GossipedBlocks.Deferred"/> blocks that are stored. Null up to 0.4.0.</summary>
+    [Id(4)] public BlockId[]? Stored { get; init; }
 }
 
 /// <summary>Result of reading the signer from the L1 endpoint.</summary>

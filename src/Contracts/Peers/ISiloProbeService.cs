@@ -36,4 +36,7 @@ public sealed record SiloProbeReport(
 
     /// <summary>True if the latest probe of the database failed. <see cref="HasStore"/> tolerates one failure.</summary>
     [Id(6)] public bool HasMissedStoreProbe { get; init; }
+
+    /// <summary>True if the grains of chains may be rebalanced to the silo; false up to 0.4.0.</summary>
+    [Id(20)] public bool AcceptsChains { get; init; }
 }

@@ -27,7 +27,12 @@ public sealed class EthNode(
     EthNodeOptions options, NodeKey key, EthChain chain, IEthBlocks blocks, IEthObserver? observer, ILogger logger,
     TimeProvider time) : IAsyncDisposable
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FirstPollDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>Maximum wait for the current range before a Status message. A slow store must not fail the handshake.</summary>
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(500);
+
     private static readonly Capability Eth = new(EthProtocol.Name, EthProtocol.Version);
     private static readonly Dictionary<Capability, int> MessageCounts = new() { [Eth] = EthProtocol.Length };
 
@@ -37,10 +42,10 @@ public sealed class EthNode(
     private readonly DialBackoff _dialBackoff = new();   // locked on itself
     private readonly ResponseMemoryBudget _responseBudget = new();
 
-    // Reading the served range makes the store check for new blocks. Without peers nothing else reads it, and the next peer is
-    // sent the range as soon as it connects.
+    // Reading the served range makes the store check for new blocks. Without peers nothing else reads it, and the last
+    // result is what the next peer is sent if the store is slow.
     private readonly ITimer _pollTimer =
-        time.CreateTimer(static blocks => _ = ((IEthBlocks)blocks!).Served, blocks, PollInterval, PollInterval);
+        time.CreateTimer(static blocks => _ = ((IEthBlocks)blocks!).Served, blocks, FirstPollDelay, PollInterval);
 
     /// <summary>
     /// Nodes of other chains that share this key. Clients of those chains are handed to them, in either direction. Set before the
@@ -55,7 +60,7 @@ public sealed class EthNode(
 
     private EthChain Chain => chain;
 
-    private ServedBlockRange Served => blocks.Served;
+    private IEthBlocks Blocks => blocks;
 
     /// <summary>Returns a node's dial history, including its next dial time, or null.</summary>
     public DialRecord? FindDialRecord(Hash32 node)
@@ -235,18 +240,20 @@ public sealed class EthNode(
         using (Deadline deadline = new(options.StatusTimeout, time, cancellationToken))
         {
             TimeSpan gracePeriod = Others.Count > 0 ? options.MultiChainStatusGracePeriod : options.StatusGracePeriod;
-            status = await StatusExchange.RunAsync(connection, firstId, gracePeriod, Choose, time, deadline.Token);
+            status = await StatusExchange.RunAsync(connection, firstId, gracePeriod, ChooseAsync, time, deadline.Token);
         }
 
         if (status is null) return null;
         if (node != this) _slots.Release(slot);
         return node.Admit(connection, firstId, hello, status.Value, served, slot);
 
-        (EthChain, ServedBlockRange) Choose(EthStatus? theirs)
+        async Task<(EthChain, ServedBlockRange)> ChooseAsync(EthStatus? theirs)
         {
             if (theirs is { } named && !chain.IsSameChain(named))
                 node = Others.FirstOrDefault(other => other.Chain.IsSameChain(named)) ?? this;
-            served = node.Served;
+            await node.Blocks.RefreshAsync().WaitAsync(RefreshTimeout, time, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            served = node.Blocks.Served;
             return (node.Chain, served);
         }
     }

@@ -7,10 +7,13 @@ namespace OpSync.Devp2p.Eth;
 public interface IEthBlocks
 {
     /// <summary>
-    /// The currently served range; only genesis if there are no blocks. Read at least once per second, so it must not make remote
-    /// calls.
+    /// The served range; only genesis if there are no blocks. It is read often, so it must not wait for remote calls. It may be
+    /// as old as the previous read.
     /// </summary>
     ServedBlockRange Served { get; }
+
+    /// <summary>Completes once <see cref="Served"/> is current, or could not be updated.</summary>
+    Task RefreshAsync() => Task.CompletedTask;
 
     /// <summary>Adds the requested headers to a response in order, stopping at the first missing one.</summary>
     /// <remarks>

@@ -14,7 +14,7 @@ internal static class StatusExchange
     /// <returns>The peer's status, or null if it is incompatible or missing, in which case the connection has ended.</returns>
     public static async ValueTask<EthStatus?> RunAsync(
         RlpxConnection connection, int firstId, TimeSpan gracePeriod,
-        Func<EthStatus?, (EthChain Chain, ServedBlockRange Held)> choose,
+        Func<EthStatus?, Task<(EthChain Chain, ServedBlockRange Held)>> choose,
         TimeProvider time, CancellationToken cancellationToken)
     {
         Task<RlpxMessage> reading = connection.ReadAsync(cancellationToken).AsTask();
@@ -22,7 +22,7 @@ internal static class StatusExchange
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool hasReceived = reading.IsCompletedSuccessfully;
         EthStatus? theirs = hasReceived ? Read(await reading, firstId) : null;
-        (EthChain chain, ServedBlockRange served) = choose(theirs);
+        (EthChain chain, ServedBlockRange served) = await choose(theirs);
         if (!hasReceived || Validate() is null)
         {
             byte[] ours = chain.StatusOf(served).ToRlp();

@@ -31,6 +31,7 @@ internal sealed class ReorgWatcher(IGrainFactory grains, HeadsReportCache heads,
     public async Task<Reorg?> FindAsync(ulong last, CancellationToken cancellationToken)
     {
         IHeadGrain grain = grains.GetHeads(chainId);
+        await grain.Poke().WaitAsync(cancellationToken);   // an idle grain rarely reads the reorgs of other components
         HeadsReport report = await grain.GetReport().WaitAsync(cancellationToken);
         for (bool isLate = false; ;)
         {

@@ -32,6 +32,9 @@ internal sealed class HeadGrain(
 
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Tick interval while the reconciler is idle. It limits how late a reorg by another component is noticed.</summary>
+    private static readonly TimeSpan IdleTickPeriod = TimeSpan.FromSeconds(2);
+
     /// <summary>Tick interval right after a backfill was posted. Without gossip, every new block arrives that way.</summary>
     private static readonly TimeSpan FastTickPeriod = TimeSpan.FromMilliseconds(25);
 
@@ -58,6 +61,7 @@ internal sealed class HeadGrain(
     private HeadSigners _signers = null!;
     private HeadSourceState _source = null!;
     private HeadPublisher _publisher = null!;
+    private HeadConfirmation _confirmation = null!;
     private IGrainTimer _timer = null!;
     private ChainSpec _chain = null!;
     private PersistedHeadState _written = null!;
@@ -68,6 +72,7 @@ internal sealed class HeadGrain(
     private long? _failedAt;   // when the last reconcile pass failed; null after a success
     private bool _hasNewSigner;
     private bool _isDue;
+    private bool _isTimerIdle;
     private bool _isServed;
     private bool _isDeactivated;
 
@@ -108,6 +113,7 @@ internal sealed class HeadGrain(
         _written = Document.ToRecord();
         HeadGrainStore store = new(stores.Find(ChainId)!, chain, GrainFactory, () => _isDeactivated);
         _reconciler = new HeadReconciler(chain, followOptions, store, _ranges, WriteAsync, _written, _steady.Now);
+        _confirmation = new HeadConfirmation(stores.Find(ChainId)!, chain.Genesis, time);
         _signers = new HeadSigners(followOptions, Document, time);
         _source = new HeadSourceState(followOptions, _reconciler.Sources, _steady)
         {
@@ -149,7 +155,12 @@ internal sealed class HeadGrain(
 
         if (gossip.Blocks.Length > 0) StartReconcile();
         BlockId[]? excluded = _reconciler.Heads.Rejected is [_, ..] rejected ? [.. rejected] : null;
-        return Task.FromResult(_signers.Set with { OnlyLinked = _reconciler.RequiresAncestryCheck, Excluded = excluded });
+        return Task.FromResult(_signers.Set with
+        {
+            OnlyLinked = _reconciler.RequiresAncestryCheck,
+            Excluded = excluded,
+            Stored = gossip.Deferred is { } deferred ? _silos.FindStored(deferred) : null,
+        });
     }
 
     public Task ReportSourceHeads(SourceUpdate update)
@@ -167,6 +178,7 @@ internal sealed class HeadGrain(
         {
             Log.SignerChanged(log, ChainId, changed);
             _hasNewSigner = true;   // the next reconcile pass persists it
+            TickSoon();
         }
 
         return Task.CompletedTask;
@@ -175,7 +187,9 @@ internal sealed class HeadGrain(
     public Task OfferSource(GatewaySourceConfig offer)
     {
         _offer = offer;
-        if (_isServed) _source.Offer(offer);
+        if (!_isServed) return Task.CompletedTask;
+        _source.Offer(offer);
+        TickSoon();
         return Task.CompletedTask;
     }
 
@@ -193,13 +207,11 @@ internal sealed class HeadGrain(
 
     public Task ReportClientHead(ClientHeadUpdate update)
     {
-        if (_isServed)
-        {
-            _inbox.AddClientStatus(new ClientHeadStatus(
-                update.Node, update.Client, update.Machine ?? "", update.Executed, update.Rejected, update.Run,
-                IsWitness: update.IsWitness));
-        }
-
+        if (!_isServed) return Task.CompletedTask;
+        _inbox.AddClientStatus(new ClientHeadStatus(
+            update.Node, update.Client, update.Machine ?? "", update.Executed, update.Rejected, update.Run,
+            IsWitness: update.IsWitness));
+        if (update.Rejected is not null) TickSoon();
         return Task.CompletedTask;
     }
 
@@ -228,15 +240,23 @@ internal sealed class HeadGrain(
 
     private Task OnTick()
     {
-        if (_signers.IsFollowed) EnsurePolling();
+        EnsurePolling();
         _isDue = true;
         StartReconcile();
         _publisher.Publish();   // the state also depends on elapsed time
         return Task.CompletedTask;
     }
 
+    /// <summary>Ends the long interval of an idle grain.</summary>
+    private void TickSoon()
+    {
+        if (_isTimerIdle && !_isDeactivated) _timer.Change(TickPeriod, TickPeriod);
+        _isTimerIdle = false;
+    }
+
     private void EnsurePolling()
     {
+        if (!_signers.IsFollowed) return;
         if (_reconciler.Record.From is not null || _signers.HasSigner || _source.HasSources)
             poller.KeepPolling(ChainId, _source.Offered, _silos.HasUnknownSigner);
         else if (_signers.IsAwaited) poller.KeepPolling(ChainId, [], _silos.HasUnknownSigner);
@@ -266,6 +286,7 @@ internal sealed class HeadGrain(
             _reconciler.ClockAdjustment = _steady.ClockAdjustment;
             await _inbox.DrainAsync(_reconciler, _steady);
             if (_isDue) await TickAsync();
+            if (!_reconciler.IsIdle) TickSoon();
             _publisher.Publish();
             if (_isDue || _inbox.HasSigned) _reconciling = ReconcileAsync();
         }
@@ -288,7 +309,25 @@ internal sealed class HeadGrain(
 
         await _reconciler.TickAsync(_steady.Now);
         if (_hasNewSigner) await WriteAsync(_reconciler.Record);
+        await _confirmation.RefreshAsync(_reconciler.Heads);
         _failedAt = null;
+        ScheduleTick();
+    }
+
+    /// <summary>Schedules the next tick. If that one fails or hangs, the following ones have the regular period.</summary>
+    private void ScheduleTick()
+    {
+        if (_isDeactivated) return;
+        if (_reconciler.IsIdle && !_inbox.HasRejection)
+        {
+            // Reports of the sources may keep postponing the timer.
+            EnsurePolling();
+            _timer.Change(IdleTickPeriod, TickPeriod);
+            _isTimerIdle = true;
+            return;
+        }
+
+        TickSoon();
 
         // If the head has advanced during a fetch, blocks are missing although no range is open until the next pass.
         bool isFetching = !_reconciler.Record.Backfills.IsEmpty || _reconciler.Heads.Missing > 0;
@@ -317,7 +356,7 @@ internal sealed class HeadGrain(
     {
         if (!_isServed) return HeadsReport.Of(ChainId, 0, FollowState.Off, "This chain is not served here.");
         HeadsReport report = _publisher.BuildReport();
-        if (_failedAt is null) return report;
+        if (_failedAt is null) return report with { AreRanksConfirmed = _confirmation.Covers(_publisher.View) };
         return report with { PersistedExclusions = _publisher.View.FindPersistedExclusions(_reconciler.Record.Inputs) };
     }
 }

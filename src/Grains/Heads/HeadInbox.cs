@@ -24,6 +24,9 @@ internal sealed class HeadInbox(ulong chainId, ILogger log)
     /// <summary>True if a received block has not been passed to the reconciler yet.</summary>
     public bool HasSigned => _signed.Count > 0;
 
+    /// <summary>True if a client's rejection of a block has not been passed to the reconciler yet.</summary>
+    public bool HasRejection => _clients.Exists(static c => c.Refused is not null);
+
     public void AddSigned(L2BlockRef block)
     {
         if (_signed.Count == BlocksMax) _signed.Dequeue();

@@ -1,15 +1,20 @@
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>Tracks the gossip peers and clock skew that each silo reports.</summary>
+/// <summary>Tracks the gossip peers, clock skew and stored blocks that each silo reports.</summary>
 internal sealed class SiloGossipStatus(TimeProvider time)
 {
+    /// <summary>Number of stored blocks that can be confirmed. Silos request that within a second of receiving a block.</summary>
+    private const int StoredMax = 64;
+
     /// <summary>A silo that has not reported for this long is treated as having no peers.</summary>
     private static readonly TimeSpan SiloTimeout = TimeSpan.FromSeconds(20);
 
     private readonly Dictionary<string, (GossipedBlocks Report, long At)> _silos = [];
+    private readonly Queue<BlockId> _stored = new();
     private long _peersAt = time.GetTimestamp();
     private long _silentSince = time.GetTimestamp();
     private bool _hasReceived;
@@ -42,8 +47,11 @@ internal sealed class SiloGossipStatus(TimeProvider time)
         long now = time.GetTimestamp();
         _silos[gossip.Silo] = (gossip, now);
         if (gossip.MeshPeers > 0) _peersAt = now;
-        UnknownSigner = gossip.Blocks.Length > 0 ? null : gossip.UnknownSigner ?? UnknownSigner;
+        bool hasBlocks = gossip.Blocks.Length > 0 || gossip.Deferred is [_, ..];
+        UnknownSigner = hasBlocks ? null : gossip.UnknownSigner ?? UnknownSigner;
         HasUnknownSigner = gossip.HasUnknownSigner;
+        foreach (GossipedBlock stored in gossip.Blocks.Where(static b => b.IsStored)) _stored.Enqueue(stored.Block.Id);
+        while (_stored.Count > StoredMax) _stored.Dequeue();
 
         // A block without a sender was polled from a peer, because gossip was silent.
         foreach (GossipedBlock received in gossip.Blocks.Where(static b => b.From is not null))
@@ -53,6 +61,9 @@ internal sealed class SiloGossipStatus(TimeProvider time)
             Origins.OnGossiped(received.Block.Id.Number);
         }
     }
+
+    /// <summary>Returns those of the blocks that a silo has recently reported as stored.</summary>
+    public BlockId[] FindStored(BlockId[] blocks) => Array.FindAll(blocks, _stored.Contains);
 
     /// <summary>Returns null if no active silo has reported its peers.</summary>
     public GossipReport? BuildReport()

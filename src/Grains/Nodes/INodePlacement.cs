@@ -5,6 +5,9 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Decides which silo of a cluster drives a node.</summary>
 public interface INodePlacement
 {
+    /// <summary>Time before a grain returns to a silo that could not reach its server, in case that route flaps.</summary>
+    static TimeSpan ReturnDelay => TimeSpan.FromMinutes(5);
+
     /// <summary>Name of this silo; null outside a cluster.</summary>
     string? SiloName { get; }
 

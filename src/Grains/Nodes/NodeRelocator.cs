@@ -8,9 +8,6 @@ internal sealed class NodeRelocator(NodeSession session, INodePlacement placemen
 {
     private static readonly TimeSpan RebalanceInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time before a node returns to a silo that could not reach it, in case that route flaps.</summary>
-    private static readonly TimeSpan ReturnDelay = TimeSpan.FromMinutes(5);
-
     /// <summary>Backoff of the route checks for a node that no other silo reaches either.</summary>
     private static readonly Backoff RouteBackoff = new(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(30));
 
@@ -20,7 +17,7 @@ internal sealed class NodeRelocator(NodeSession session, INodePlacement placemen
     private int _routeChecks;
 
     /// <summary>Keeps the node here for a while, because its previous silo could not reach it.</summary>
-    public void DelayReturn() => _rebalanceAt = session.Now + ReturnDelay;
+    public void DelayReturn() => _rebalanceAt = session.Now + INodePlacement.ReturnDelay;
 
     public void OnTick()
     {

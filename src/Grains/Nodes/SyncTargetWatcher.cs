@@ -9,7 +9,9 @@ using OpSync.Sync.Nodes.Tip;
 namespace OpSync.Grains.Nodes;
 
 /// <summary>Provides the sync target for a silo's nodes from memory, so that no node waits for a grain or the store.</summary>
-/// <remarks>One background loop per chain polls the head grain and checks its heads against the store.</remarks>
+/// <remarks>
+/// One background loop per chain polls the head grain. It checks the heads against the store only if the grain has not.
+/// </remarks>
 public sealed class SyncTargetWatcher(
     IGrainFactory grains, INodeLinks links, TimeProvider time, ILogger<SyncTargetWatcher>? log = null,
     BackgroundScheduler? scheduler = null) : IDisposable
@@ -165,8 +167,11 @@ public sealed class SyncTargetWatcher(
             // reports no safe head, the safe head is unknown.
             BlockId? safe = now.IsSafeHeld || now.Source?.Safe == now.Safe?.Id ? now.Safe?.Id : null;
             BlockId? finalized = now.Source is { Problem: null } ? now.Finalized?.Id : null;
-            NodeSyncTarget? found = await links.FindTipAsync(id, now.Stored, safe, finalized, default);
+            NodeSyncTarget? found = await (now.AreRanksConfirmed
+                ? links.FindTipAsync(id, now.Stored, safe: null, finalized: null, default)
+                : links.FindTipAsync(id, now.Stored, safe, finalized, default));
             if (found is not { } tip) return null;
+            if (now.AreRanksConfirmed) tip = tip with { Safe = safe, Finalized = finalized };
             tip = tip with { IsSafeHeld = now.IsSafeHeld };
 
             // The chain's head may not be stored yet, in which case the previous one still serves.

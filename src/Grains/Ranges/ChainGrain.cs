@@ -37,6 +37,9 @@ internal sealed class ChainGrain(
     /// </summary>
     private static readonly TimeSpan ReviewPeriod = TimeSpan.FromSeconds(2);
 
+    /// <summary>Maximum wait for a new head's rank to be stored. A longer walk continues in the background.</summary>
+    private static readonly TimeSpan WalkTimeout = TimeSpan.FromMilliseconds(250);
+
     /// <summary>
     /// Number of low bits of a sequence number that count the messages within an epoch. The high bits hold the epoch.
     /// </summary>
@@ -112,7 +115,14 @@ internal sealed class ChainGrain(
 
     public Task<AnchorPostResult> PostAnchor(Anchor anchor) => PostAsync(anchor, "administrator", isHead: false);
 
-    public Task<AnchorPostResult> MoveHead(Anchor head) => PostAsync(head, "trusted source", isHead: true);
+    /// <remarks>Waits for a short walk, so that the store has the rank when the head grain publishes the head.</remarks>
+    public async Task<AnchorPostResult> MoveHead(Anchor head)
+    {
+        AnchorPostResult posted = await PostAsync(head, "trusted source", isHead: true);
+        await _anchors.WalkOf(head).WaitAtMostAsync(WalkTimeout, time);
+        await RaiseAsync();
+        return posted;
+    }
 
     public async Task LowerRank(BlockRange range, TrustRank maxRank)
     {

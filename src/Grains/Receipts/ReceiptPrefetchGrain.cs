@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
@@ -25,6 +26,8 @@ internal sealed class ReceiptPrefetchGrain(IBlockStores stores, TimeProvider tim
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
 
     private ReceiptPrefetcher? _prefetcher;
+    private IGrainTimer _timer = null!;   // set with the prefetcher
+    private BlockId? _scannedHead;
     private long _sequence;
     private bool _hasPending;
     private bool _hasFailed;
@@ -38,22 +41,28 @@ internal sealed class ReceiptPrefetchGrain(IBlockStores stores, TimeProvider tim
         // A store whose disk is not mounted yet has no receipt store.
         if (_prefetcher is not null || stores.Find(ChainId) is not { Receipts: not null } store) return Task.CompletedTask;
         _prefetcher = new ReceiptPrefetcher(store, blocks => GrainFactory.GetReceipts(ChainId).ReadPart(blocks));
-        this.RegisterGrainTimer(
+        _timer = this.RegisterGrainTimer(
             OnTick, new GrainTimerCreationOptions { DueTime = TickPeriod, Period = TickPeriod, KeepAlive = true });
         return Task.CompletedTask;
     }
 
     private async Task OnTick()
     {
+        if (stores.ReceiptRetentionOf(ChainId) is { IsNothing: true })
+        {
+            _timer.Change(WaitMax, TickPeriod);   // a reload may change the setting
+            return;
+        }
+
         try
         {
             HeadsReport report = await GrainFactory.GetHeads(ChainId).Wait(_sequence, _hasPending ? RetryAfter : WaitMax);
             _sequence = report.Sequence;
 
             // Skip prefetching during a bulk backfill, because no client has executed those blocks yet.
-            _hasPending = stores.ReceiptRetentionOf(ChainId) is not { IsNothing: true }
-                && report is { State: FollowState.CaughtUp or FollowState.Live, Stored: { } head }
-                && !await _prefetcher!.PrefetchAsync(head);
+            BlockId? head = report.State is FollowState.CaughtUp or FollowState.Live ? report.Stored : null;
+            _hasPending = head is { } top && (_hasPending || top != _scannedHead) && !await _prefetcher!.PrefetchAsync(top);
+            _scannedHead = head;
             _hasFailed = false;
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))

@@ -7,6 +7,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
+using OpSync.Grains.Nodes;
 using OpSync.Grains.Ranges;
 using OpSync.Sync.Storing;
 
@@ -19,7 +20,8 @@ namespace OpSync.Grains.Storing;
 [GrainType("storekeeper")]
 internal sealed class PrunerGrain(
     [PersistentState("pruner", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
-    IBlockStores stores, DiskForecast forecast, TimeProvider time, ILogger<PrunerGrain> log)
+    IBlockStores stores, DiskForecast forecast, TimeProvider time, ILogger<PrunerGrain> log,
+    NodeSnapshotCache? nodes = null)
     : GrainWithDocument<PrunerDocument>(state, new FencingEpoch(time)), IPrunerGrain
 {
     private const double SecondsPerDay = 86_400;
@@ -30,11 +32,15 @@ internal sealed class PrunerGrain(
     /// </summary>
     private const int MissesMax = 3;
 
+    /// <summary>Interval for applying an unchanged policy while no receipts are stored.</summary>
+    private static readonly TimeSpan NoReceiptsInterval = TimeSpan.FromMinutes(1);
+
     private readonly RetentionChangeDelay _blockDelay = new();
     private readonly RetentionChangeDelay _receiptDelay = new();
     private string? _pendingBlocks;
     private string? _pendingReceipts;   // deletions that wait for those delays
     private ulong _receiptsEnd;   // receipts below this height have been deleted
+    private (RetentionPolicy? Policy, TimeSpan At)? _receiptsPruned;
     private Task _pruning = Task.CompletedTask;
     private Task _deciding = Task.CompletedTask;
     private Task _pruningReceipts = Task.CompletedTask;
@@ -75,7 +81,7 @@ internal sealed class PrunerGrain(
             if (policy is { } retention && _misses < MissesMax) _deciding = DecideAsync(store, chain, retention, usage);
         }
 
-        if (_pruningReceipts.IsCompleted && !usage.IsReadOnly) _pruningReceipts = PruneReceiptsAsync(store, chain);
+        if (AreReceiptsDue(usage)) _pruningReceipts = PruneReceiptsAsync(store, chain);
 
         string pending = $"{(policy == _policy ? _pendingBlocks : null)} {_pendingReceipts}".Trim();
         return new StoreReport
@@ -90,6 +96,13 @@ internal sealed class PrunerGrain(
             PendingPruning = pending.Length > 0 ? pending : null,
             Problem = ProblemOf(chain, usage) is { } problem ? $"{problem} {_holdReason}".TrimEnd() : null,
         };
+    }
+
+    private bool AreReceiptsDue(StoreUsage usage)
+    {
+        if (!_pruningReceipts.IsCompleted || usage.IsReadOnly) return false;
+        return usage.ReceiptBytes > 0 || _receiptsPruned is not var (policy, at) || policy != stores.ReceiptRetentionOf(ChainId)
+            || Now - at >= NoReceiptsInterval;
     }
 
     /// <summary>Persists the policies that are delayed, so that a restart begins their delay again.</summary>
@@ -201,6 +214,7 @@ internal sealed class PrunerGrain(
             if (_pendingReceipts is not null) return;
             await receipts.DeleteAsync(span.First, end, CancellationToken.None);
             _receiptsEnd = above;
+            _receiptsPruned = (policy, Now);
             _cannotPruneReceipts = false;
         }
         catch (Exception e)
@@ -333,7 +347,11 @@ internal sealed class PrunerGrain(
     {
         ChainSpec chain = stores.SpecOf(ChainId)!;
         Need? hold = null;
-        foreach (string name in await GrainFactory.GetNodeRegistry().List())
+
+        // The silo's snapshots identify the nodes of other chains, which need no call. A node without a snapshot is polled.
+        IEnumerable<string> names = (await GrainFactory.GetNodeRegistry().List())
+            .Where(name => (nodes?.Find(name)?.Setup.ChainId ?? ChainId) == ChainId);
+        foreach (string name in names)
         {
             NodeReport? node = await GrainFactory.GetNode(name).GetReport();
             if (node?.ChainId != ChainId || node.Head is not { } head || hold?.Height <= head.Number) continue;

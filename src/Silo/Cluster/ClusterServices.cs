@@ -34,6 +34,7 @@ internal static class ClusterServices
         services.AddSingleton<NodePlacement>();
         services.AddSingleton<INodePlacement>(static s => s.GetRequiredService<NodePlacement>());
         services.AddHostedService<HeadRelocator>();
+        services.AddHostedService<ChainRebalancer>();
         services.AddSingleton<LocalActivations>();
         services.AddSingleton<IConfigureGrainContextProvider>(static s => s.GetRequiredService<LocalActivations>());
     }

@@ -26,8 +26,7 @@ internal sealed class HeadRelocator(
 
         ulong chainId = chain.Spec.ChainId;
         IHeadGrain heads = grains.GetHeads(chainId);
-        IGrainContext? local = activations.All.FirstOrDefault(a => a.GrainId == heads.GetGrainId());
-        if (local is null || !activations.HasLoadedState(local)) return;
+        if (activations.Find(heads) is not { } local) return;
         if (await heads.GetReport().ConfigureAwait(false) is not { Source.Problem: not null }) return;
         if (await placement.FindSiloWithAnyRouteAsync($"{chainId}", sources).ConfigureAwait(false) is not { } silo) return;
 

@@ -14,8 +14,13 @@ internal sealed class LocalActivations : IConfigureGrainContextProvider, IConfig
     /// <summary>The value is true once the activation has loaded its state.</summary>
     private readonly ConcurrentDictionary<IGrainContext, bool> _active = new();
 
+    private readonly ConcurrentDictionary<GrainId, IGrainContext> _byId = new();
+
     /// <summary>A snapshot of the activations.</summary>
     public ICollection<IGrainContext> All => _active.Keys;
+
+    /// <summary>Returns a grain's activation on this silo once it has loaded its state; otherwise null.</summary>
+    public IGrainContext? Find(IAddressable grain) => _byId.GetValueOrDefault(grain.GetGrainId());
 
     public bool HasLoadedState(IGrainContext activation) => _active.GetValueOrDefault(activation);
 
@@ -34,9 +39,11 @@ internal sealed class LocalActivations : IConfigureGrainContextProvider, IConfig
         context.ObservableLifecycle.Subscribe(nameof(LocalActivations), GrainLifecycleStage.Last, _ =>
         {
             _active.TryUpdate(context, newValue: true, comparisonValue: false);
+            _byId[context.GrainId] = context;
             return Task.CompletedTask;
         });
         await context.Deactivated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _active.TryRemove(context, out _);
+        _byId.TryRemove(KeyValuePair.Create(context.GrainId, context));
     }
 }

@@ -59,6 +59,20 @@ internal sealed class NodePlacement(
             (await Task.WhenAll(urls.Select(probe)).ConfigureAwait(false)).Contains(true);
     }
 
+    /// <summary>Returns a chain's assigned silo, if that is another silo that is ready for it.</summary>
+    /// <remarks>Silos of older versions are left out, because their fork choice lacks later fixes and publishes less.</remarks>
+    public SiloObservation? FindAssignedSilo(ulong chainId)
+    {
+        string key = $"{chainId}";
+        SiloObservation? best = RankOthers(key).FirstOrDefault(static s => s is { IsSettled: true, Report.AcceptsChains: true });
+        if (best is null) return null;
+        return RendezvousHash.WeightOf(key, best.Name) > RendezvousHash.WeightOf(key, self.Name) ? best : null;
+    }
+
+    /// <summary>True if another silo reaches one of the URLs.</summary>
+    public async Task<bool> CanReachAnyAsync(SiloObservation silo, IEnumerable<Uri> urls) =>
+        (await Task.WhenAll(urls.Select(url => CanReachAsync(silo, url))).ConfigureAwait(false)).Contains(true);
+
     public void Reactivate(string node, Task deactivated, NodeHandoff? handoff)
     {
         if (handoff is not null) _handoffs[node] = handoff;

@@ -8,7 +8,7 @@ internal sealed class SiloProbeService(
     GrainId id, Orleans.Runtime.Silo silo, ILoggerFactory logs, ClusterMonitor cluster, NodeRouteProbe routes)
     : GrainService(id, silo, logs), ISiloProbeService
 {
-    public Task<SiloProbeReport> GetReport() => Task.FromResult(cluster.DescribeSelf());
+    public Task<SiloProbeReport> GetReport() => Task.FromResult(cluster.DescribeSelf() with { AcceptsChains = true });
 
     public Task<bool> CanReach(string origin) => routes.CanReachAsync(origin);
 }

@@ -64,7 +64,7 @@ internal sealed class Verifier(
 
     private async Task WorkAsync(CancellationToken stoppingToken)
     {
-        Dictionary<ulong, PayloadResponseReader> readers = [];
+        PayloadResponseReader? reader = null;
         try
         {
             while (await _queue.Reader.WaitToReadAsync(stoppingToken).ConfigureAwait(false))
@@ -73,7 +73,10 @@ internal sealed class Verifier(
                 {
                     try
                     {
-                        Check(readers, fetched);
+                        ChainSpec spec = chains.Get(fetched.Range.ChainId).Spec;
+                        reader ??= new PayloadResponseReader(spec);
+                        reader.Chain = spec;
+                        Check(reader, fetched);
                     }
                     catch (Exception e)
                     {
@@ -91,16 +94,12 @@ internal sealed class Verifier(
     }
 
     /// <summary>Verifies a response and passes its block on, together with its budget lease.</summary>
-    private void Check(Dictionary<ulong, PayloadResponseReader> readers, in FetchedResponse fetched)
+    private void Check(PayloadResponseReader reader, in FetchedResponse fetched)
     {
         PooledResponse response = fetched.Response;
         bool isPlain = fetched.PlainSize > 0;
         ReadOnlySpan<byte> bytes = response.Memory.Span;
         if (isPlain) bytes = bytes[..fetched.PlainSize];
-        ChainSpec spec = chains.Get(fetched.Range.ChainId).Spec;
-        if (!readers.TryGetValue(spec.ChainId, out PayloadResponseReader? reader) || reader.Chain != spec)
-            readers[spec.ChainId] = reader = new PayloadResponseReader(spec);
-
         PayloadFault fault = reader.Read(bytes, fetched.Item.Number, out BlockInfo facts, isPlain);
         if (fault != PayloadFault.None)
         {

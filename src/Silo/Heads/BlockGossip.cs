@@ -8,6 +8,7 @@ using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Libp2p.Swarms;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Cluster;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Monitoring;
 using OpSync.Silo.Nodes;
@@ -49,7 +50,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         SiloSettings settings, ChainRegistry chains, SignerDirectory signers, IGrainFactory grains, IByteBudget budget,
         IStoreQueue writer, TipBufferRegistry tips,
         SwarmEventDispatcher signal, SignedBlockFetcher signed, ClusterPeerIds silos,
-        ClockSkewMonitor clock, TimeProvider time, ILogger<BlockGossip> log)
+        ClockSkewMonitor clock, LocalActivations activations, TimeProvider time, ILogger<BlockGossip> log)
     {
         _settings = settings;
         _signers = signers;
@@ -61,10 +62,12 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         _clock = clock;
         _silos = silos;
         _chains = chains.Chains.Where(static c => c.Options.Following.IsOn)
-            .Select(c => new ChainGossip(c, signers, budget, writer, tips, Penalize, time))
+            .Select(c => new ChainGossip(c, signers, budget, writer, tips, Penalize, time, () => HostsHeadGrain(c)))
             .ToFrozenDictionary(static c => c.ChainId);
         _byTopic = _chains.Values.SelectMany(static c => c.Topics.Select(t => (t, c))).ToFrozenDictionary(
             static p => p.t, static p => p.c);
+
+        bool HostsHeadGrain(ServedChain chain) => activations.Find(grains.GetHeads(chain.Spec.ChainId)) is not null;
     }
 
     /// <summary>Starts gossip. Call this once the swarm exists and grains can be called.</summary>
@@ -123,6 +126,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     /// </summary>
     private async Task ReportLoopAsync(ChainGossip chain, Gossipsub gossipsub, Swarm swarm)
     {
+        IHeadGrain heads = _grains.GetHeads(chain.ChainId);
         bool isSubscribed = false;
         while (true)
         {
@@ -131,14 +135,14 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
                 _settings.Cluster?.SiloName ?? _settings.Identity.Id.ToString());
             received = received with { ClockAhead = received.ClockAhead ?? _clock.Ahead };
             received = received with { Peers = CountPeers(chain, gossipsub, swarm) };
-            TimeSpan delay = ReportInterval;
+            bool hasFailed = false;
             try
             {
                 // The grain may be on a silo that has just died. Do not wait for it at shutdown.
-                SignerSet signers = await _grains.GetHeads(chain.ChainId).ReportGossip(received)
-                    .WaitAsync(_stopping.Token).ConfigureAwait(false);
+                SignerSet signers = await heads.ReportGossip(received).WaitAsync(_stopping.Token).ConfigureAwait(false);
                 _signers.Set(chain.ChainId, signers);
                 chain.SetExclusions(signers);
+                chain.ConfirmStored(signers.Stored);
                 bool isSigned = _signers.Get(chain.ChainId).Current is not null;
                 foreach (string topic in isSigned == isSubscribed ? [] : chain.Topics)
                 {
@@ -152,11 +156,14 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
             {
                 Log.DeliveryFailed(_log, nameof(IHeadGrain), 1, e);
                 chain.Requeue(received);
-                delay = RetryAfter;
+                chain.ConfirmStored(null);
+                hasFailed = true;
             }
 
-            Task wait = delay == ReportInterval ? chain.BlockReceived : Task.Delay(delay, _time, _stopping.Token);
-            await Task.WhenAny(wait, Task.Delay(delay, _time, _stopping.Token)).ConfigureAwait(false);
+            Task wait = hasFailed
+                ? Task.Delay(RetryAfter, _time, _stopping.Token)
+                : chain.BlockReceived.WaitAsync(ReportInterval, _time, _stopping.Token);
+            await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -18,12 +18,13 @@ namespace OpSync.Silo.Heads;
 /// <code>
 /// message ──► validated ──► relayed by gossipsub
 ///                ├────► tip path, before any store or grain call
-///                └────► store writer ──► reported to the head grain once durable
+///                └────► store writer, unless another silo stores it ──► reported to the head grain once durable
 /// </code>
 /// </remarks>
+/// <param name="isWriter">Returns false while another silo is expected to store the blocks. Null means never.</param>
 internal sealed class ChainGossip(
     ServedChain chain, SignerDirectory signers, IByteBudget budget, IStoreQueue writer, TipBufferRegistry tips,
-    Action<PeerId, ulong> penalize, TimeProvider time)
+    Action<PeerId, ulong> penalize, TimeProvider time, Func<bool>? isWriter = null)
 {
     /// <summary>
     /// Maximum number of blocks waiting to be reported. Exceeded only if the head grain is unreachable, and then the oldest are
@@ -37,12 +38,15 @@ internal sealed class ChainGossip(
     /// </summary>
     private static readonly TimeSpan ReportDelayMax = TimeSpan.FromSeconds(10);
 
+    /// <summary>One reader per concurrently validating thread, shared by all chains.</summary>
+    private static readonly ConcurrentBag<GossipedBlockReader> Readers = [];
+
     private readonly FrozenDictionary<string, PayloadVersion> _topics =
         BlockTopic.Versions.ToFrozenDictionary(v => BlockTopic.Name(chain.Spec.ChainId, v));
 
     private readonly FrozenDictionary<PayloadVersion, SeenBlocks> _seen = BlockTopic.Versions.ToFrozenDictionary(
         static v => v, _ => SeenBlocks.Of(chain.Spec));
-    private readonly ConcurrentBag<GossipedBlockReader> _readers = [];   // one per concurrently validating thread
+    private readonly DeferredWriteQueue _writes = new(isWriter ?? (static () => true), time);
     private readonly Lock _lock = new();
     private readonly Queue<GossipedBlock> _received = new();
     private readonly UnknownSignerTracker _unknownSigners = new();
@@ -51,6 +55,7 @@ internal sealed class ChainGossip(
     private readonly TimedCanonicalLookup _canonical = new(chain.Store, time);
     private readonly AsyncSignal _signal = new();
     private long _importCount;
+    private bool _needsConfirmation;
 
     public ulong ChainId => chain.Spec.ChainId;
 
@@ -67,12 +72,12 @@ internal sealed class ChainGossip(
         }
     }
 
-    /// <summary>Completes when a block has been received.</summary>
+    /// <summary>Completes when a received block must be reported, or confirmed as stored.</summary>
     public Task BlockReceived
     {
         get
         {
-            lock (_lock) return _received.Count > 0 ? Task.CompletedTask : _signal.Next;
+            lock (_lock) return _received.Count > 0 || _needsConfirmation ? Task.CompletedTask : _signal.Next;
         }
     }
 
@@ -82,7 +87,7 @@ internal sealed class ChainGossip(
         GossipedBlockReader reader = Rent();
         Span<byte> id = stackalloc byte[GossipedBlockReader.IdSize];
         reader.WriteId(topic, data, id);
-        _readers.Add(reader);
+        Readers.Add(reader);
         return new GossipId(id);
     }
 
@@ -130,7 +135,7 @@ internal sealed class ChainGossip(
         }
         finally
         {
-            _readers.Add(reader);
+            Readers.Add(reader);
         }
     }
 
@@ -148,11 +153,16 @@ internal sealed class ChainGossip(
 
         // An unlinked block is stored too. Otherwise, after one lost block, backfill would have to overtake gossip.
         AppendItem item = new(stored, isLinked ? TrustRank.Signed : TrustRank.Doubted);
-        BudgetLease? lease = BudgetLease.TryTake(budget, stored.Wire.Length, urgent: true);
-        if (lease is not null && writer.TryEnqueue(new StoreJob(ChainId, item, null, lease, Report))) return isLinked;
-        lease?.Dispose();
-        Report(null);
+        _writes.Add(block.Id, Write, RequestConfirmation);
         return isLinked;
+
+        void Write()
+        {
+            BudgetLease? lease = BudgetLease.TryTake(budget, stored.Wire.Length, urgent: true);
+            if (lease is not null && writer.TryEnqueue(new StoreJob(ChainId, item, null, lease, Report))) return;
+            lease?.Dispose();
+            Report(null);
+        }
 
         // A block that was not stored is still reported, and is fetched later like any other.
         void Report(AppendResult? result)
@@ -172,17 +182,26 @@ internal sealed class ChainGossip(
         _links.SetExclusions(response.OnlyLinked, response.Excluded ?? []);
     }
 
+    /// <inheritdoc cref="DeferredWriteQueue.OnResponse"/>
+    public void ConfirmStored(BlockId[]? stored) => _writes.OnResponse(stored);
+
     /// <summary>Removes the pending blocks and returns them as a report for the head grain.</summary>
     /// <param name="meshPeers">Number of mesh peers for this chain.</param>
     public GossipedBlocks DrainReceived(int meshPeers, string silo)
     {
+        // The queue calls this class under its own lock, so it is read outside this one.
+        lock (_lock) _needsConfirmation = false;
+        BlockId[] deferred = _writes.Blocks;
         lock (_lock)
         {
             GossipedBlock[] received = [.. _received];
             _received.Clear();
             return new GossipedBlocks(
                 received, meshPeers, silo, _unknownSigners.Common?.ToString(),
-                _clock.Ahead, HasUnknownSigner: _unknownSigners.Any);
+                _clock.Ahead, HasUnknownSigner: _unknownSigners.Any)
+            {
+                Deferred = deferred,
+            };
         }
     }
 
@@ -199,8 +218,18 @@ internal sealed class ChainGossip(
 
     private GossipedBlockReader Rent()
     {
-        ChainSpec spec = chain.Spec;
-        return _readers.TryTake(out GossipedBlockReader? reader) && reader.Chain == spec ? reader : new GossipedBlockReader(spec);
+        if (!Readers.TryTake(out GossipedBlockReader? reader)) return new GossipedBlockReader(chain.Spec);
+        reader.Chain = chain.Spec;
+        return reader;
+    }
+
+    private void RequestConfirmation()
+    {
+        lock (_lock)
+        {
+            _needsConfirmation = true;
+            _signal.Pulse();
+        }
     }
 
     private StoredBlock Accept(L2BlockRef block, GossipedBlockReader reader)

@@ -54,7 +54,7 @@ internal sealed class HeadSourcePoller(
     }
 
     public (ChainSpec Spec, FollowOptions Following)? Find(ulong chainId) =>
-        chains.Chains.FirstOrDefault(c => c.Spec.ChainId == chainId) is { } chain ? (chain.Spec, chain.Options.Following) : null;
+        chains.SpecOf(chainId) is { } spec ? (spec, chains.Get(chainId).Options.Following) : null;
 
     public void KeepPolling(
         ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false)

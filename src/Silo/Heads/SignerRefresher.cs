@@ -6,7 +6,6 @@ using OpSync.Contracts.Heads;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Cluster;
 using OpSync.Silo.Http;
-using OpSync.Sync.Heads;
 
 namespace OpSync.Silo.Heads;
 
@@ -21,29 +20,42 @@ internal sealed class SignerRefresher(
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(1);
 
+    private readonly Dictionary<ulong, (long StartedAt, Task Read)> _reads = [];
+
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        Task.WhenAll(chains.Chains.Select(chain => RunAsync(chain, stoppingToken)));
+        Loop.RunPeriodicAsync(CheckPeriod, time, StartDueReads, LogFailure, stoppingToken);
 
-    private Task RunAsync(ServedChain chain, CancellationToken stoppingToken)
+    /// <summary>Does not wait for the reads, so that one chain's slow L1 endpoint delays no other chain.</summary>
+    private Task StartDueReads(CancellationToken stop)
     {
-        ulong chainId = chain.Spec.ChainId;
-        long? readAt = null;
-        return Loop.RunPeriodicAsync(
-            CheckPeriod, time, RefreshAsync, e => Log.Failed(log, nameof(SignerRefresher), e), stoppingToken);
-
-        async Task RefreshAsync(CancellationToken stop)
+        if (cluster.Current.Others.Count == 0) return Task.CompletedTask;
+        foreach (ServedChain chain in chains.Chains)
         {
-            FollowOptions following = chain.Options.Following;
-            if (cluster.Current.Others.Count == 0) return;
-            if (following is not { IsOn: true, L1: { } l1, SystemConfig: { } contract }) return;
+            ulong chainId = chain.Spec.ChainId;
+            if (chain.Options.Following is not { IsOn: true, L1: { } l1, SystemConfig: { } contract }) continue;
             TimeSpan period = gossip.HasUnknownSigner(chainId) ? options.SignerDoubtPeriod : options.SignerPeriod;
-            if (readAt is { } last && time.GetElapsedTime(last) < period) return;
+            bool isDue = !_reads.TryGetValue(chainId, out (long StartedAt, Task Read) last)
+                || (last.Read.IsCompleted && time.GetElapsedTime(last.StartedAt) >= period);
+            if (isDue) _reads[chainId] = (time.GetTimestamp(), ReadAsync(chainId, l1, contract, stop));
+        }
 
-            readAt = time.GetTimestamp();
+        return Task.CompletedTask;
+    }
+
+    private void LogFailure(Exception e) => Log.Failed(log, nameof(SignerRefresher), e);
+
+    private async Task ReadAsync(ulong chainId, Uri l1, Address contract, CancellationToken stop)
+    {
+        try
+        {
             (SignerUpdate update, _) = await L1SignerReader.ReadAsync(client, l1, contract, time, stop).ConfigureAwait(false);
 
             // After a failure the known signers stay valid. The head grain reports L1 failures.
             if (Address.TryParse(update.Signer, out Address signer)) signers.SetFromL1(chainId, signer, time.GetUtcNow());
+        }
+        catch (Exception e)
+        {
+            if (!stop.IsCancellationRequested) LogFailure(e);
         }
     }
 }

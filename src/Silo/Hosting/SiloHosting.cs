@@ -121,7 +121,7 @@ public static class SiloHosting
         services.AddSingleton<PeerLinks>();
         services.AddSingleton<IPeerLinks>(s => s.GetRequiredService<PeerLinks>());
         services.AddSingleton<IPeerRequestSender>(s => s.GetRequiredService<PeerLinks>());
-        services.AddSingleton<TipBufferRegistry>();
+        services.AddSingleton(new TipBufferRegistry(TipBufferRegistry.LimitFor(settings.MemoryBudget)));
         services.AddSingleton<PayloadCallCache>();
         services.AddSingleton<INodeLinks, NodeLinks>();
         services.AddSingleton<LostBlockFetcher>();

@@ -33,6 +33,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
     private ServedBlockRange[] _held = [GenesisOf(chain.Spec)];   // one entry, replaced as a whole
     private long _refreshedAt = long.MinValue;
     private bool _isRefreshing;
+    private volatile Task _refreshing = Task.CompletedTask;
 
     /// <summary>True once a block above genesis is known. On public chains, clients drop peers that have none.</summary>
     public bool HasBlocks => Served.Last > chain.Spec.Genesis.Number;
@@ -41,11 +42,17 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
     {
         get
         {
-            long refreshedAt = Volatile.Read(ref _refreshedAt);
-            bool isDue = refreshedAt == long.MinValue || time.GetElapsedTime(refreshedAt) >= RefreshInterval;
-            if (isDue && !Interlocked.Exchange(ref _isRefreshing, true)) _ = RefreshAsync();
+            _ = RefreshAsync();
             return Volatile.Read(ref _held)[0];
         }
+    }
+
+    public Task RefreshAsync()
+    {
+        long refreshedAt = Volatile.Read(ref _refreshedAt);
+        bool isDue = refreshedAt == long.MinValue || time.GetElapsedTime(refreshedAt) >= RefreshInterval;
+        if (isDue && !Interlocked.Exchange(ref _isRefreshing, true)) _refreshing = ReadRangeAsync();
+        return _refreshing;
     }
 
     public async ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder response, CancellationToken cancellationToken)
@@ -242,20 +249,16 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
     }
 
     /// <summary>Refreshes the served range: the contiguous run that ends at the latest block.</summary>
-    private async Task RefreshAsync()
+    private async Task ReadRangeAsync()
     {
         try
         {
-            if (await chain.Store.GetHeadAsync(TrustRank.Signed, stopping).ConfigureAwait(false) is not { } head)
-            {
-                Volatile.Write(ref _held, [GenesisOf(chain.Spec)]);
-            }
-            else
-            {
-                Volatile.Write(ref _held, [new ServedBlockRange(
-                    await FindFirstAsync(head.Number).ConfigureAwait(false), head.Number, head.Hash,
-                    chain.Spec.TimestampOf(head.Number))]);
-            }
+            IReadOnlyList<BlockRun> runs = await chain.Store.GetRunsAsync(
+                new BlockRange(chain.Spec.Genesis.Number, long.MaxValue), TrustRank.Signed, stopping).ConfigureAwait(false);
+            ServedBlockRange served = runs is [.., var run]
+                ? new ServedBlockRange(run.Range.First, run.Range.Last, run.LastHash, chain.Spec.TimestampOf(run.Range.Last))
+                : GenesisOf(chain.Spec);
+            Volatile.Write(ref _held, [served]);
         }
         catch (Exception e) when (e is IOException or DbException or OperationCanceledException or ObjectDisposedException)
         {
@@ -266,13 +269,5 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
             Volatile.Write(ref _refreshedAt, time.GetTimestamp());
             Volatile.Write(ref _isRefreshing, false);
         }
-    }
-
-    /// <summary>Returns the lowest block of the contiguous run that ends at the head.</summary>
-    private async ValueTask<ulong> FindFirstAsync(ulong head)
-    {
-        IReadOnlyList<BlockRun> runs = await chain.Store.GetRunsAsync(
-            new BlockRange(chain.Spec.Genesis.Number, head), TrustRank.Signed, stopping).ConfigureAwait(false);
-        return runs.Count == 0 ? head : runs[^1].Range.First;
     }
 }

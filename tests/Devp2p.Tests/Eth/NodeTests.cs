@@ -363,12 +363,20 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Stored_range_is_polled_even_without_peers()
+    public async Task Stored_range_is_polled_at_the_start_and_then_once_a_minute_without_peers()
     {
         BrokenBlocks blocks = new();
         await using NodeRig rig = new(blocks);
-        rig.Time.Advance(TimeSpan.FromSeconds(3));
+        rig.Time.Advance(TimeSpan.FromSeconds(121));
         Assert.Equal(3, blocks.Looks);
+    }
+
+    [Fact]
+    public async Task New_peer_is_sent_the_current_range_although_it_was_not_polled()
+    {
+        await using NodeRig server = new(new BrokenBlocks { IsOutdated = true });
+        await using NodeRig client = new(new WindowBlocks(0, 0), time: server.Time);
+        Assert.Equal(460UL, (await PairAsync(client, server)).Range.Latest);
     }
 
     [Fact]
@@ -402,13 +410,22 @@ public class NodeTests
     {
         public int Looks { get; private set; }
 
+        /// <summary>True to report only genesis until the next refresh.</summary>
+        public bool IsOutdated { get; set; }
+
         public ServedBlockRange Served
         {
             get
             {
                 Looks++;
-                return DevnetFile.Blocks.Served;
+                return IsOutdated ? new WindowBlocks(0, 0).Served : DevnetFile.Blocks.Served;
             }
+        }
+
+        public Task RefreshAsync()
+        {
+            IsOutdated = false;
+            return Task.CompletedTask;
         }
 
         public ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder answer, CancellationToken cancellationToken) =>

@@ -11,7 +11,7 @@ internal sealed class ArchiveTarget : FuzzTarget
 {
     private const int HeaderSize = 64, RecordSize = 13, SignatureSize = 65;
 
-    private readonly PayloadResponseReader _reader = new(SlowResponse.Chain);
+    private readonly PayloadResponseReader _reader = new(SlowResponse.Chain, bufferSize: PayloadByNumber.SizeMax);
 
     public override string Name => "archive";
 

@@ -17,7 +17,7 @@ internal sealed class GossipedBlockTarget : FuzzTarget
     private const int Head = 5;
     private const int UnpackedMax = 1 << 20;
 
-    private readonly GossipedBlockReader _reader = new(SlowResponse.Chain);
+    private readonly GossipedBlockReader _reader = new(SlowResponse.Chain, bufferSize: PayloadByNumber.SizeMax);
     private readonly SampleSequencer _former = new(SlowResponse.Chain.ChainId, seed: 1);
     private readonly SampleSequencer _signer = new(SlowResponse.Chain.ChainId, seed: 2);
 

@@ -11,7 +11,7 @@ internal sealed class ResponseTarget : FuzzTarget
     private const int NumberSize = 8;
     private const int Head = NumberSize + PayloadByNumber.ResponseHeaderSize;
 
-    private readonly PayloadResponseReader _reader = new(SlowResponse.Chain);
+    private readonly PayloadResponseReader _reader = new(SlowResponse.Chain, bufferSize: PayloadByNumber.SizeMax);
 
     public override string Name => "response";
 

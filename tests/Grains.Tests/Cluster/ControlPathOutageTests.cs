@@ -2,6 +2,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
 using OpSync.Silo.Hosting;
 using OpSync.Storage;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Heads;
 using OpSync.TestKit;
 using Orleans.TestingHost;
@@ -37,6 +38,26 @@ public sealed class ControlPathOutageTests
         await fleet.StoreAdvancesAsync();
         Assert.Single(await fleet.Store.GetRunsAsync(new BlockRange(1, fleet.Tip), TrustRank.Signed, CancellationToken.None));
         await fleet.ClientsAdvanceAsync(except: hangs ? Node : null);
+    }
+
+    [Fact]
+    public async Task Clients_advance_during_a_store_outage_with_a_full_memory_budget()
+    {
+        await using FleetCluster fleet = new();
+        await fleet.StartAsync(silos: 1, clients: 2);
+        foreach (SiloFaults faults in fleet.Faults) faults.Store.Begin();
+        IByteBudget budget = Get<IByteBudget>(fleet.Silos[0]);
+        List<BudgetLease> leases = [];
+        for (int size = 1 << 20; size > 0; size /= 2)
+        {
+            while (BudgetLease.TryTake(budget, size, urgent: true) is { } lease) leases.Add(lease);
+        }
+
+        await fleet.ClientsAdvanceAsync(blocks: 3);
+
+        leases.ForEach(static lease => lease.Dispose());
+        foreach (SiloFaults faults in fleet.Faults) faults.Store.End();
+        await fleet.StoreAdvancesAsync();
     }
 
     [Fact]

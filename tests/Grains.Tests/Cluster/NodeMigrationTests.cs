@@ -3,6 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
 using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
 using OpSync.Grains.Nodes;
 using OpSync.Silo.Cluster;
 using OpSync.SiloKit;
@@ -72,6 +73,26 @@ public sealed class NodeMigrationTests
         Task UntilBalancedAsync() => UntilAsync(
             () => fleet.Clients.Keys.All(n => fleet.FindSilo(n) == fleet.Silos.MaxBy(s => RendezvousHash.WeightOf(n, s.Name))),
             "Some nodes are not on their assigned silos.");
+    }
+
+    [Fact]
+    public async Task Grains_of_a_chain_move_to_a_joining_silo_with_a_higher_weight()
+    {
+        await using FleetCluster fleet = new();
+        await fleet.StartAsync(silos: 1, clients: 1);
+        InProcessSiloHandle first = fleet.Silos[0];
+        InProcessSiloHandle assigned;
+        do assigned = await fleet.Cluster.StartAdditionalSiloAsync();
+        while (WeightOf(assigned) < WeightOf(first));
+
+        await UntilAsync(
+            () => fleet.FindSilo(fleet.Heads) == assigned && fleet.FindSilo(fleet.Grains.GetChain(TestChain.Id)) == assigned,
+            "The grains did not move.");
+
+        await fleet.StoreAdvancesAsync();
+        await fleet.ClientsAdvanceAsync(blocks: 1);
+
+        static ulong WeightOf(InProcessSiloHandle silo) => RendezvousHash.WeightOf($"{TestChain.Id}", silo.Name);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Cluster;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Hosting;
@@ -82,7 +83,7 @@ public sealed class SwarmStopTests
             settings, chains, new SignerDirectory(), null!, budget, null!,
             new TipBufferRegistry(), new SwarmEventDispatcher(), new SignedBlockFetcher(
                 links, null!, new SignerDirectory()),
-            new ClusterPeerIds(), new ClockSkewMonitor(time), time, NullLogger<BlockGossip>.Instance);
+            new ClusterPeerIds(), new ClockSkewMonitor(time), new LocalActivations(), time, NullLogger<BlockGossip>.Instance);
         ExecutionNetwork nodes = new(chains, settings.Identity, time, NullLogger.Instance);
         return new SwarmService(
             settings, holder, access, new SwarmEventDispatcher(), links, null!, gossip, nodes,

@@ -113,6 +113,43 @@ public sealed class HeadTests
     }
 
     [Fact]
+    public void Ranks_are_reported_as_confirmed_only_while_the_store_shows_them()
+    {
+        FillUpTo(300);
+        _world.Wait(Heads.OfferSource(Source));
+        ReportHeads(300, 280, 150);
+        Until(static r => r.Safe?.Id == Id(280) && r.AreRanksConfirmed);
+        Assert.Equal(Safe, _world.Store().At(280)?.Rank);
+
+        FailCalls(nameof(IBlockStore.RaiseRankAsync));
+        ReportHeads(300, 290, 150);
+        Assert.False(Until(static r => r.Safe?.Id == Id(290)).AreRanksConfirmed);
+        FailCalls("");
+        Until(static r => r.AreRanksConfirmed);
+        Assert.Equal(Safe, _world.Store().At(290)?.Rank);
+
+        FailCalls(nameof(IBlockStore.GetCanonicalAsync));
+        _world.RunOn(TimeSpan.FromSeconds(3));
+        Assert.False(Report.AreRanksConfirmed);
+
+        void FailCalls(string failing) => _world.Store().Before = (call, _) =>
+        {
+            if (call == failing) throw new IOException("The store is unavailable.");
+        };
+    }
+
+    [Fact]
+    public void Deferred_block_is_confirmed_only_after_a_silo_has_stored_it()
+    {
+        ReceiveGossip(100);
+        _world.Wait(Heads.ReportGossip(new GossipedBlocks([new GossipedBlock(RefOf(101), false, false)], 1, "full")));
+
+        GossipedBlocks query = new([], 1, "other") { Deferred = [Id(100), Id(101), Id(102)] };
+
+        Assert.Equal([Id(100)], _world.Wait(Heads.ReportGossip(query)).Stored ?? []);
+    }
+
+    [Fact]
     public void Status_names_the_condition_for_which_finality_waits_after_the_backfill_for_its_proof()
     {
         FillUpTo(300);

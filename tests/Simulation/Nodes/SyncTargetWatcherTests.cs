@@ -55,6 +55,24 @@ public sealed class SyncTargetWatcherTests
         Assert.Equal((isHeld, isHeld), (target?.Safe == Id(90), target?.IsSafeHeld));
     }
 
+    /// <summary>A head grain of version 0.4.0 confirms nothing.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Safe_head_needs_the_confirmation_of_the_head_grain_or_of_the_store(bool isConfirmed)
+    {
+        HeadsReport report = HeadsReport.Of(Scenario.ChainId, 1, FollowState.Live) with
+        {
+            Safe = new Head(new L2BlockRef(Id(90), Id(89).Hash, 0, null, 0), HeadSource.Signature, default),
+            IsSafeHeld = true,
+            AreRanksConfirmed = isConfirmed,
+        };
+        using SyncTargetWatcher watcher = Watch(
+            StubProxy.Of<IHeadGrain>((_, _) => Task.FromResult(report)), stored: new NodeSyncTarget(Id(100)));
+
+        Assert.Equal(isConfirmed, (await watcher.FindAsync(Scenario.ChainId)).Tip?.Safe == Id(90));
+    }
+
     [Fact]
     public async Task Nodes_keep_the_last_top_without_tags_and_are_woken_by_gossip_while_the_head_grain_hangs()
     {

@@ -17,6 +17,9 @@ public sealed class AncestryIndex
     /// <summary>Maximum number of blocks, and of shortcuts: hours of the fastest chain.</summary>
     private const int Max = 1 << 16;
 
+    /// <summary>The same for a chain whose links are all in the store. A silo has an index for each of its chains.</summary>
+    private const int TrimmedMax = 1_024;
+
     private readonly Dictionary<Hash32, KnownBlock> _blocks = [];
     private readonly Dictionary<(Hash32 Block, ulong Height), BlockId> _steps = [];   // shortcuts to lower ancestors
     private readonly HashSet<(BlockId Block, ulong Height)> _unresolved = [];
@@ -44,6 +47,24 @@ public sealed class AncestryIndex
     {
         if (_steps.Count >= Max) _steps.Clear();
         _steps[(block.Hash, height)] = ancestor;
+    }
+
+    /// <summary>Evicts old entries if there are many. Call this only while the head's chain is stored and undisputed.</summary>
+    public void Trim(BlockId head)
+    {
+        if (_steps.Count > TrimmedMax)
+        {
+            _steps.Clear();
+            _steps.TrimExcess(TrimmedMax);
+        }
+
+        if (_blocks.Count <= TrimmedMax) return;
+        foreach ((Hash32 hash, KnownBlock known) in _blocks)
+        {
+            if (known.Block.Id.Number + (TrimmedMax / 2) < head.Number) _blocks.Remove(hash);
+        }
+
+        _blocks.TrimExcess(Math.Max(TrimmedMax, _blocks.Count));
     }
 
     /// <summary>Returns a cached block, or null.</summary>

@@ -42,9 +42,11 @@ public sealed class HeadReconciler(
     private Instant _nextReconcile = now;
     private Instant _contiguousAt = now;   // when the chain was last contiguous up to the head
     private Instant? _headMissingSince;    // since when the sync target is not canonical
+    private Instant? _walkedAt;            // when a walk found the head's whole chain canonical; null after a reorg
     private BlockId? _storedHead;
     private long _sourcesSeen;
     private bool _isDirty = true;   // there is input that no reconcile pass has seen
+    private bool _isQuiet;          // the last pass found nothing missing, rejected or disputed
 
     private AncestryIndex Ancestors => _stored.Ancestors;
 
@@ -60,6 +62,9 @@ public sealed class HeadReconciler(
     /// <summary>True while signed blocks are rejected, or may be.</summary>
     public bool RequiresAncestryCheck => Heads.ForkChoice?.RequiresAncestryCheck
         ?? (Record.Inputs.Replaced.Count > 0 || Record.Inputs.Clients.Values.Any(static c => !c.Invalid.IsEmpty));
+
+    /// <summary>True if the next tick is not urgent: there is no new input, and nothing is missing or disputed.</summary>
+    public bool IsIdle => !following.IsOn || (_isQuiet && !_isDirty && Sources.Version == _sourcesSeen);
 
     /// <summary>True if there are no gossip peers.</summary>
     public bool IsGossipUnavailable { get; set; }
@@ -171,6 +176,7 @@ public sealed class HeadReconciler(
         if (byOthers) await YieldAsync(change);
         Record = Record.WithReorg(change, now.TimeOfDay(ClockAdjustment));
         _stored.InvalidateRanks();
+        _walkedAt = null;
         return true;
     }
 
@@ -178,7 +184,8 @@ public sealed class HeadReconciler(
     {
         _isDirty = true;   // until the end, so that a failed pass is repeated
         _stored.ResetBudget();
-        if (await ChooseAsync(now) is not { } choice)
+        IReadOnlyList<BlockRun> runs = Record.From is { } from ? await store.ReadRunsAsync(from) : [];
+        if (await ChooseAsync(runs, now) is not { } choice)
         {
             // The ancestry is still incomplete. Meanwhile, do not publish a head that is no longer canonical.
             if (Heads.ContiguousHead is { } was && !await IsContiguousAsync(was))
@@ -195,16 +202,24 @@ public sealed class HeadReconciler(
         {
             Heads = Heads with { IsUnconfirmed = false };
             _isDirty = false;
+            _isQuiet = true;
             _nextReconcile = now + IdleInterval;
             return;
         }
 
         bool isFirstHead = Record.From is null;
         Record = Record.WithStart(head, chain, following.Depth);
-        CanonicalUpdate update = await UpdateCanonicalAsync(choice, head, now);
+        bool isCanonical = IsStillCanonical(choice, head, runs, now);
+        CanonicalUpdate update = await UpdateCanonicalAsync(choice, head, isCanonical, now);
         await _stored.RankAsync(choice.Safe, choice.Finalized, head);
-        bool isMoved = await HasChangedAsync(now);   // includes this pass's own reorgs
-        IReadOnlyList<BlockRun> runs = await store.ReadRunsAsync(Record.From!.Value);
+        bool isMoved = false;
+        if (!isCanonical)
+        {
+            _walkedAt = update.Branch.IsCanonical ? now : null;
+            isMoved = await HasChangedAsync(now);   // includes this pass's own reorgs
+            runs = await store.ReadRunsAsync(Record.From!.Value);
+        }
+
         await PublishAsync(choice, head, runs, update, now);
 
         Gap? proof = await FindProofGapAsync(choice, update.Branch);
@@ -217,15 +232,33 @@ public sealed class HeadReconciler(
             await WriteAsync(now);
         }
 
-        if (Heads.ContiguousHead == head) _contiguousAt = now;
         _isDirty = !update.Branch.IsDone || update.NeedsNextTarget || isMoved || isFirstHead;
-        _nextReconcile = now + GetInterval(choice, now);
+        EndPass(choice, head, now);
     }
 
-    /// <summary>Makes the stored part of the head's chain canonical, and removes rejected blocks.</summary>
-    private async ValueTask<CanonicalUpdate> UpdateCanonicalAsync(ForkChoiceResult choice, BlockId head, Instant now)
+    private void EndPass(ForkChoiceResult choice, BlockId head, Instant now)
     {
-        HeadBranchStatus branch = await _stored.WalkAsync(head, Record.From);
+        if (Heads.ContiguousHead == head) _contiguousAt = now;
+        TimeSpan interval = GetInterval(choice, now);
+        _nextReconcile = now + interval;
+        _isQuiet = interval == IdleInterval;
+        if (_isQuiet) Ancestors.Trim(head);
+    }
+
+    /// <summary>
+    /// True if the runs prove that the canonical chain needs no change: the followed blocks link to the head, none is rejected,
+    /// and those below them were walked recently, with no reorg since.
+    /// </summary>
+    private bool IsStillCanonical(ForkChoiceResult choice, BlockId head, IReadOnlyList<BlockRun> runs, Instant now) =>
+        now - _walkedAt < IdleInterval && choice.Rejected.Count == 0
+        && runs is [var run] && run.Range.First == Record.From && TopOf(run) == head;
+
+    /// <summary>Makes the stored part of the head's chain canonical, and removes rejected blocks.</summary>
+    /// <param name="isCanonical">True if the head's whole chain is known to be canonical.</param>
+    private async ValueTask<CanonicalUpdate> UpdateCanonicalAsync(
+        ForkChoiceResult choice, BlockId head, bool isCanonical, Instant now)
+    {
+        HeadBranchStatus branch = isCanonical ? HeadBranchStatus.Canonical : await _stored.WalkAsync(head, Record.From);
         BlockId target = branch.Missing == head ? _fetch.SelectTarget(choice, Ancestors, now) : head;
         if (target != head) branch = await _stored.WalkAsync(target, Record.From);
         _fetch.SetPending(branch.Missing == target ? target : null, now);
@@ -292,9 +325,8 @@ public sealed class HeadReconciler(
 
     /// <summary>Runs fork choice and records its decisions.</summary>
     /// <returns>Null if the ancestry could not be read within this pass.</returns>
-    private async ValueTask<ForkChoiceResult?> ChooseAsync(Instant now)
+    private async ValueTask<ForkChoiceResult?> ChooseAsync(IReadOnlyList<BlockRun> runs, Instant now)
     {
-        IReadOnlyList<BlockRun> runs = Record.From is { } from ? await store.ReadRunsAsync(from) : [];
         BlockRun? run = await FindRunAsync(runs);
         if (run is { } lowest && runs[0] == lowest) Record = Record.Prune(lowest.Range.First);
         if (_fetch.Pending is { } pending && await _stored.FindAsync(pending) is not null) _storedHead = pending;
@@ -329,7 +361,11 @@ public sealed class HeadReconciler(
     {
         foreach (BlockRun run in runs.Where(r => Record.ContiguousHead is { } w && r.Range.Contains(w.Number)))
         {
-            if (TopOf(run) == Record.ContiguousHead || await _stored.IsCanonicalAsync(Record.ContiguousHead!.Value)) return run;
+            // The links of gossiped blocks are cached, which spares a read for each of them.
+            BlockId top = new(run.Range.Last, run.LastHash);
+            BlockId previous = Record.ContiguousHead!.Value;
+            bool isLinked = top == previous || (Ancestors.Find(top) is not null && Ancestors.Descends(top, previous));
+            if (isLinked || await _stored.IsCanonicalAsync(previous)) return run;
         }
 
         return runs is [var lowest, ..] && lowest.Range.First == Record.From ? lowest : null;

@@ -219,4 +219,10 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
 /// <param name="IsHeadCanonical">True if the head is canonical.</param>
 /// <param name="IsDone">False if the walk continues in the next reconcile pass.</param>
 internal sealed record HeadBranchStatus(
-    IReadOnlyList<BlockId> NonCanonical, BlockId? Missing, bool IsHeadCanonical, bool IsDone = true);
+    IReadOnlyList<BlockId> NonCanonical, BlockId? Missing, bool IsHeadCanonical, bool IsDone = true)
+{
+    /// <summary>A chain that is entirely canonical.</summary>
+    public static HeadBranchStatus Canonical { get; } = new([], null, IsHeadCanonical: true);
+
+    public bool IsCanonical => this is { NonCanonical.Count: 0, Missing: null, IsHeadCanonical: true, IsDone: true };
+}

@@ -8,6 +8,9 @@ internal sealed class TipAncestry
     /// <summary>About 2 MB, for 55 minutes of 200 ms blocks. After a longer outage of fork choice, the tip is unlinked.</summary>
     private const int LinksMax = 16_384;
 
+    /// <summary>Links kept below the selected and the stored head: twice the buffer, and more than an interop reorg.</summary>
+    private const ulong DepthMax = 2_048;
+
     private readonly Dictionary<BlockId, Hash32> _parents = [];
     private readonly Queue<BlockId> _order = new();
     private readonly Dictionary<BlockId, TipRelation> _relations = [];   // all clients query the same few blocks
@@ -23,6 +26,9 @@ internal sealed class TipAncestry
         View = view;
         _relations.Clear();
         if (view.HeadParent != default) Add(view.Head, view.HeadParent);
+
+        ulong floor = Math.Min(view.Head.Number, view.Stored?.Number ?? 0);
+        while (_order.TryPeek(out BlockId oldest) && oldest.Number + DepthMax < floor) _parents.Remove(_order.Dequeue());
     }
 
     public void Add(BlockId block, Hash32 parent)

@@ -39,6 +39,22 @@ public sealed class TipBuffer
         }
     }
 
+    /// <summary>Size of the blocks in their stored form.</summary>
+    public long Bytes => Volatile.Read(ref _bytes);
+
+    /// <summary>Evicts the oldest block to make room for other chains. The last block stays.</summary>
+    /// <returns>False if nothing was evicted.</returns>
+    public bool TryEvictOldest()
+    {
+        lock (_lock)
+        {
+            if (_order.Count <= 1) return false;
+            EvictOldest();
+            _extent = null;
+            return true;
+        }
+    }
+
     /// <summary>Adds a block that the sequencer has signed, or an ancestor of such a block.</summary>
     public void Add(StoredBlock block)
     {
