@@ -468,6 +468,9 @@ public sealed class EngineDriver : NodeDriver
         {
             _polls.OnDelivered(now);
             _detached.OnAccepted();
+
+            // The update repeats the client's own tags, which another driver may have raised since the last poll.
+            if (_heads.Traits.ZeroHash == ZeroHashEffect.Stored && _failover.MayHaveOtherDriver) _polls.Require();
         }
 
         bool isCatchingUp = blocks.OnPushed(pushed) && (Status.State != NodeState.AtTip || IsFarBehind);
