@@ -30,9 +30,10 @@ public sealed class StatementCountTests
         await using Service service = await Service.StartAsync("--config", temp["opsync.json"]);
         await UntilAsync(() => clients.All(static c => c.Model.Finalized?.Number > 0));
 
-        await TestTime.UntilAsync(
+        (double perBlock, _) = await TestTime.UntilAsync(
             CountAsync, static count => count.PerBlock <= StatementsMax,
             static count => $"{count.PerBlock:0.0} statements per block:\n{string.Join('\n', count.Statements)}");
+        TestContext.Current.TestOutputHelper?.WriteLine($"{perBlock:0.0} statements per block");
 
         async Task<(double PerBlock, List<(string Sql, long Calls)> Statements)> CountAsync()
         {
