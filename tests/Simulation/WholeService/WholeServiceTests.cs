@@ -24,6 +24,11 @@ public sealed class WholeServiceTests
         {
             ListsSource = true,
         },
+        ["rolling restart through a store outage"] = Short(
+            [new(Driver: null), Driven], new ServiceEvent(60, RollingRestart, 200), new ServiceEvent(64, StoreOutage, 50)) with
+        {
+            HasGossip = false,
+        },
         ["lost Engine API beside a stale replica"] = Short(
             [new(Driver: null), Driven], new ServiceEvent(30, Pause, 220, Replica: 1), new ServiceEvent(100, EngineLost, 140, 0)),
         ["failing port"] = Short([Driven, Driven], new ServiceEvent(60, PortFailing, 120, Replica: 0)),

@@ -21,6 +21,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
 
     private readonly Dictionary<string, NodeRecoveryTracker> _timers = [];
     private Instant _heartbeatAt = now;
+    private string[] _unstarted = [];   // nodes whose script the last heartbeat lacked, until the next reconcile pass
 
     /// <summary>
     /// The nodes and their stages; null before the first rolling restart. Must be persisted before it is reported.
@@ -81,6 +82,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
                 order with { IsHeld = true, Nodes = [.. order.Nodes.Select(n => scripts.ContainsKey(n.Name) ? n : Requeue(n))] };
         }
 
+        _unstarted = [.. State.Nodes.Select(static n => n.Name).Where(name => !scripts.ContainsKey(name))];
         foreach ((string name, int? code) in scripts)
         {
             if (code is { } ended && State.Nodes.Any(n => n.Name == name && n.Stage == RollingRestartStage.Away))
@@ -112,8 +114,10 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
             else if (node.Stage == RollingRestartStage.Leaving && yieldsToPair) Set(node.Name, RollingRestartStage.Waiting, now);
             else if (node.Stage == RollingRestartStage.Leaving) AdvanceDraining(current!, fleet, now);
             else if (node.Stage == RollingRestartStage.Returning) AdvanceReturning(node, current, now);
+            else if (node.Stage == RollingRestartStage.Away && current is not null) RecheckUnstarted(current, fleet, now);
         }
 
+        _unstarted = [];
         if (!isBusy) StartDraining(fleet, now);
     }
 
@@ -153,6 +157,13 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
             RecordBaseline(node);
             Set(node.Name, RollingRestartStage.Away, now);
         }
+    }
+
+    /// <summary>The command may learn of a decision long after it was made, for example after a store outage.</summary>
+    private void RecheckUnstarted(FleetNode node, IReadOnlyList<FleetNode> fleet, Instant now)
+    {
+        if (_unstarted.Contains(node.Name) && FindWaitReason(node, fleet) is not null)
+            Set(node.Name, RollingRestartStage.Waiting, now);
     }
 
     /// <summary>Records what the node must have again after its script. An earlier attempt may have broken it already.</summary>
