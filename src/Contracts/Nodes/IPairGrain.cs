@@ -22,8 +22,15 @@ public interface IPairGrain : IGrainWithIntegerKey
     Task<PairReport?> ExchangeStatus(string healthText, string[] alertedKeys);
 
     /// <summary>
-    /// Records a command for a node as the latest decision, even if it changed nothing here. The other instance may have had the
-    /// opposite command while the two had no contact. Call it only if <see cref="NodeReport.IsPaired"/>.
+    /// Stores the decisions of the commands so far with the current time, which a restart would otherwise advance. Call it only
+    /// if <see cref="NodeReport.IsPaired"/>.
+    /// </summary>
+    [Alias("recordChanges")]
+    Task RecordChanges();
+
+    /// <summary>
+    /// Like <see cref="RecordChanges"/>, and also records a command that changed nothing here. The other instance may have had
+    /// the opposite command while the two had no contact.
     /// </summary>
     /// <param name="isDrain">True for a drain or undrain; false for the node's settings.</param>
     [Alias("recordCommand")]

@@ -95,7 +95,15 @@ internal static class NodeEndpoints
     }
 
     internal static Task<IResult> RemoveAsync(string node, IGrainFactory grains) =>
-        ChangeAsync(node, new NodeCatalog(grains).DeleteAsync(node, NodeOrigin.Command), static _ => TypedResults.NoContent());
+        ChangeAsync(node, DeleteAsync(node, grains), static _ => TypedResults.NoContent());
+
+    private static async Task<NodeChangeResult> DeleteAsync(string node, IGrainFactory grains)
+    {
+        NodeReport? before = await FindAsync(node, grains);
+        NodeChangeResult change = await new NodeCatalog(grains).DeleteAsync(node, NodeOrigin.Command);
+        if (before is { IsPaired: true }) await grains.GetPair().RecordChanges();
+        return change;
+    }
 
     private static async Task<NodeChangeResult> PutAsync(string node, Func<NodeSetup?, NodeSetup?> define, IGrainFactory grains)
     {
@@ -189,12 +197,17 @@ internal static class NodeEndpoints
         if (FleetEndpoints.Check(seconds, why) is { } error) return error;
         DateTimeOffset? until = seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null;
         NodeReport? paused = await new NodeCatalog(grains).PauseAsync(node, until, why is null ? null : PlainText.Clean(why));
+        if (paused is { IsPaired: true }) await grains.GetPair().RecordChanges();
         if (paused is not null) paused = await PauseConfirmation.WaitAsync(paused, grains, time);
         return await ToResultAsync(node, paused, reports);
     }
 
-    internal static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports) =>
-        await ToResultAsync(node, await new NodeCatalog(grains).ResumeAsync(node), reports);
+    internal static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports)
+    {
+        NodeReport? resumed = await new NodeCatalog(grains).ResumeAsync(node);
+        if (resumed is { IsPaired: true }) await grains.GetPair().RecordChanges();
+        return await ToResultAsync(node, resumed, reports);
+    }
 
     private static Task<IResult> DrainAsync(
         string node, IGrainFactory grains, NodeStatusCache statusCache, GrainReportReader reports) =>

@@ -15,8 +15,8 @@ namespace OpSync.Grains.Nodes;
 /// <see cref="PairDecisionReplica"/> resolves conflicts.
 /// </summary>
 /// <remarks>
-/// Code that makes a decision need not notify this grain: every 2 seconds it compares the current state with the last known one.
-/// Only a command that changes nothing needs <see cref="RecordCommand"/>.
+/// It finds decisions by comparing the current state with the last known one: every 2 seconds, and before a command for a node
+/// is acknowledged.
 /// <para>
 /// Resuming a node during a fleet-wide pause exempts it from that version of the pause only. Each instance reports its exemptions
 /// and adopts the other's for the same version, so a resume cannot end a pause that its instance has not received yet.
@@ -140,7 +140,13 @@ internal sealed class PairGrain(
     public Task RecordCommand(string node, bool isDrain)
     {
         _replica.Repeat((isDrain ? Drain : Node) + node, Now);
-        return StoreAsync();
+        return RecordChanges();
+    }
+
+    public async Task RecordChanges()
+    {
+        await DetectLocalChangesAsync();
+        await StoreAsync();
     }
 
     private async Task OnTick()

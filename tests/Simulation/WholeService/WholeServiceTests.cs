@@ -44,6 +44,15 @@ public sealed class WholeServiceTests
         ["commands undone on an instance that has missed them"] = Pair(
             [Added, Driven], new ServiceEvent(40, GracefulRestart, 60) { Instance = 1 }, new ServiceEvent(50, RemoveNode, 80, 0),
             new ServiceEvent(50, Drain, 80, 1), new ServiceEvent(90, GracefulRestart, 70) { Instance = 0 }),
+        ["command just before a stop, undone on the other instance"] = Pair(
+            [Added, Driven], new ServiceEvent(40, Kill, 60) { Instance = 1 }, new ServiceEvent(90, RemoveNode, 40, 0),
+            new ServiceEvent(90, Drain, 40, 1), new ServiceEvent(91, Kill, 70) { Instance = 0 }),
+        ["both instances begin to drive lagging clients"] = Pair(
+            [Driven, Driven], new ServiceEvent(0, OldDatabase, 0, Size: 899), new ServiceEvent(1, Crash, 300)) with
+        {
+            Timing = ChainTiming.Devnet(2_000),
+            Seconds = 400,
+        },
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
         ["replaced pod of a pair in two networks"] = Pair([Pod, Driven], new ServiceEvent(147, ReplacePod, 31, 0)) with

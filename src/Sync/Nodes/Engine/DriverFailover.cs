@@ -119,7 +119,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     public bool IsAlone => _otherDriver == OtherDriver.Absent;
 
     /// <summary>True if another driver may change the client's heads at any time.</summary>
-    public bool MayHaveOtherDriver => _otherDriver == OtherDriver.Seen || _pair.Role == PairRole.Driving;
+    public bool MayHaveOtherDriver => _otherDriver == OtherDriver.Seen;
 
     /// <summary>The latest failover, or null.</summary>
     public Failover? Latest { get; private set; } = options.IsSoleDriver ? null : options.OpenFailover;
@@ -151,6 +151,14 @@ internal sealed class DriverFailover(EngineDriverOptions options)
 
     /// <summary>True if another driver has had time to take over since the last contact, so a poll must come first.</summary>
     public bool IsContactStale(Instant now) => IsActive && !IsExclusive && now - _contactAt > _stallThreshold;
+
+    /// <summary>True while the other instance of the HA pair drives too, or may have begun to at the same time.</summary>
+    public bool MayShareClient(Instant now) => _pair.Role switch
+    {
+        PairRole.Driving => true,
+        PairRole.Stopped => false,
+        _ => _pair.IsPaired && now - _activatedAt <= PairDriverTracker.ReportDelay,
+    };
 
     /// <summary>True if another program changes the client's heads, although OpSync is configured as its only driver.</summary>
     public bool HasSecondDriver(Instant now) => _secondDriver.IsDetected(now);

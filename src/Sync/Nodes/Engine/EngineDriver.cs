@@ -183,6 +183,9 @@ public sealed class EngineDriver : NodeDriver
 
     private NodeStep Deliver(DriverState.Delivering state, NodeSyncTarget target, Instant now)
     {
+        // During a catch-up, the tags are each driver's own position, so the slower of two would lower them.
+        if (_failover.MayShareClient(now)) target = target with { Safe = null, Finalized = null };
+
         BlockId delivered = state.Blocks.Delivered;
         bool isOnTipPath = _tip.IsOnTipPath(state);
         bool hasChainReorged = !isOnTipPath && delivered.Number >= target.Top.Number && delivered != target.Top;

@@ -9,6 +9,9 @@ internal sealed class PairDriverTracker
 
     private Instant? _bothStandbySince;
 
+    /// <summary>True once a role has been reported, which happens only in a pair.</summary>
+    public bool IsPaired { get; private set; }
+
     public PairRole Role { get; private set; }
 
     /// <summary>True for the other instance, false for the op-node; null if unknown, or while this instance drives.</summary>
@@ -21,6 +24,7 @@ internal sealed class PairDriverTracker
     public bool Update(PairRole role, Failover? openFailover)
     {
         bool isHandover = role == PairRole.Stopped && Role is PairRole.Driving or PairRole.Unknown && IsPairDriving == true;
+        IsPaired = true;
         Role = role;
         if (role != PairRole.Standby) _bothStandbySince = null;
         if (role == PairRole.Driving)
