@@ -184,6 +184,27 @@ public sealed class DataDirectory : IAsyncDisposable
             ? Guard<ChainIdentity?>(path, () => Inspect(System.IO.Path.Combine(path, BlocksFile), BlockSchema.Definition, null))
             : null;
 
+    /// <summary>Deletes the stores, and leaves any other files. Safe to repeat after an interruption.</summary>
+    /// <exception cref="DataDirectoryException">Another process writes to the directory.</exception>
+    public static void Delete(string path)
+    {
+        using (DirectoryLock.Take(path, create: true))
+        {
+            string payloads = System.IO.Path.Combine(path, Payloads.PayloadFiles.DirectoryName);
+            if (Directory.Exists(payloads)) Directory.Delete(payloads, recursive: true);
+
+            // The index goes last, because it identifies the directory's chain.
+            string[] names = [DiskBallast.FileName, DirectoryLock.HolderFile, StateFile, TrieFile, ReceiptsFile, BlocksFile];
+            foreach (string name in names)
+            {
+                foreach (string suffix in (string[])[DamagedSuffix, "-wal", "-shm", "-journal", ""])
+                    File.Delete(System.IO.Path.Combine(path, name + suffix));
+            }
+        }
+
+        File.Delete(System.IO.Path.Combine(path, DirectoryLock.LockFile));
+    }
+
     /// <summary>Completes pending work, closes the stores and releases the writer lock.</summary>
     public async ValueTask DisposeAsync()
     {

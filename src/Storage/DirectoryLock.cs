@@ -12,7 +12,7 @@ internal sealed class DirectoryLock : IDisposable
     /// <summary>Present in every directory that was ever opened for writing, but never in a backup.</summary>
     internal const string LockFile = "opsync.lock";
 
-    private const string HolderFile = "opsync.pid";
+    internal const string HolderFile = "opsync.pid";
 
     private readonly FileStream _file;
 

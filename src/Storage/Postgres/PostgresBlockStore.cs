@@ -34,7 +34,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     private readonly SemaphoreSlim _runsGate = new(1);
 
     private PostgresBlockStore(PostgresDatabase database, ChainIdentity chain, PostgresPartitions partitions)
-        : base(database)
+        : base(database, chain.ChainId)
     {
         _partitions = partitions;
         _chain = unchecked((long)chain.ChainId);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Npgsql;
 using OpSync.Codec.Primitives;
@@ -20,6 +21,9 @@ public sealed class PostgresDatabase : IAsyncDisposable
     private readonly StandbySessionEvictor _standby;
     private readonly PostgresOptions _options;
     private readonly TimeProvider _time;
+    private readonly ConcurrentDictionary<ulong, SemaphoreSlim> _chainReadGates = new();
+    private readonly int _chainReadsMax;
+    private volatile bool _hasSeveralChains;
 
     private PostgresDatabase(
         NpgsqlDataSource source, StandbySessionEvictor standby, PostgresOptions options, int connections, string server,
@@ -32,6 +36,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
         Server = server;
         ReadGate = new SemaphoreSlim(Math.Max(1, connections / 2));
         StateGate = new SemaphoreSlim(Math.Max(1, connections / 4));
+        _chainReadsMax = Math.Max(1, connections / 4);
     }
 
     /// <summary>Human-readable server address, without user and password.</summary>
@@ -44,7 +49,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
     public Action<string>? OnWarning { get; set; }
 
     /// <summary>Limits concurrent block reads.</summary>
-    internal SemaphoreSlim ReadGate { get; }
+    private SemaphoreSlim ReadGate { get; }
 
     /// <summary>Limits concurrent grain state calls.</summary>
     internal SemaphoreSlim StateGate { get; }
@@ -113,8 +118,8 @@ public sealed class PostgresDatabase : IAsyncDisposable
 
     /// <summary>True if any state of the chain is stored or being synced.</summary>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
-    public async Task<bool> HasTrieAsync(ChainIdentity chain, CancellationToken cancellationToken) => await RunAsync(
-        ReadGate,
+    public async Task<bool> HasTrieAsync(ChainIdentity chain, CancellationToken cancellationToken) => await ReadAsync(
+        ReadGateOf(chain.ChainId),
         c => c.ScalarAsync("SELECT EXISTS (SELECT 1 FROM opsync_trie_roots WHERE chain_id = $1)", unchecked((long)chain.ChainId)),
         cancellationToken).ConfigureAwait(false) is true;
 
@@ -159,6 +164,38 @@ public sealed class PostgresDatabase : IAsyncDisposable
             },
             cancellationToken);
 
+    /// <summary>Returns the gate that limits one chain's share of <see cref="ReadGate"/>.</summary>
+    internal SemaphoreSlim ReadGateOf(ulong chainId)
+    {
+        SemaphoreSlim gate = _chainReadGates.GetOrAdd(chainId, static (_, max) => new SemaphoreSlim(max), _chainReadsMax);
+        if (_chainReadGates.Count > 1) _hasSeveralChains = true;
+        return gate;
+    }
+
+    /// <summary>
+    /// Runs a chain's read. Among several chains, each gets at most half of the connections for reads, so that one whose table is
+    /// locked leaves some to the others.
+    /// </summary>
+    internal async Task<T> ReadAsync<T>(
+        SemaphoreSlim chainGate, Func<NpgsqlConnection, Task<T>> read, CancellationToken cancellationToken)
+    {
+        if (!_hasSeveralChains) return await RunAsync(ReadGate, read, cancellationToken).ConfigureAwait(false);
+        if (!await chainGate.WaitAsync(_options.CommandTimeout, cancellationToken).ConfigureAwait(false))
+        {
+            throw new StoreUnavailableException(
+                $"{Server} has not completed this chain's earlier reads. Check pg_locks for a lock on the chain's tables.");
+        }
+
+        try
+        {
+            return await RunAsync(ReadGate, read, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            chainGate.Release();
+        }
+    }
+
     /// <summary>Runs a grain state call that opens its own connection, with the same retries as <see cref="RunAsync"/>.</summary>
     internal Task RetryAsync(Func<Task> call, CancellationToken cancellationToken = default) => RetryAsync(
         StateGate,
@@ -185,6 +222,9 @@ public sealed class PostgresDatabase : IAsyncDisposable
                 catch (NpgsqlException e)
                     when (PostgresFaults.IsTransient(e) && _time.GetElapsedTime(started) < _options.RetryTime)
                 {
+                    // The driver would try no host until its cache of their states expires.
+                    if (PostgresFaults.AreAllHostsMarkedDown(e)) (Source as NpgsqlMultiHostDataSource)?.ClearDatabaseStates();
+
                     // After a failover, the same address may lead to the new primary already.
                     if (PostgresFaults.IsReadOnly(e)) _standby.Close();
 

@@ -16,11 +16,15 @@ internal static class PostgresFaults
     /// <summary>
     /// True for a transient error. Every call is safe to retry: writes are idempotent or carry an expected version.
     /// </summary>
-    public static bool IsTransient(NpgsqlException e) => !IsFull(e) && (e.IsTransient || e is PostgresException
+    public static bool IsTransient(NpgsqlException e) => !IsFull(e) && (e.IsTransient || HasNoHost(e) || e is PostgresException
     {
         SqlState: PostgresErrorCodes.AdminShutdown or PostgresErrorCodes.CrashShutdown or PostgresErrorCodes.CannotConnectNow
             or PostgresErrorCodes.QueryCanceled or PostgresErrorCodes.ReadOnlySqlTransaction or IdleInTransactionTimeout
     });
+
+    /// <summary>True if the driver tried none of several hosts. Only the message identifies that error.</summary>
+    public static bool AreAllHostsMarkedDown(NpgsqlException e) =>
+        e is not PostgresException && e.Message.StartsWith("No suitable host", StringComparison.Ordinal);
 
     /// <summary>True if the session is connected to a read-only server, such as a standby.</summary>
     public static bool IsReadOnly(NpgsqlException e) =>
@@ -58,6 +62,12 @@ internal static class PostgresFaults
             return new IOException($"{server} rejected the request: {Text(e)}. {schema}", e);
         }
 
+        if (e is PostgresException { SqlState: PostgresErrorCodes.TooManyConnections })
+        {
+            const string limit = "Raise max_connections there, or lower 'Maximum Pool Size' in the connection string.";
+            return new StoreUnavailableException($"{server} has no free connection: {Text(e)}. {limit}", e);
+        }
+
         return IsTransient(e)
             ? new StoreUnavailableException($"{server} is unreachable: {Text(e)}. A running service retries automatically.", e)
             : new IOException($"{server} rejected the request: {Text(e)}.", e);
@@ -66,6 +76,9 @@ internal static class PostgresFaults
     /// <summary>True if the server responds but rejects writes: it is a standby, or its disk is full.</summary>
     public static bool IsUnwritable(NpgsqlException e) =>
         IsFull(e) || IsReadOnly(e);
+
+    private static bool HasNoHost(NpgsqlException e) => AreAllHostsMarkedDown(e)
+        || (e.InnerException is AggregateException hosts && hosts.InnerExceptions.OfType<NpgsqlException>().Any(IsTransient));
 
     private static bool IsFull(NpgsqlException e) => e is PostgresException p
         && (p.SqlState == PostgresErrorCodes.DiskFull

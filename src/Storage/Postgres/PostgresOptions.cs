@@ -5,9 +5,12 @@ namespace OpSync.Storage.Postgres;
 /// <summary>PostgreSQL connection settings and store limits.</summary>
 public sealed record PostgresOptions
 {
+    /// <summary>Default pool size of a silo. Seven silos and four gateways then fit in PostgreSQL's default limit.</summary>
+    public const int SiloConnectionsMax = 12;
+
     /// <summary>
-    /// Npgsql connection string. Its pool size and timeouts override the values here. Its <c>Search Path</c> selects the schema;
-    /// each deployment needs its own schema.
+    /// Npgsql connection string or <see cref="PostgresUrl"/>. Its pool size and timeouts override the values here. Its
+    /// <c>Search Path</c> selects the schema; each deployment needs its own schema.
     /// </summary>
     public required string ConnectionString { get; init; }
 
@@ -107,9 +110,10 @@ public sealed record PostgresOptions
         NpgsqlConnectionStringBuilder text;
         try
         {
-            text = new NpgsqlConnectionStringBuilder(ConnectionString);
+            text = new NpgsqlConnectionStringBuilder(
+                PostgresUrl.IsUrl(ConnectionString) ? PostgresUrl.ToConnectionString(ConnectionString) : ConnectionString);
         }
-        catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException)
+        catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException or OverflowException)
         {
             throw new DatabaseRefusedException(
                 DatabaseRefusal.BadConnectionString, "The PostgreSQL connection string is invalid. " + Example);
@@ -139,7 +143,8 @@ public sealed record PostgresOptions
     private const int HostRecheckSeconds = 60;
 
     private const string Example =
-        "Example: 'Host=db.example;Database=opsync;Username=opsync;Passfile=/run/secrets/pgpass'.";
+        "Example: 'Host=db.example;Database=opsync;Username=opsync;Passfile=/run/secrets/pgpass', "
+        + "or a postgresql URL with a percent-encoded password.";
 
     /// <summary>Whether the operator chose a value. The builder "contains" every keyword it knows; its keys are those with a
     /// value.</summary>

@@ -14,7 +14,7 @@ public sealed class PostgresReceiptStore : PostgresStore, IReceiptStore
     private readonly long _chain;
 
     internal PostgresReceiptStore(PostgresDatabase database, ChainIdentity chain)
-        : base(database) => _chain = unchecked((long)chain.ChainId);
+        : base(database, chain.ChainId) => _chain = unchecked((long)chain.ChainId);
 
     public async ValueTask AppendAsync(IReadOnlyList<StoredReceipts> items, ulong head, CancellationToken cancellationToken)
     {

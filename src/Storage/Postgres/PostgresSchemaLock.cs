@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Npgsql;
 
 namespace OpSync.Storage.Postgres;
@@ -9,10 +10,24 @@ namespace OpSync.Storage.Postgres;
 /// <remarks>
 /// This is an advisory lock on a dedicated session, so it is released when the process or the server stops. It is reacquired when
 /// the server returns. If another process holds it by then, <see cref="Lost"/> completes.
+/// <para>
+/// The session also holds a marker lock with a random key, by which the process recognizes a session that it has lost, and a
+/// shared lock for each of its chains, which prevents their deletion.
+/// </para>
 /// </remarks>
 public sealed class PostgresSchemaLock : IAsyncDisposable
 {
     private const string Key = "hashtextextended('opsync sole use ' || current_schema(), 0)";
+
+    /// <summary>First half of every marker's key.</summary>
+    private const string MarkerClass = "1330664313";
+
+    private const string AdvisoryLocks = """
+        pg_locks WHERE locktype = 'advisory' AND granted
+          AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+        """;
+
+    private const string Markers = $"{AdvisoryLocks} AND objsubid = 2 AND classid = {MarkerClass}";
 
     /// <summary>How long to wait for the lock of a just-killed predecessor to be released.</summary>
     private static readonly TimeSpan TakeTimeout = TimeSpan.FromSeconds(10);
@@ -28,9 +43,12 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
     private Task _watch = Task.CompletedTask;
 
     private readonly string _lock;
+    private readonly long[] _chains;
+    private readonly int _marker = RandomNumberGenerator.GetInt32(int.MaxValue);
 
-    private PostgresSchemaLock(PostgresDatabase database, TimeProvider time, bool isShared)
+    private PostgresSchemaLock(PostgresDatabase database, TimeProvider time, bool isShared, IEnumerable<ulong> chains)
     {
+        _chains = [.. chains.Select(static id => unchecked((long)id))];
         _database = database;
         _time = time;
         _lock = isShared ? "pg_try_advisory_lock_shared" : "pg_try_advisory_lock";
@@ -41,12 +59,14 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
 
     /// <summary>Acquires the schema lock.</summary>
     /// <param name="isShared">True for a silo, which shares the lock with other silos.</param>
+    /// <param name="chains">The chains that this process serves.</param>
     /// <exception cref="DatabaseRefusedException">Another process holds the lock.</exception>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
     public static async Task<PostgresSchemaLock> TakeAsync(
-        PostgresDatabase database, TimeProvider? time, CancellationToken cancellationToken, bool isShared = false)
+        PostgresDatabase database, TimeProvider? time, CancellationToken cancellationToken, bool isShared = false,
+        IEnumerable<ulong>? chains = null)
     {
-        PostgresSchemaLock use = new(database, time ?? TimeProvider.System, isShared);
+        PostgresSchemaLock use = new(database, time ?? TimeProvider.System, isShared, chains ?? []);
         long started = use._time.GetTimestamp();
         while (await database.RunAsync(database.StateGate, _ => use.TryTakeAsync(cancellationToken), cancellationToken)
             .ConfigureAwait(false) is var taken and not true)
@@ -94,6 +114,24 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         _stop.Dispose();
     }
 
+    /// <summary>Keeps every process from starting with a chain, until the session releases its locks.</summary>
+    /// <returns>Null on success; otherwise why the chain is or may be in use.</returns>
+    internal static async Task<string?> TryLockChainAsync(NpgsqlConnection connection, ulong chainId)
+    {
+        object? isLocked = await connection.ScalarAsync(
+            $"SELECT pg_try_advisory_lock({ChainKey("$1")})", unchecked((long)chainId)).ConfigureAwait(false);
+        if (isLocked is not true) return "A running process serves it. Remove it from the configuration, and restart every silo.";
+
+        object? hasOlderProcess = await connection.ScalarAsync($"""
+            SELECT EXISTS (
+              SELECT FROM {AdvisoryLocks} AND objsubid = 1 AND ((classid::bigint << 32) | objid::bigint) = {Key}
+                AND pid NOT IN (SELECT pid FROM {Markers}))
+            """).ConfigureAwait(false);
+        return hasOlderProcess is true ? "A process of an older version is running, and may serve it. Upgrade or stop it." : null;
+    }
+
+    private static string ChainKey(string id) => $"hashtextextended('opsync chain ' || current_schema(), {id})";
+
     private async Task WatchAsync(CancellationToken stop)
     {
         if (_lost.Task.IsCompleted) return;
@@ -105,9 +143,11 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
                 bool isStandby = await alive.ExecuteScalarAsync(stop).ConfigureAwait(false) is true;
                 if (isStandby) await CloseAsync().ConfigureAwait(false);
             }
-            else if (await TryTakeAsync(stop).ConfigureAwait(false) is false)
+            else if (await TryTakeAsync(stop).ConfigureAwait(false) is false
+                && !await EndLostSessionAsync(stop).ConfigureAwait(false))
             {
-                _lost.TrySetResult();
+                // The lost session may have ended by itself between the two statements.
+                if (await TryTakeAsync(stop).ConfigureAwait(false) is false) _lost.TrySetResult();
             }
         }
         catch (Exception) when (!stop.IsCancellationRequested)
@@ -129,7 +169,7 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
             // With these keepalives, the server detects the loss of this machine within 30 s.
             await using NpgsqlCommand command = new($"""
                 SELECT CASE WHEN NOT pg_is_in_recovery()
-                    THEN {_lock}({Key}) END,
+                    THEN CASE WHEN {_lock}({Key}) THEN pg_try_advisory_lock_shared({MarkerClass}, {_marker}) ELSE false END END,
                   set_config('tcp_keepalives_idle', '10', false), set_config('tcp_keepalives_interval', '5', false),
                   set_config('tcp_keepalives_count', '4', false)
                 """, connection);
@@ -140,7 +180,33 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
             if (taken is true) _connection = connection;
             else await connection.DisposeAsync().ConfigureAwait(false);
         }
+
+        if (taken is true) await LockChainsAsync(connection).ConfigureAwait(false);
         return taken;
+    }
+
+    /// <summary>Waits if a chain is being deleted.</summary>
+    private async Task LockChainsAsync(NpgsqlConnection connection)
+    {
+        try
+        {
+            await connection.ExecuteAsync(
+                $"SELECT pg_advisory_lock_shared({ChainKey("id")}) FROM unnest($1::bigint[]) id", _chains).ConfigureAwait(false);
+        }
+        catch
+        {
+            await CloseAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Ends this process's previous session, which keeps the lock if only this side noticed the disconnect.</summary>
+    /// <returns>False if there is none.</returns>
+    private async Task<bool> EndLostSessionAsync(CancellationToken cancellationToken)
+    {
+        await using NpgsqlCommand command = _database.Source.CreateCommand(
+            $"SELECT count(pg_terminate_backend(pid)) FROM {Markers} AND objid = {_marker}");
+        return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is > 0L;
     }
 
     private async Task CloseAsync()

@@ -7,9 +7,14 @@ public abstract class PostgresStore : IAsyncDisposable
 {
     private readonly PostgresDatabase _database;
     private readonly SemaphoreSlim _writeGate = new(1);
+    private readonly SemaphoreSlim _readGate;
     private volatile bool _disposed;
 
-    private protected PostgresStore(PostgresDatabase database) => _database = database;
+    private protected PostgresStore(PostgresDatabase database, ulong chainId)
+    {
+        _database = database;
+        _readGate = database.ReadGateOf(chainId);
+    }
 
     /// <summary>Rejects further calls. The database owns the connections.</summary>
     public ValueTask DisposeAsync()
@@ -18,8 +23,11 @@ public abstract class PostgresStore : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    private protected Task<T> ReadAsync<T>(Func<NpgsqlConnection, Task<T>> read, CancellationToken cancellationToken) =>
-        RunAsync(_database.ReadGate, read, cancellationToken);
+    private protected Task<T> ReadAsync<T>(Func<NpgsqlConnection, Task<T>> read, CancellationToken cancellationToken)
+    {
+        ObjectDisposedException.ThrowIf(_disposed, this);
+        return _database.ReadAsync(_readGate, read, cancellationToken);
+    }
 
     private protected Task<List<T>> ListAsync<T>(
         string sql, Func<NpgsqlDataReader, T> read, CancellationToken cancellationToken, params object[] parameters) =>

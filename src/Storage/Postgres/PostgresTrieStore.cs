@@ -19,7 +19,7 @@ public sealed class PostgresTrieStore : PostgresStore, ITrieStore
     private readonly long _chain;
 
     private PostgresTrieStore(PostgresDatabase database, long chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf)
-        : base(database)
+        : base(database, unchecked((ulong)chain))
     {
         _writer = new PostgresTrieWriter(chain, childrenOf);
         _chain = chain;

@@ -44,6 +44,10 @@ public sealed class SqliteStateStore : IStateStore, IAsyncDisposable
     public ValueTask<bool> DeleteReminderAsync(StateKey key, CancellationToken cancellationToken) =>
         _worker.RunAsync(c => c.DeleteReminder(key), cancellationToken);
 
+    /// <summary>Deletes the state and reminders of some grains, and returns their number. No silo may use the store.</summary>
+    public ValueTask<int> DeleteGrainsAsync(Func<GrainId, bool> isSelected, CancellationToken cancellationToken) =>
+        _worker.RunAsync(c => c.DeleteGrains(isSelected), cancellationToken);
+
     /// <summary>Completes pending work and closes the file.</summary>
     public ValueTask DisposeAsync() => _worker.DisposeAsync();
 

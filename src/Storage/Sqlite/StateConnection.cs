@@ -104,6 +104,24 @@ internal sealed class StateConnection : IDisposable
         return _database.Changes > 0;
     }
 
+    /// <returns>The number of grains whose state and reminders were deleted.</returns>
+    public int DeleteGrains(Func<GrainId, bool> isSelected)
+    {
+        const string where = "grain_type = ?1 AND grain_key = ?2";
+        (string Type, string Key)[] grains =
+        [
+            .. _database.Prepare("SELECT grain_type, grain_key FROM state UNION SELECT grain_type, grain_key FROM reminders")
+                .List(static r => (Type: r.Text(0), Key: r.Text(1))).Where(g => isSelected(GrainId.Create(g.Type, g.Key))),
+        ];
+        foreach (string table in (string[])["state", "reminders"])
+        {
+            Statement delete = _database.Prepare($"DELETE FROM {table} WHERE {where}");
+            foreach ((string type, string key) in grains) delete.Bind(1, type).Bind(2, key).Run();
+        }
+
+        return grains.Length;
+    }
+
     private long? VersionOf(StateKey key) => Bind(_read, key).First<long?>(static r => r.Int64(0));
 
     private static List<StoredReminder> Reminders(Statement select) => select.List(static r => new StoredReminder(

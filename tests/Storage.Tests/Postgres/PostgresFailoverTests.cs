@@ -71,7 +71,8 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
         Assert.Null((await store.GetUsageAsync(Token)).Problem);
         Assert.False(use.Lost.IsCompleted);
         await TestTime.UntilAsync(
-            () => CountAsync(_servers[1], "pg_locks WHERE locktype = 'advisory' AND granted"), static c => c == 1);
+            () => CountAsync(_servers[1], "pg_locks WHERE locktype = 'advisory' AND objsubid = 1 AND granted"),
+            static c => c == 1);
     }
 
     [Fact]

@@ -1,0 +1,34 @@
+namespace OpSync.Storage.Postgres;
+
+/// <summary>Reads and writes a row of the state table without Orleans, for data that is needed before a silo starts.</summary>
+public static class PostgresStateRows
+{
+    /// <summary>Returns a row's payload, or null. The schema may have any version, and is not modified.</summary>
+    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
+    public static Task<byte[]?> ReadAsync(PostgresOptions options, StateKey key, CancellationToken cancellationToken) =>
+        PostgresDatabase.QueryAsync(
+            options,
+            async connection =>
+            {
+                const string exists = "SELECT to_regclass('opsync_state') IS NOT NULL";
+                if (await connection.ScalarAsync(exists).ConfigureAwait(false) is not true) return null;
+                return await connection.ScalarAsync(
+                    "SELECT payload FROM opsync_state WHERE grain_type = $1 AND grain_key = $2 AND name = $3",
+                    key.GrainType, key.GrainKey, key.Name).ConfigureAwait(false) as byte[];
+            },
+            cancellationToken);
+
+    /// <summary>Creates or replaces a row.</summary>
+    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
+    public static Task WriteAsync(PostgresDatabase database, StateKey key, byte[] payload, CancellationToken cancellationToken) =>
+        database.RunAsync(
+            database.StateGate,
+            connection => connection.ExecuteAsync(
+                """
+                INSERT INTO opsync_state (grain_type, grain_key, name, version, payload)
+                VALUES ($1, $2, $3, nextval('opsync_state_version'), $4)
+                ON CONFLICT (grain_type, grain_key, name) DO UPDATE SET version = excluded.version, payload = excluded.payload
+                """,
+                key.GrainType, key.GrainKey, key.Name, payload),
+            cancellationToken);
+}
