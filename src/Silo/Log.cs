@@ -140,6 +140,10 @@ internal static partial class Log
     [LoggerMessage(5088, LogLevel.Information, "Discarded a vote to evict silo {Silo}, because it responds again")]
     public static partial void StaleVoteDiscarded(ILogger logger, string silo);
 
+    [LoggerMessage(5160, LogLevel.Warning,
+        "Waiting to join the cluster: silo {Silo} is unreachable, but its heartbeat is current. Check the network between silos")]
+    public static partial void JoinWaitsForSilo(ILogger logger, string silo);
+
     [LoggerMessage(5108, LogLevel.Information, "Handed over to the other instance of the HA pair at {Address}")]
     public static partial void PairHandedOver(ILogger logger, string address);
 

@@ -40,6 +40,30 @@ public sealed class PartitionBenchmarks(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task Silo_that_restarts_while_it_is_cut_off_waits_and_evicts_no_other()
+    {
+        await using FleetDeployment fleet = await FleetDeployment.StartAsync(
+            new FleetOptions { Clients = 3, HasNetworks = true });
+        string[] others = [fleet.Networks!.Address(1), fleet.Networks.Address(2)];
+        await fleet.Networks.DropAsync(0, others);
+        await fleet.UntilAsync("the exit of the silo", () => Task.FromResult(fleet.Silos[0].HasExited));
+
+        Task restart = fleet.Silos[0].ReviveAsync();
+        ulong end = fleet.Chain.Tip + (4 * InterruptionBlocks);
+        await fleet.UntilAsync("the joining silo's votes", () => Task.FromResult(fleet.Chain.Tip >= end || HasOtherExited()));
+        output.WriteLine(await fleet.DescribeAsync());
+        Assert.False(HasOtherExited());
+        Assert.False(restart.IsCompleted);
+
+        await fleet.Networks.RestoreAsync(0, others);
+        await restart;
+        await fleet.UntilRecoveredAsync();
+        Assert.False(HasOtherExited());
+
+        bool HasOtherExited() => fleet.Silos.Skip(1).Any(static s => s.HasExited);
+    }
+
+    [Fact]
     public async Task Time_until_a_silo_that_reaches_only_the_database_exits()
     {
         await using FleetDeployment fleet = await FleetDeployment.StartAsync(

@@ -1,15 +1,26 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Silo.Cluster;
 
-/// <summary>A membership table that refuses this silo's votes from a database outage against silos that respond again.</summary>
+/// <summary>A membership table that refuses those of this silo's votes that would evict a healthy silo.</summary>
 /// <remarks>
 /// Orleans queues votes while it cannot write the table, and casts them afterward without another probe. All heartbeats are stale
 /// by then, so one vote evicts a healthy silo. Orleans votes again after each failed probe, so a dead silo is still evicted.
+/// <para>
+/// A joining silo also votes against suspected members that it cannot reach. If it was cut off and restarted, it would confirm
+/// the votes of its previous run, evict the healthy silos, and then join. Without those votes, Orleans makes it wait.
+/// </para>
 /// </remarks>
-internal sealed class StaleVoteFilter(IMembershipTable table, Func<ClusterHealth> health, ILogger log) : IMembershipTable
+internal sealed class StaleVoteFilter(
+    IMembershipTable table, SiloAddress self, Func<ClusterHealth> health, TimeProvider time, ILogger log) : IMembershipTable
 {
+    /// <summary>The silos that this one suspected while it was joining. Orleans retries a refused vote.</summary>
+    private readonly ConcurrentDictionary<SiloAddress, bool> _suspectedWhileJoining = new();
+    private volatile bool _hasJoined;
+
     /// <summary>Wraps the registered membership table.</summary>
     public static void AddTo(IServiceCollection services)
     {
@@ -19,7 +30,9 @@ internal sealed class StaleVoteFilter(IMembershipTable table, Func<ClusterHealth
         // The monitor depends on the table, so it is resolved at the first vote.
         services.AddSingleton<IMembershipTable>(s => new StaleVoteFilter(
             (IMembershipTable)ActivatorUtilities.CreateInstance(s, table.ImplementationType!),
+            s.GetRequiredService<ILocalSiloDetails>().SiloAddress,
             () => s.GetRequiredService<ClusterMonitor>().Current,
+            s.GetRequiredService<TimeProvider>(),
             s.GetRequiredService<ILogger<StaleVoteFilter>>()));
     }
 
@@ -27,6 +40,9 @@ internal sealed class StaleVoteFilter(IMembershipTable table, Func<ClusterHealth
     public Task<bool> UpdateRowAsync(
         MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken)
     {
+        if (entry.SiloAddress.Equals(self)) _hasJoined |= entry.Status == SiloStatus.Active;
+        else if (IsVoteOfJoiningSilo(entry)) return Task.FromResult(false);
+
         if (!health().IsVoteStale(entry.SiloAddress)) return table.UpdateRowAsync(entry, etag, tableVersion, cancellationToken);
         Log.StaleVoteDiscarded(log, entry.SiloName);
         return Task.FromResult(false);
@@ -72,4 +88,18 @@ internal sealed class StaleVoteFilter(IMembershipTable table, Func<ClusterHealth
         UpdateRowAsync(entry, etag, tableVersion, CancellationToken.None);
 
     Task IMembershipTable.UpdateIAmAlive(MembershipEntry entry) => UpdateIAmAliveAsync(entry, CancellationToken.None);
+
+    /// <summary>True for a vote against a silo with a current heartbeat, whose only evidence is from before the join.</summary>
+    private bool IsVoteOfJoiningSilo(MembershipEntry suspect)
+    {
+        // A silo evicts its own previous run, which had the same address.
+        bool isAlive = time.GetUtcNow().UtcDateTime - suspect.IAmAliveTime < FailureDetection.HeartbeatTimeout
+            && !suspect.SiloAddress.Endpoint.Equals(self.Endpoint);
+        if (!isAlive) return false;
+        SiloAddress address = suspect.SiloAddress;
+        if (_hasJoined) return _suspectedWhileJoining.ContainsKey(address) && health().Find(address) is not { Misses: > 1 };
+
+        if (_suspectedWhileJoining.TryAdd(address, true)) Log.JoinWaitsForSilo(log, suspect.SiloName);
+        return true;
+    }
 }

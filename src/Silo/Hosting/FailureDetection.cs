@@ -19,6 +19,9 @@ internal static class FailureDetection
     /// <summary>Interval at which a silo writes its heartbeat to the database. Each is a small update.</summary>
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(5);
 
+    /// <summary>Age at which Orleans considers a heartbeat stale.</summary>
+    public static readonly TimeSpan HeartbeatTimeout = 3 * HeartbeatInterval;
+
     /// <summary>
     /// Declares an unresponsive silo dead after 5 to 7 s. A busy machine also responds late, but not to every probe for that
     /// long.
