@@ -187,6 +187,8 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             return new NodeStatusView(NodeState.Paused, $"{Settings.Pause.Text} {unreachable}".Trim(), Settings.Pause.Since);
         }
 
+        if (spec is null && silo.Placement.IsOnlyServedElsewhere(Settings.ChainId))
+            return new NodeStatusView(NodeState.Starting, "Moving to a silo that serves its chain.", now);
         if (spec is null) return new NodeStatusView(NodeState.Stopped, $"Chain {Settings.ChainId} is not served here.", now);
         if (session.Fault is { } fault) return new NodeStatusView(NodeState.Waiting, fault, now);
         if (observed is not { } status) return new NodeStatusView(NodeState.Starting, "", now);

@@ -4,6 +4,7 @@ using OpSync.Grains.Nodes;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Http;
 using OpSync.Silo.Monitoring;
+using Orleans.Metadata;
 using Orleans.Runtime.GrainDirectory;
 
 namespace OpSync.Silo.Cluster;
@@ -29,6 +30,8 @@ internal static class ClusterServices
 
         if (settings.Cluster is not null) services.AddHostedService<MembershipRefresher>();
         services.AddSingleton<PlacementStrategy, HealthySiloPlacement>();
+        services.AddSingleton<IGrainPropertiesProvider, ChainAdvertiser>();
+        services.AddSingleton<ChainPlacementFilter>();
         services.AddPlacementDirector<HealthySiloPlacement, HealthySiloDirector>();
         services.AddSingleton<IGrainDirectoryResolver, StatelessWorkerDirectory>();
         services.AddSingleton<NodePlacement>();

@@ -11,9 +11,11 @@ internal sealed class HealthySiloPlacement : PlacementStrategy;
 
 /// <summary>
 /// Places grains on the healthiest silos: nodes by rendezvous hashing of their names, and other grains as Orleans would.
+/// Silos that lack a grain's chain are avoided.
 /// </summary>
 internal sealed class HealthySiloDirector(
-    ClusterMonitor cluster, IClusterMembershipService membership, PlacementDirectorResolver directors) : IPlacementDirector
+    ClusterMonitor cluster, IClusterMembershipService membership, PlacementDirectorResolver directors,
+    ChainPlacementFilter chains) : IPlacementDirector
 {
     private static readonly ResourceOptimizedPlacement OrleansDefault = new();
 
@@ -28,6 +30,7 @@ internal sealed class HealthySiloDirector(
     {
         SiloAddress[] compatible = context.GetCompatibleSilos(target);
         if (compatible is [var only]) return only;
+        compatible = WithChain(target.GrainIdentity, compatible, context.LocalSilo);
         if (IPlacementDirector.GetPlacementHint(target.RequestContextData, compatible) is { } hint) return hint;
 
         SiloAddress[] best = [.. compatible.GroupBy(s => FitnessOf(s, context.LocalSilo)).MaxBy(static g => g.Key)!];
@@ -40,6 +43,13 @@ internal sealed class HealthySiloDirector(
 
         string key = $"{target.GrainIdentity.Key}";
         return best.MaxBy(s => RendezvousHash.WeightOf(key, NameOf(s)))!;
+    }
+
+    /// <summary>A call to an unavailable silo would hang, so any other silo is better even if it lacks the chain.</summary>
+    private SiloAddress[] WithChain(GrainId grain, SiloAddress[] silos, SiloAddress self)
+    {
+        SiloAddress[] serving = chains.Filter(grain, silos);
+        return serving.Any(s => FitnessOf(s, self) != Fitness.Unavailable) ? serving : silos;
     }
 
     private string NameOf(SiloAddress silo) =>

@@ -10,7 +10,7 @@ namespace OpSync.Silo.Cluster;
 /// <summary>Finds a better silo for an active node. <see cref="HealthySiloDirector"/> places new activations.</summary>
 internal sealed class NodePlacement(
     SiloSettings settings, ILocalSiloDetails self, ClusterMonitor cluster, SiloProbeClient probes, NodeRouteProbe routes,
-    ChainWakeUpService wakeUp, TimeProvider time, ILogger<NodePlacement> log) : INodePlacement
+    ChainWakeUpService wakeUp, ChainPlacementFilter chains, TimeProvider time, ILogger<NodePlacement> log) : INodePlacement
 {
     private readonly ConcurrentDictionary<string, NodeHandoff> _handoffs = new();
 
@@ -21,6 +21,10 @@ internal sealed class NodePlacement(
     /// <summary>A stopping silo ends its activations anyway, and a write in flight would delay their migration.</summary>
     public bool MayHaveDuplicates => cluster is { HasRecentMembershipChange: true, IsStopping: false }
         && cluster.Current is { HasStore: true, HasMissedStoreProbe: false };
+
+    public bool HasOlderSilo => chains.HasOlderSilo;
+
+    public bool IsOnlyServedElsewhere(ulong chainId) => chains.IsOnlyServedElsewhere(chainId);
 
     public async Task<SiloAddress?> FindAssignedSiloAsync(string node, Uri url)
     {
@@ -86,8 +90,13 @@ internal sealed class NodePlacement(
 
     public NodeHandoff? TakeHandoff(string node) => _handoffs.TryRemove(node, out NodeHandoff? handoff) ? handoff : null;
 
-    private IOrderedEnumerable<SiloObservation> RankOthers(string node) =>
-        cluster.Current.Others.OrderByDescending(s => RendezvousHash.WeightOf(node, s.Name));
+    /// <param name="key">A node's name, or a chain's ID.</param>
+    private IOrderedEnumerable<SiloObservation> RankOthers(string key)
+    {
+        IReadOnlyList<SiloObservation> others = cluster.Current.Others;
+        SiloAddress[] serving = chains.Filter(key, [self.SiloAddress, .. others.Select(static s => s.Address)]);
+        return others.Where(s => serving.Contains(s.Address)).OrderByDescending(s => RendezvousHash.WeightOf(key, s.Name));
+    }
 
     private async Task<bool> CanReachAsync(SiloObservation silo, Uri url)
     {

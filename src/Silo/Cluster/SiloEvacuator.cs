@@ -5,21 +5,21 @@ using OpSync.Silo.Hosting;
 
 namespace OpSync.Silo.Cluster;
 
-/// <summary>Moves grains to other silos when this silo stops, or when it has lost the store and another silo has not.</summary>
+/// <summary>Moves grains to other silos when this silo stops, or lacks the store or a chain that another silo has.</summary>
 /// <remarks>
 /// Node and head grains migrate with their memory. Other grains are deactivated, and reload their state on their next silo.
 /// <see cref="HealthySiloDirector"/> selects the destinations.
 /// </remarks>
 internal sealed class SiloEvacuator(
     ClusterMonitor cluster, LocalActivations activations, ChainWakeUpService wakeUp, IHostApplicationLifetime lifetime,
-    [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time, ILogger<SiloEvacuator> log)
+    ChainPlacementFilter chains, [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time, ILogger<SiloEvacuator> log)
     : BackgroundService, IHostedLifecycleService
 {
     /// <summary>Maximum wait for grains to leave. A grain finishes its current call first, which may hang on the store.</summary>
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly DeactivationReason Evacuation =
-        new(DeactivationReasonCode.ApplicationRequested, "This silo is stopping or has lost the database.");
+        new(DeactivationReasonCode.ApplicationRequested, "This silo is stopping, or lacks the database or the chain.");
 
     private bool _isEvacuating;
 
@@ -66,7 +66,10 @@ internal sealed class SiloEvacuator(
         bool mustEvacuate = cluster.Current.MustEvacuate;
         if (mustEvacuate && !_isEvacuating) Log.SiloEvacuating(log);
         _isEvacuating = mustEvacuate;
-        if (!mustEvacuate || activations.All is not { Count: > 0 } grains) return;
+        if (!mustEvacuate && !chains.DoSilosDiffer) return;
+
+        IGrainContext[] grains = [.. activations.All.Where(grain => mustEvacuate || chains.IsMisplaced(grain.GrainId))];
+        if (grains.Length == 0) return;
         await MoveAsync(grains, stop).ConfigureAwait(false);
         wakeUp.Begin();
     }

@@ -66,6 +66,9 @@ internal sealed class FleetCluster : IAsyncDisposable
 
     public Action<IServiceCollection>? ConfigureServices { get; init; }
 
+    /// <summary>Further chains of the silos that start from now on.</summary>
+    public IReadOnlyList<ServedChain> OtherChains { get; set; } = [];
+
     public static T Get<T>(InProcessSiloHandle silo)
         where T : notnull => silo.ServiceProvider.GetRequiredService<T>();
 
@@ -155,7 +158,7 @@ internal sealed class FleetCluster : IAsyncDisposable
         });
         SiloSettings settings = new()
         {
-            Chains = [new ServedChain(_chain.Spec, faults.Store.Wrap(Store)) { Options = options }],
+            Chains = [new ServedChain(_chain.Spec, faults.Store.Wrap(Store)) { Options = options }, .. OtherChains],
             State = faults.Store.Wrap<IStateStore>(_data.State),
             Identity = PeerIdentity.Create(KeyType.Ed25519),
             Listen = [Multiaddr.FromEndPoint(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0))],
