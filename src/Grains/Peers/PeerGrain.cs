@@ -35,7 +35,7 @@ internal sealed class PeerGrain(
     ILogger<PeerGrain> log) : GrainWithDocument<PeerDocument>(state, new FencingEpoch(time)), IPeerGrain
 {
     private const int AddressesMax = 8;
-    private const int ChainsMax = 64;
+    private const int ChainsMax = 128;
 
     /// <summary>Default retry delay for a rejected request.</summary>
     private static readonly TimeSpan RetrySoon = TimeSpan.FromMilliseconds(500);

@@ -5,6 +5,7 @@ using OpSync.Libp2p.Swarms;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
+using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Hosting;
 
@@ -18,7 +19,7 @@ internal sealed class SwarmService(
     {
         await registration.JoinAsync(cancellationToken).ConfigureAwait(false);
         events.Add(links);
-        Swarm swarm = new(new SwarmOptions(), settings.Identity, log, time, events, access);
+        Swarm swarm = new(OptionsFor(settings.Chains.Count), settings.Identity, log, time, events, access);
         serve.Register(swarm);
         gossip.Begin(swarm);
         if (settings.Network.ServesClients) executionNetwork.Open(swarm);
@@ -46,5 +47,13 @@ internal sealed class SwarmService(
             await holder.Value.DisposeAsync().AsTask().WaitAsync(cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    /// <summary>Raises the connection limit if the chains' discovered peers need more than their share of it.</summary>
+    private static SwarmOptions OptionsFor(int chains)
+    {
+        SwarmOptions defaults = new();
+        int additional = Math.Max(0, (chains * PeerSelector.SlotsFor(chains)) - PeerSelector.SharedSlots);
+        return defaults with { ConnectionsMax = defaults.ConnectionsMax + additional };
     }
 }

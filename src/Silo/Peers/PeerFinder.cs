@@ -52,7 +52,8 @@ internal sealed class PeerFinder(
         _work = Task.WhenAll(RunPeriodicallyAsync(PeerPool.TickInterval, Tick), RunPeriodicallyAsync(RefreshInterval, Refresh));
 
         void AddPool(ulong chainId, IPeerPoolTransport transport) =>
-            _pools.Add(new PeerPool(chainId, transport, grains, time, log, _stopping.Token));
+            _pools.Add(new PeerPool(
+                chainId, transport, grains, time, log, PeerSelector.SlotsFor(chains.ChainIds.Count), _stopping.Token));
     }
 
     public async ValueTask DisposeAsync()

@@ -11,7 +11,8 @@ namespace OpSync.Silo.Peers;
 /// </summary>
 /// <remarks>Dials and disconnects never wait for a grain, so a silo also finds gossip peers during a store outage.</remarks>
 internal sealed class PeerPool(
-    ulong chainId, IPeerPoolTransport transport, IGrainFactory grains, TimeProvider time, ILogger log, CancellationToken stop)
+    ulong chainId, IPeerPoolTransport transport, IGrainFactory grains, TimeProvider time, ILogger log, int slots,
+    CancellationToken stop)
 {
     public static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
@@ -21,7 +22,7 @@ internal sealed class PeerPool(
     private readonly long _startedAt = time.GetTimestamp();
     private readonly LostPeerTracker _lost = new();
     private readonly Lock _lock = new();
-    private readonly PeerSelector _selector = new();
+    private readonly PeerSelector _selector = new(slots);
     private Dictionary<string, PeerCandidate> _remembered = [];
     private Task _review = Task.CompletedTask;
     private TimeSpan _reviewAt;

@@ -36,10 +36,14 @@ public enum PeerSelection
 ///              nothing is stored                        dropped
 /// </code>
 /// </remarks>
-public sealed class PeerSelector
+/// <param name="slots">Target number of discovered peers; see <see cref="SlotsFor"/>.</param>
+public sealed class PeerSelector(int slots = PeerSelector.SlotsMax)
 {
-    /// <summary>Target number of discovered peers. op-node discovers until it has 20 in total.</summary>
+    /// <summary>Maximum number of slots. op-node discovers until it has 20 peers in total.</summary>
     public const int SlotsMax = 16;
+
+    /// <summary>The slots that the chains of a silo share: half of its default connection limit.</summary>
+    public const int SharedSlots = 128;
 
     /// <summary>Maximum number of peers that are being dialed or are on trial.</summary>
     private const int TrialsMax = 8;
@@ -78,10 +82,13 @@ public sealed class PeerSelector
 
     private IEnumerable<Member> SlotHolders => _members.Values.Where(static m => !m.IsExempt);
 
-    private bool IsFull => SlotHolders.Count() + _dialing.Count >= SlotsMax;
+    private bool IsFull => SlotHolders.Count() + _dialing.Count >= slots;
 
     private bool CanStartTrial =>
         _queued.Count > 0 && _dialing.Count + _members.Values.Count(static m => !m.HasPassed) < TrialsMax;
+
+    /// <summary>Returns each chain's share of the slots, but never fewer than reliable gossip needs.</summary>
+    public static int SlotsFor(int chains) => Math.Clamp(SharedSlots / Math.Max(1, chains), DeliveringMin, SlotsMax);
 
     public void Offer(PeerCandidate peer)
     {
@@ -114,7 +121,7 @@ public sealed class PeerSelector
 
         int delivering = connected.Values.Count(static p => p.SinceDelivery < IdleAfter);
         int mesh = connected.Values.Count(static p => p.IsInMesh == true);
-        IsShortOfPeers = expectsGossip && (delivering < DeliveringMin || mesh < MeshMin);
+        IsShortOfPeers = expectsGossip && (delivering < DeliveringMin || mesh < Math.Min(MeshMin, slots));
         if (IsShortOfPeers && (FindSilentMeshPeer(connected, now) ?? FindReplaceable(now)) is { } idle)
         {
             _members.Remove(idle.Id);

@@ -11,8 +11,8 @@ namespace OpSync.Fuzz.Targets;
 /// <summary>All bytes received on an identify stream.</summary>
 internal sealed class IdentifyTarget : FuzzTarget
 {
-    private const int PartsMax = 10, AddressesMax = 32, ProtocolsMax = 512,
-        ProtocolSizeMax = 256, ProtocolsSizeMax = 32_768, VersionMax = 128;
+    private const int PartsMax = 10, AddressesMax = 32, ProtocolsMax = 1_024,
+        ProtocolSizeMax = 256, ProtocolsSizeMax = 65_536, VersionMax = 128;
 
     public override string Name => "identify";
 

@@ -4,6 +4,7 @@ using OpSync.Devp2p.Records;
 using OpSync.GrainSimulationKit.Hosting;
 using OpSync.Silo.Peers;
 using OpSync.Sync.Fetching;
+using OpSync.Sync.Peers;
 
 namespace OpSync.GrainSimulationKit.PublicNetwork;
 
@@ -145,7 +146,8 @@ internal sealed class NetworkWorld : IDisposable
 
     private RecordFeed StartPool()
     {
-        PeerPool pool = new(ChainId, Swarm, Silo.Grains, _host.Time, NullLogger.Instance, CancellationToken.None);
+        PeerPool pool = new(
+            ChainId, Swarm, Silo.Grains, _host.Time, NullLogger.Instance, PeerSelector.SlotsMax, CancellationToken.None);
         RecordFeed feed = new(new DiscoveryOptions(), record => pool.WantsCandidates && Swarm.Match(record) is not null);
         Every(PeerPool.TickInterval, () =>
         {

@@ -201,7 +201,7 @@ public sealed class IdentifyTests
 
         IdentifyInfo large = new()
         {
-            Protocols = [.. Enumerable.Range(0, 600).Select(static i => $"/p/{i}")],
+            Protocols = [.. Enumerable.Range(0, 1_200).Select(static i => $"/p/{i}")],
             ListenAddresses = [.. Enumerable.Repeat(Example().ListenAddresses[0], 100)],
             AgentVersion = new string('x', 300) + "\n",
             ProtocolVersion = "a\u001b[31mb",

@@ -47,7 +47,7 @@ public sealed record GossipsubOptions
     /// <summary>How long a message ID stays in the seen cache, so that duplicates are not processed.</summary>
     public TimeSpan SeenTime { get; init; } = TimeSpan.FromSeconds(65);
 
-    /// <summary>Maximum number of IDs in the seen cache; the oldest are evicted first. 64 chains need about 4,000.</summary>
+    /// <summary>Maximum number of IDs in the seen cache; the oldest are evicted first. 128 chains need about 8,000.</summary>
     public int SeenMax { get; init; } = 65_536;
 
     /// <summary>Bytes of a message with its frame, 1 KiB to 1 GiB. op-node refuses more than 10 MiB.</summary>
@@ -96,7 +96,7 @@ public sealed record GossipsubOptions
     /// <summary>Peers at a time. The swarm's connections bound them as well.</summary>
     public int GossipPeersMax { get; init; } = 512;
 
-    /// <summary>Topics of ours: those we subscribe and those we publish to. 64 chains have 256.</summary>
+    /// <summary>Topics of ours: those we subscribe and those we publish to. 128 chains have 512.</summary>
     public int TopicsMax { get; init; } = 1_024;
 
     /// <summary>Subscriptions of one peer that we remember; more are ignored.</summary>

@@ -5,11 +5,11 @@ namespace OpSync.Libp2p.Protocols.Identify;
 /// <summary>What a peer reports about itself (libp2p identify spec). Only its key is verified.</summary>
 public sealed record IdentifyInfo
 {
-    /// <summary>Protocols of a peer that are kept: a service with 64 chains has some 400.</summary>
-    public const int ProtocolsMax = 512;
+    /// <summary>Protocols of a peer that are kept: a service with 128 chains has some 800.</summary>
+    public const int ProtocolsMax = 1_024;
 
     /// <summary>Characters of all protocol ids together that are kept.</summary>
-    public const int ProtocolsLengthMax = 32 * 1024;
+    public const int ProtocolsLengthMax = 64 * 1024;
 
     /// <summary>Longest protocol id kept, in characters.</summary>
     public const int ProtocolLengthMax = 256;
