@@ -379,6 +379,13 @@ groups:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A state sync failed."
           description: "Start the state sync again at a more recent block."
           runbook_url: docs/runbooks/backfill-stalled.md
+      - alert: OpSyncChainNotLoaded
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="chainNotLoaded"}[1m]))
+        labels: { code: chainNotLoaded }
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A chain's settings or rollup file failed to load. The other chains are not affected."
+          description: "Fix the file; it is reloaded when saved. 'opsync config check' lists the errors."
+          runbook_url: docs/runbooks/config-error.md
       - alert: OpSyncConfigurationMistake
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="configurationMistake"}[1m]))
         labels: { code: configurationMistake }

@@ -34,10 +34,10 @@ internal static class IdentityFile
     /// Derives the keys that encrypt stored secrets. Silos of a cluster derive the same keys if they share a key directory or a
     /// cluster secret.
     /// </summary>
-    public static IReadOnlyList<byte[]> SecretKeys(Role role, string? keyDir, string? clusterSecret, PeerIdentity own)
+    public static IReadOnlyList<byte[]> SecretKeys(Role role, string? keyDir, string? clusterSecret, PeerIdentity? own)
     {
         const string purpose = "opsync stored secrets";
-        if (role == Role.Up) return [own.DeriveKey(purpose)];
+        if (role == Role.Up) return [own!.DeriveKey(purpose)];
         List<byte[]> keys = [];
         if (clusterSecret is { } text)
         {
@@ -55,6 +55,11 @@ internal static class IdentityFile
 
         return keys;
     }
+
+    /// <summary>Returns the keys that encrypt the stored secrets of a configured process.</summary>
+    /// <param name="own">Needed only outside a cluster.</param>
+    public static IReadOnlyList<byte[]> SecretKeys(ServiceConfig config, PeerIdentity? own) => SecretKeys(
+        config.Role, config.HasKeyDir ? Path.GetDirectoryName(config.KeyFile) : null, config.ClusterSecret?.Reveal(), own);
 
     private static string Explain(string path, KeyFileFault fault) => fault switch
     {

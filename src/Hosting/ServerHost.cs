@@ -55,6 +55,7 @@ internal static class ServerHost
         cancellationToken.ThrowIfCancellationRequested();   // a stop was requested before startup
         await PortCheck.CheckAsync(config, cancellationToken);
         await using DatabaseWaiter waiter = new(config, console.WriteNotice);
+        config = await waiter.RetryAsync(() => LastValidChains.RestoreAsync(config, cancellationToken), cancellationToken);
         await using ServerStores? stores = await waiter.RetryAsync(() => OpenAsync(config, cancellationToken), cancellationToken);
         using FileStream? identityLock = config.Role == Role.Silo && !config.HasKeyDir ? LockIdentity(config) : null;
         using PeerIdentity? identity = stores is null ? null : LoadIdentity(config);
@@ -175,9 +176,7 @@ internal static class ServerHost
                 State = stores.State,
                 Database = stores.Database,
                 Identity = identity!,
-                SecretKeys = IdentityFile.SecretKeys(
-                    config.Role, config.HasKeyDir ? Path.GetDirectoryName(config.KeyFile) : null, config.ClusterSecret?.Reveal(),
-                    identity!),
+                SecretKeys = IdentityFile.SecretKeys(config, identity),
             });
         }
 

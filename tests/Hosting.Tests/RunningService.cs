@@ -34,7 +34,7 @@ internal sealed class RunningService : IHostConsole, ILoggerProvider, ILogger, I
         values.AddFile(file);
         string mounts = Path.Combine(Path.GetDirectoryName(file)!, "mountinfo");
         RunningService service = new() { _source = new ConfigSource(values, Role.Up) { MountInfo = mounts } };
-        ServiceConfig? config = new ServiceConfigParser(values, Role.Up).Parse();
+        ServiceConfig? config = new ChainLoader(Role.Up).Load(values);
         Assert.True(config is not null, string.Join('\n', values.FormatErrors()));
         TaskCompletionSource<WebApplication> started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         service._run = Task.Run(
@@ -71,16 +71,21 @@ internal sealed class RunningService : IHostConsole, ILoggerProvider, ILogger, I
         return response.StatusCode;
     }
 
-    public async Task<JsonNode> GetAsync(string path, string token)
+    public async Task<JsonNode> GetAsync(string path, string? token)
     {
         using HttpResponseMessage response = await SendAsync(HttpMethod.Get, path, token);
         return JsonNode.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(Token))!;
     }
 
-    public async ValueTask DisposeAsync()
+    public async Task StopAsync()
     {
         await _stop.CancelAsync();
         await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync();
         _http.Dispose();
         _stop.Dispose();
     }

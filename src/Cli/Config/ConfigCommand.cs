@@ -4,6 +4,7 @@ using OpSync.Cli.Output;
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Stores;
 using OpSync.Silo.Nodes;
 
 namespace OpSync.Cli.Config;
@@ -14,9 +15,10 @@ internal static class ConfigCommand
     public static Command Create()
     {
         Option<bool> strict = new("--strict") { Description = "Treat warnings as errors (exit code 2)" };
+        Option<bool> database = new("--database") { Description = "Also compare each chain's genesis with that in PostgreSQL" };
         Command check = Validating(
-            new Command("check", "Validate a configuration and explain every error.") { strict },
-            static (_, _, config) => Describe(config), strict);
+            new Command("check", "Validate a configuration and explain every error.") { strict, database },
+            static (_, _, config) => Describe(config), strict, database);
         Option<bool> json = new("--json") { Description = "Print one JSON object" };
         Command show = Validating(
             new Command("show", "Print the effective settings and the origin of each, without secrets.") { json },
@@ -27,8 +29,10 @@ internal static class ConfigCommand
     }
 
     /// <summary>Makes a command read the configuration as the service does, and print a result if it is valid.</summary>
+    /// <param name="database">Allows a connection to PostgreSQL; null for a command that checks no store.</param>
     private static Command Validating(
-        Command command, Func<ParseResult, SettingValues, ServiceConfig, IEnumerable<string>> print, Option<bool>? strict = null)
+        Command command, Func<ParseResult, SettingValues, ServiceConfig, IEnumerable<string>> print, Option<bool>? strict = null,
+        Option<bool>? database = null)
     {
         UpOptions options = new();
         Option<Role> role = new("--role")
@@ -39,7 +43,7 @@ internal static class ConfigCommand
         };
         command.Options.Add(role);
         options.AddTo(command);
-        command.SetAction(async parsed =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             SettingValues values = options.Read(parsed);
             if (values.Note is { } note) Terminal.WriteError(note);
@@ -50,9 +54,12 @@ internal static class ConfigCommand
                 values.Warnings.AddRange(SetupWarnings.FindMissingSecrets(values));
             }
 
+            if (config is not null && database is not null && (config.Postgres is null || parsed.GetValue(database)))
+                ChainLoader.CheckStores(values, config, await StoredChains.ReadAsync(config, cancellationToken));
+
             foreach (ConfigProblem warning in values.Warnings) Terminal.WriteError($"warning: {warning}");
             foreach (string problem in values.FormatErrors()) Terminal.WriteError(problem);
-            if (config is null) return ExitCode.Usage;
+            if (config is null || values.Problems.Count > 0) return ExitCode.Usage;
             if (strict is not null && parsed.GetValue(strict) && values.Warnings.Count > 0)
                 throw new UsageException("The configuration has warnings, which --strict treats as errors.");
             foreach (string line in print(parsed, values, config)) await Console.Out.WriteLineAsync(line);

@@ -32,7 +32,7 @@ internal static class RoleCommand
             try
             {
                 if (role != Role.Gateway) await WaitForDisksAsync(values, log, cancellationToken);
-                ServiceConfig? config = new ServiceConfigParser(values, role).Parse();
+                ServiceConfig? config = new ChainLoader(role).Load(values);
                 foreach (ConfigProblem warning in values.Warnings) log.Warn(warning.ToString());
                 if (config is null) throw CreateConfigException(values);
                 await ServerHost.RunAsync(config with { Source = source }, HostConsole.Instance, cancellationToken);

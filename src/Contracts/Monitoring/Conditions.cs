@@ -275,6 +275,9 @@ public static class Conditions
         "Start the state sync again at a more recent block."));
 
     // Configuration
+    public static readonly Condition ChainNotLoaded = Add(new(
+        "chainNotLoaded", Critical, "A chain's settings or rollup file failed to load. The other chains are not affected.",
+        "Fix the file; it is reloaded when saved. 'opsync config check' lists the errors."));
 
     public static readonly Condition ConfigurationMistake = Add(new(
         "configurationMistake", Warning, "A configuration reload failed. The previous configuration stays in use.",

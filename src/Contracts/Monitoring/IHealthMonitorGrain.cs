@@ -45,9 +45,18 @@ public sealed record ConfigReloadStatus(
     /// <summary>Why a valid change was not applied, or why changes cannot be detected; null if neither is the case.</summary>
     [Id(4)] public string? NotApplied { get; init; }
 
+    /// <summary>The chains that failed to load; null if there are none.</summary>
+    [Id(5)] public ChainLoadProblem[]? Chains { get; init; }
+
     /// <summary>True if there is nothing to report.</summary>
-    public bool IsHealthy => this is { Error: null, Restart: [], Missing: [], NotApplied: null };
+    public bool IsHealthy => this is { Error: null, Restart: [], Missing: [], NotApplied: null, Chains: null };
 }
+
+/// <summary>A chain whose settings or rollup file failed to load.</summary>
+/// <param name="ChainId">Null if the chain is not running.</param>
+/// <param name="Text">The chain's name, the errors and their effect.</param>
+[GenerateSerializer, Immutable, Alias("opsync.chain-load-problem")]
+public sealed record ChainLoadProblem([property: Id(0)] ulong? ChainId, [property: Id(1)] string Text);
 
 /// <summary>A certificate that has expired or expires soon.</summary>
 /// <param name="Subject">Host name of the server, or the certificate's purpose.</param>

@@ -68,7 +68,7 @@ public interface INodeGrain : IGrainWithStringKey
 public interface INodeRegistryGrain : IGrainWithIntegerKey
 {
     /// <summary>Maximum number of nodes per OpSync instance.</summary>
-    const int NodesMax = 1_024;
+    const int NodesMax = 4_096;
 
     /// <summary>Adds a name. Persisted before it returns.</summary>
     /// <returns>False if the registry is full.</returns>

@@ -51,6 +51,8 @@ internal static class ChainHealthRules
         HealthFinding?[] all =
         [
             CheckStore(snapshot.Store),
+            snapshot.IsStoreUnreadable
+                ? new HealthFinding(Conditions.Unreadable, "The chain's store does not respond, or is locked.") : null,
             snapshot.Store?.PendingPruning is { } pending
                 ? new HealthFinding(Conditions.PruningPending, pending) { GracePeriod = TimeSpan.Zero } : null,
             heads.ClockProblem is { } clock ? new HealthFinding(Conditions.ClockOff, clock) { Advice = null } : null,

@@ -19,6 +19,9 @@ internal sealed record ChainSnapshot(ChainSpec Spec)
     /// <summary>Null if the grain did not respond.</summary>
     public StoreReport? Store { get; init; }
 
+    /// <summary>True if the request for <see cref="Store"/> failed or timed out.</summary>
+    public bool IsStoreUnreadable { get; init; }
+
     /// <summary>The open ranges, including internal ones, and the recently ended ranges.</summary>
     public IReadOnlyList<RangeReport> Ranges { get; init; } = [];
 

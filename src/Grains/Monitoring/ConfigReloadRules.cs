@@ -10,6 +10,9 @@ internal sealed class ConfigReloadRules
 
     private const int Max = 256;
 
+    /// <summary>Maximum number of chains that one finding describes.</summary>
+    private const int TextsMax = 3;
+
     private readonly SortedDictionary<string, (ConfigReloadStatus Status, TimeSpan At)> _reports = new(StringComparer.Ordinal);
 
     /// <param name="clock">Monotonic time.</param>
@@ -33,6 +36,15 @@ internal sealed class ConfigReloadRules
             };
         }
 
+        foreach (ulong? chainId in all.SelectMany(static n => n.Chains ?? []).Select(static c => c.ChainId).Distinct())
+        {
+            yield return new HealthFinding(Conditions.ChainNotLoaded, Join(all, n => DescribeFailures(n, chainId))!)
+            {
+                ChainId = chainId,
+                GracePeriod = TimeSpan.Zero,
+            };
+        }
+
         if (Join(all, static n => n.NotApplied) is { } reason)
             yield return new HealthFinding(Conditions.ConfigurationNotApplied, reason) { GracePeriod = TimeSpan.Zero };
 
@@ -52,6 +64,14 @@ internal sealed class ConfigReloadRules
                 GracePeriod = TimeSpan.Zero,
             };
         }
+    }
+
+    private static string? DescribeFailures(ConfigReloadStatus status, ulong? chainId)
+    {
+        string[] texts = [.. (status.Chains ?? []).Where(c => c.ChainId == chainId).Select(static c => c.Text)];
+        if (texts.Length == 0) return null;
+        string others = texts.Length > TextsMax ? $" The log lists {texts.Length - TextsMax} more." : "";
+        return string.Join(' ', texts.Take(TextsMax)) + others;
     }
 
     /// <summary>

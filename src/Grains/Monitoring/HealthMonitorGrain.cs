@@ -252,6 +252,7 @@ internal sealed class HealthMonitorGrain(
             Chain = chain,
             Heads = await heads,
             Store = await store,
+            IsStoreUnreadable = await store is null,
             States = await states ?? [],
             IsComplete = chain is not null && await heads is not null && await store is not null && await states is not null
                 && open.All(static r => r is not null),

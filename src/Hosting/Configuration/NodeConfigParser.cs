@@ -10,6 +10,13 @@ internal sealed class NodeConfigParser(SettingValues values)
     private const int NodesMax = INodeRegistryGrain.NodesMax;
 
     private readonly List<NodeGroup> _groups = [];
+    private readonly List<string> _skipped = [];
+
+    /// <inheritdoc cref="ServiceConfigParser.HasSkippedChains"/>
+    public bool HasSkippedChains { get; init; }
+
+    /// <summary>Names of the entries whose chain was not loaded.</summary>
+    public IReadOnlyList<string> Skipped => _skipped;
 
     /// <summary>Entries that expand to one node per address of a DNS name.</summary>
     public IReadOnlyList<NodeGroup> Groups => _groups;
@@ -29,7 +36,12 @@ internal sealed class NodeConfigParser(SettingValues values)
                     Settings.NodeName[index], $"'{name}' must consist of letters, digits, dots, dashes and underscores.");
             }
 
-            if (Read(index, chains) is { } node)
+            if (HasSkippedChains && values.Get(Settings.NodeChain[index]) is { } chain && FindChain(chain, chains) is null)
+            {
+                values.AddWarning(Settings.NodeChain[index], $"'{name}' is skipped, because chain '{chain}' is not loaded.");
+                _skipped.Add(name);
+            }
+            else if (Read(index, chains) is { } node)
             {
                 NodeGroup? group = ReadGroup(index, name, node);
                 if (nodes.ContainsKey(name) || _groups.Exists(g => g.Has(name))
@@ -170,18 +182,20 @@ internal sealed class NodeConfigParser(SettingValues values)
         return errors is [];
     }
 
+    private static ChainConfig? FindChain(string name, IReadOnlyList<ChainConfig> chains) =>
+        chains.FirstOrDefault(c => c.Name.Equals(name, StringComparison.OrdinalIgnoreCase) || $"{c.Spec.ChainId}" == name);
+
     private ChainConfig? ReadChain(Setting<string?> setting, IReadOnlyList<ChainConfig> chains)
     {
         if (chains.Count == 0) return null;   // reported as an error of the chains
         if (values.Get(setting) is not { } name)
         {
-            if (chains.Count == 1) return chains[0];
+            if (chains.Count == 1 && !HasSkippedChains) return chains[0];
             values.AddError(setting, "is required, because several chains are configured.");
             return null;
         }
 
-        ChainConfig? chain = chains.FirstOrDefault(
-            c => c.Name.Equals(name, StringComparison.OrdinalIgnoreCase) || $"{c.Spec.ChainId}" == name);
+        ChainConfig? chain = FindChain(name, chains);
         if (chain is null) values.AddError(setting, $"'{name}' is not a configured chain.");
         return chain;
     }

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using OpSync.Codec.Primitives;
+using OpSync.Storage.Postgres;
 
 namespace OpSync.Hosting.Configuration;
 
@@ -61,15 +62,18 @@ internal sealed partial class Secret(string value)
     {
         try
         {
-            DbConnectionStringBuilder parsed = new() { ConnectionString = connection };
+            bool isUrl = PostgresUrl.IsUrl(connection);
+            DbConnectionStringBuilder parsed =
+                new() { ConnectionString = isUrl ? PostgresUrl.ToConnectionString(connection) : connection };
             return
             [
+                .. isUrl ? [connection] : Array.Empty<string>(),
                 .. parsed.Keys.Cast<string>()
                     .Where(static k => k is "pwd" or "psw" || k.EndsWith("password", StringComparison.Ordinal))
                     .Select(k => $"{parsed[k]}"),
             ];
         }
-        catch (ArgumentException)
+        catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException or OverflowException)
         {
             return [connection];
         }

@@ -32,6 +32,15 @@ internal sealed record ServiceConfig
 
     public required IReadOnlyList<ChainConfig> Chains { get; init; }
 
+    /// <summary>True if <c>chains</c> has several entries, including those that failed to load.</summary>
+    public bool HasSeveralChains { get; init; }
+
+    /// <summary>The entries of <c>chains</c> that failed to load.</summary>
+    public IReadOnlyList<ChainFailure> FailedChains { get; init; } = [];
+
+    /// <summary>Names of the nodes and groups whose chain was left out. Their stored settings and pauses are kept.</summary>
+    public IReadOnlyList<string> SkippedNodes { get; init; } = [];
+
     /// <summary>All directories that the process writes to.</summary>
     public DataPaths Paths => new(
         DataDir, Chains.Select(static c => KeyValuePair.Create(c.Spec.ChainId, c.DataDir)), HasKeyDir ? null : KeyFile,
@@ -113,6 +122,9 @@ internal sealed record ChainConfig(
 
     /// <summary>Configured path of the rollup file.</summary>
     public string? RollupFile { get; init; }
+
+    /// <summary>The settings from which the chain was loaded.</summary>
+    public ChainEntry? Entry { get; init; }
 
     /// <summary>The settings that a silo reads while it runs.</summary>
     public ChainOptions Options => new()

@@ -23,7 +23,7 @@ namespace OpSync.Hosting.Configuration;
 /// </summary>
 internal sealed class ServiceConfigParser(SettingValues values, Role role)
 {
-    private const int ChainsMax = 64;
+    private const int ChainsMax = 128;
     private const int TokensMax = 256;
 
     private readonly ClusterConfigParser _cluster = new(values);
@@ -32,6 +32,9 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     private readonly Dictionary<string, ReadOnlyMemory<byte>> _rollups = [];   // rollup file contents, by setting path
     private readonly List<string> _missing = [];
 
+    /// <summary>True if invalid entries were removed from <c>chains</c>, so that nodes may refer to a missing chain.</summary>
+    public bool HasSkippedChains { get; init; }
+
     public ServiceConfig? Parse()
     {
         Secret[] secrets = [.. values.FindSecrets()];
@@ -39,7 +42,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         string dataDir = values.DataDir;
         if (role == Role.Up && !values.Has(Settings.Postgres) && !values.HasUnreadFile) InferChains(dataDir);
         IReadOnlyList<ChainConfig> chains = Chains(dataDir);
-        NodeConfigParser nodeParser = new(values);
+        NodeConfigParser nodeParser = new(values) { HasSkippedChains = HasSkippedChains };
         IReadOnlyDictionary<string, NodeSetup> nodes = role == Role.Gateway
             ? new Dictionary<string, NodeSetup>() : nodeParser.Parse(chains);
         SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster(role);
@@ -68,6 +71,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             Chains = chains,
             Nodes = nodes,
             NodeGroups = nodeParser.Groups,
+            SkippedNodes = nodeParser.Skipped,
             Silo = silo,
             KeyFile = keyFile,
             HasKeyDir = role == Role.Silo && values.Has(Settings.P2pKeyDir),
@@ -89,7 +93,11 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     {
         if (postgres is null || cluster is null) return postgres;
         bool? fastFailover = role == Role.Silo ? cluster.FastFailover : null;
-        return postgres with { Manner = new MemberSettings(_cluster.Tls is not null, fastFailover) };
+        return postgres with
+        {
+            Manner = new MemberSettings(_cluster.Tls is not null, fastFailover),
+            ConnectionsMax = role == Role.Silo ? PostgresOptions.SiloConnectionsMax : postgres.ConnectionsMax,
+        };
     }
 
     /// <summary>Parses the silo settings. A gateway uses only the cluster part.</summary>
@@ -237,6 +245,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
                 Endpoints = _endpoints.Parse(index, served.Sources, chains),
                 Rollup = values.Has(Settings.ChainRollup[index]) ? rollup : null,
                 RollupFile = values.Get(Settings.ChainRollup[index]),
+                Entry = ChainEntry.Read(values, index, rollup),
             });
         }
 

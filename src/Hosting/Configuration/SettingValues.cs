@@ -235,6 +235,27 @@ internal sealed partial class SettingValues
         Add(setting, path, [value], source);
     }
 
+    /// <summary>Returns the index of the entry of <c>chains</c> that a path belongs to, or null.</summary>
+    public static int? ChainIndexOf(string path) => IndexIn().Match(path) is { Success: true } at
+        && at.Groups[1].Value == Settings.Chains
+        && int.TryParse(at.Groups[2].ValueSpan, CultureInfo.InvariantCulture, out int index) ? index : null;
+
+    /// <summary>Replaces an entry of <c>chains</c> and discards its errors. This is not replayed on reload.</summary>
+    /// <param name="entry">Null to remove the entry. If it has no secrets, the valid ones of the current entry are kept.</param>
+    /// <param name="errors">The errors of the current entry.</param>
+    public void ReplaceChain(int index, ChainEntry? entry, IReadOnlyList<ConfigProblem> errors)
+    {
+        Problems.RemoveAll(p => ChainIndexOf(p.Path) == index);
+        foreach (Setting setting in ChainEntry.Declarations)
+        {
+            string path = setting.At(index).Path;
+            if (entry is { HasSecrets: false } && setting.Secrecy != Secrecy.None && errors.All(e => e.Path != path)) continue;
+            _values.Remove(path);
+            _unresolved.Remove(path);
+            if (entry?.Values.GetValueOrDefault(setting.Path) is { } items) Add(setting, path, items, "last valid settings");
+        }
+    }
+
     /// <summary>Adds the items of a list.</summary>
     public void AddList(string path, IReadOnlyList<string> items, string source)
     {
@@ -334,7 +355,8 @@ internal sealed partial class SettingValues
 
     private string SourceOf(string path) => _values.TryGetValue(path, out var value) ? value.Source : "";
 
-    private IReadOnlyList<string>? Given(string path) =>
+    /// <summary>Returns the items of a setting, or null if it is unset.</summary>
+    public IReadOnlyList<string>? Given(string path) =>
         _values.TryGetValue(path, out var value) && value.Items is not [""] ? value.Items : null;
 
     private IReadOnlyList<string> Items(string path) => Given(path) ?? DefaultOf(SettingTable.Get(path));

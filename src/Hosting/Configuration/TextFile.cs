@@ -28,17 +28,18 @@ internal static class TextFile
     [ThreadStatic]
     private static IReadOnlyDictionary<string, ReadOnlyMemory<byte>>? s_overrides;
 
-    /// <summary>Runs a read with the content of some files overridden.</summary>
+    /// <summary>Runs a read with the content of some files overridden. Calls can be nested.</summary>
     public static T ReadWithOverrides<T>(IReadOnlyDictionary<string, ReadOnlyMemory<byte>> texts, Func<T> read)
     {
-        s_overrides = texts;
+        IReadOnlyDictionary<string, ReadOnlyMemory<byte>>? outer = s_overrides;
+        s_overrides = outer is null ? texts : texts.UnionBy(outer, static t => t.Key).ToDictionary();
         try
         {
             return read();
         }
         finally
         {
-            s_overrides = null;
+            s_overrides = outer;
         }
     }
 

@@ -22,7 +22,8 @@ namespace OpSync.Hosting.Reload;
 /// <remarks>
 /// <code>
 /// files ──► read ──► parse ──► diff ──► apply each step, using the same calls as CLI commands
-///                      └── an invalid configuration changes nothing and is reported as a problem
+///                      ├── an invalid chain keeps its settings, and is reported as a problem
+///                      └── any other error changes nothing, and is reported as a problem
 /// </code>
 /// </remarks>
 internal sealed class ConfigReloader(
@@ -48,6 +49,9 @@ internal sealed class ConfigReloader(
     private readonly ConcurrentDictionary<string, Task> _rollupWrites = [];
     private ServiceConfig? _running;                        // null until the first reload
     private ConfigReloadStatus _status = new("", null, [], [.. started.Missing]);
+    private IReadOnlyList<ChainConfig>? _savedChains;
+    private Task _saving = Task.CompletedTask;
+    private bool _hasSaveFailed;
     private ConfigReloadStatus? _lastReported;
     private IReadOnlyList<string> _warnings = [];   // from the last valid configuration
     private long _reportedAt;
@@ -57,8 +61,11 @@ internal sealed class ConfigReloader(
 
     private ConfigSource Source => started.Source!;
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        Loop.RunPeriodicAsync(PeriodMin, time, ReconcileAsync, LogFailure, stoppingToken);
+    protected override Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        SetFailedChains(started.FailedChains);
+        return Loop.RunPeriodicAsync(PeriodMin, time, ReconcileAsync, LogFailure, stoppingToken);
+    }
 
     /// <summary>Queues the steps that lead to a valid configuration.</summary>
     internal ConfigDiff QueueSteps(ServiceConfig wanted)
@@ -105,6 +112,7 @@ internal sealed class ConfigReloader(
 
     private async Task ReconcileAsync(CancellationToken stop)
     {
+        if (_saving.IsCompleted) _saving = SaveChainsAsync(_running ?? started, stop);
         await Source.ReloadRequested.WaitAsync(Period, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool isRequested = Source.ReloadRequested.IsCompleted;   // an explicit request means that all files are written
         if (Source.HasChanged())
@@ -174,7 +182,7 @@ internal sealed class ConfigReloader(
     private void Read(bool isRetry = false)
     {
         _readAt = time.GetTimestamp();
-        ServiceConfig? read = Source.Read(out string errors);
+        ServiceConfig? read = Source.Read(out string errors, (_running ?? started).Chains);
         if (errors.Length > 0 && !(isRetry && errors == _status.Error))
         {
             LogMessages.Warning(log, $"Failed to reload {Source.Name}. The previous configuration stays in use. {errors}");
@@ -184,6 +192,7 @@ internal sealed class ConfigReloader(
         if (read is not { } wanted) return;
         foreach (string warning in wanted.Warnings.Except((_running ?? started).Warnings)) LogMessages.Warning(log, warning);
         ConfigDiff changes = QueueSteps(wanted);
+        SetFailedChains(wanted.FailedChains.UnionBy(FindAwaitingRestart(wanted), static f => f.Label));
         _status = _status with
         {
             Error = errors.Length > 0 ? errors : null,
@@ -196,6 +205,36 @@ internal sealed class ConfigReloader(
             : $"Reloaded {Source.Name}. No setting that supports hot reload has changed.");
         if (changes.Restart is not [])
             LogMessages.Warning(log, $"Restart required for changed settings: {string.Join(", ", changes.Restart)}.");
+    }
+
+    /// <summary>Returns the chains that were left out at the start, and are valid now.</summary>
+    private IEnumerable<ChainFailure> FindAwaitingRestart(ServiceConfig wanted) =>
+        from failure in started.FailedChains
+        where failure.ChainId is null && wanted.Chains.Any(c => c.Name == failure.Label || c.RollupFile == failure.Label)
+        select failure with { Errors = $"At the start: {failure.Errors}" };
+
+    private void SetFailedChains(IEnumerable<ChainFailure> failures)
+    {
+        ChainLoadProblem[] problems = [.. failures.Select(static f => new ChainLoadProblem(f.ChainId, f.Text))];
+        foreach (ChainLoadProblem problem in problems.Except(_status.Chains ?? [])) LogMessages.Warning(log, problem.Text);
+        _status = _status with { Chains = problems.Length > 0 ? problems : null };
+    }
+
+    /// <summary>Runs in the background, so that a store outage does not delay reloads. The next pass retries a failure.</summary>
+    private async Task SaveChainsAsync(ServiceConfig running, CancellationToken stop)
+    {
+        if (!running.HasSeveralChains || running.Role == Role.Gateway || ReferenceEquals(running.Chains, _savedChains)) return;
+        try
+        {
+            await LastValidChains.SaveAsync(services.GetRequiredService<SiloSettings>(), running.Chains, stop);
+            _savedChains = running.Chains;
+            _hasSaveFailed = false;
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            if (!_hasSaveFailed) LogMessages.Warning(log, $"Failed to save the chains' settings; retrying: {e.Message}");
+            _hasSaveFailed = true;
+        }
     }
 
     private async Task ApplyAsync(ConfigChange change)

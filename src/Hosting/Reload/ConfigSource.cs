@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
+using OpSync.Storage;
 
 namespace OpSync.Hosting.Reload;
 
@@ -47,6 +48,9 @@ internal sealed class ConfigSource
     /// <summary>Completes when a reload is requested.</summary>
     public Task ReloadRequested => _reloadRequested;
 
+    /// <summary>Loads the files as they are now. Returns null if they are invalid.</summary>
+    public ServiceConfig? Load(ChainLoader loader) => loader.Load(_first.ReadAgain());
+
     /// <summary>Requests an immediate reload, even if nothing has changed.</summary>
     public void RequestReload() => _reload.Pulse();
 
@@ -66,8 +70,14 @@ internal sealed class ConfigSource
     /// still applied.
     /// </summary>
     /// <param name="errors">The validation errors; empty if there are none.</param>
-    public ServiceConfig? Read(out string errors)
+    /// <param name="running">The running chains. One whose entry is invalid keeps its settings.</param>
+    public ServiceConfig? Read(out string errors, IReadOnlyList<ChainConfig>? running = null)
     {
+        running ??= [];
+        ChainLoader loader = new(
+            _role, [.. running.Select(static c => c.Entry).OfType<ChainEntry>()],
+            chain => running.FirstOrDefault(c => c.Spec.ChainId == chain.Spec.ChainId) is { } same
+                ? ChainIdentity.Of(same.Spec) : null);
         _lastHash = [];   // forces another reload if this one fails or a file changes meanwhile
         ServiceConfig? config = null;
         errors = "";
@@ -75,7 +85,8 @@ internal sealed class ConfigSource
         for (int tries = 0; tries < TriesMax; tries++)
         {
             byte[] before = HashFiles(out texts);
-            config = Parse(out SettingValues values);
+            SettingValues values = _first.ReadAgain();
+            config = loader.Load(values);
             errors = config is null ? string.Join(' ', values.FormatErrors()) : "";
             if (!values.HasUnreadFile) _last = values;   // the set of referenced files may have changed
             if (config is not null)
@@ -89,13 +100,13 @@ internal sealed class ConfigSource
             break;
         }
 
-        return config ?? ReadRenewed(texts);
+        return config ?? ReadRenewed(texts, loader);
     }
 
     /// <summary>
     /// Returns the previous configuration with the current content of each referenced file, except for invalid ones.
     /// </summary>
-    private ServiceConfig? ReadRenewed(Dictionary<string, ReadOnlyMemory<byte>> texts)
+    private ServiceConfig? ReadRenewed(Dictionary<string, ReadOnlyMemory<byte>> texts, ChainLoader loader)
     {
         ServiceConfig? config = null;
         IEnumerable<string> changed = texts.Keys.Where(f => f != _first.ConfigFile
@@ -105,7 +116,7 @@ internal sealed class ConfigSource
         {
             Dictionary<string, ReadOnlyMemory<byte>> mixed = new(_lastValidFiles);
             foreach (string file in together) mixed[file] = texts[file];
-            if (TextFile.ReadWithOverrides(mixed, () => Parse(out _)) is { } renewed)
+            if (TextFile.ReadWithOverrides(mixed, () => Load(loader)) is { } renewed)
             {
                 config = renewed;
                 _lastValidFiles = mixed;
@@ -116,12 +127,6 @@ internal sealed class ConfigSource
     }
 
     private static string[] TlsOf(SettingValues values) => [.. TlsFiles.AllSettings.Select(values.Get).OfType<string>()];
-
-    private ServiceConfig? Parse(out SettingValues values)
-    {
-        values = _first.ReadAgain();
-        return new ServiceConfigParser(values, _role).Parse();
-    }
 
     /// <summary>Returns a hash of all file contents, and the content of each readable file.</summary>
     private byte[] HashFiles(out Dictionary<string, ReadOnlyMemory<byte>> texts)

@@ -58,7 +58,8 @@ internal sealed class NodeConfigDiff
             .ToDictionary(static n => n.Key, n => WithSecret(n.Value, _running.Nodes.GetValueOrDefault(n.Key)));
         foreach ((string name, NodeSetup node) in _running.Nodes)
         {
-            if (_wanted.Nodes.ContainsKey(name) || IsOnReplacedChain(node)) nodes.TryAdd(name, node);
+            bool isListed = _wanted.Nodes.ContainsKey(name) || _wanted.SkippedNodes.Contains(name);
+            if (isListed || IsOnReplacedChain(node)) nodes.TryAdd(name, node);
         }
 
         return nodes;
@@ -68,8 +69,8 @@ internal sealed class NodeConfigDiff
     {
         IEnumerable<NodeGroup> updated = _wanted.NodeGroups.Where(g => IsServed(g.Setup))
             .Select(g => g with { Setup = WithSecret(g.Setup, FindRunningGroup(g.Name)?.Setup) });
-        IEnumerable<NodeGroup> kept =
-            _running.NodeGroups.Where(g => _wanted.NodeGroups.Any(w => w.Name == g.Name) || IsOnReplacedChain(g.Setup));
+        HashSet<string> listed = [.. _wanted.NodeGroups.Select(static g => g.Name), .. _wanted.SkippedNodes];
+        IEnumerable<NodeGroup> kept = _running.NodeGroups.Where(g => listed.Contains(g.Name) || IsOnReplacedChain(g.Setup));
         return [.. updated.Concat(kept).DistinctBy(static g => g.Name)];
     }
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
@@ -14,6 +15,9 @@ internal sealed class StartupConfigService(
     IGrainFactory grains, TimeProvider time, ILogger<StartupConfigService> log)
     : IHostedService
 {
+    /// <summary>Nodes are configured in concurrent batches of this size.</summary>
+    private const int NodesPerBatch = 256;
+
     /// <summary>
     /// How long calls are retried. The grain may be on a silo that just died, which the cluster takes a while to detect, and a
     /// call to it times out only after 30 s.
@@ -23,22 +27,14 @@ internal sealed class StartupConfigService(
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan DeferredRetryInterval = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long one of several chains may delay the start, for example because its table is locked.</summary>
+    private static readonly TimeSpan ChainTimeout = TimeSpan.FromSeconds(20);
+
     private readonly CancellationTokenSource _stop = new();
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        foreach (ChainConfig chain in config.Chains)
-        {
-            try
-            {
-                await RetryAsync(() => applier.ConfigureAsync(chain), cancellationToken);
-            }
-            catch (Exception e) when (ConfigApplier.IsDiskFull(e) || (e is IOException && CanStartWithout(chain)))
-            {
-                _ = ApplyLaterAsync($"Chain {chain.Name}", () => applier.ConfigureAgainAsync(chain.Spec.ChainId), e);
-            }
-        }
-
+        await Task.WhenAll(config.Chains.Select(chain => ConfigureChainAsync(chain, cancellationToken)));
         try
         {
             await RetryAsync(ConfigureNodesAsync, cancellationToken);
@@ -49,8 +45,22 @@ internal sealed class StartupConfigService(
         }
     }
 
-    private bool CanStartWithout(ChainConfig chain) =>
-        config.Chains.Count > 1 || chains.Find(chain.Spec.ChainId) is DeferredStoreProxy;
+    private async Task ConfigureChainAsync(ChainConfig chain, CancellationToken cancellationToken)
+    {
+        try
+        {
+            Task configuring = RetryAsync(() => applier.ConfigureAsync(chain), cancellationToken);
+            await (config.Chains.Count > 1 ? configuring.WaitAsync(ChainTimeout, time, cancellationToken) : configuring);
+        }
+        catch (Exception e) when (ConfigApplier.IsDiskFull(e) || CanStartWithout(chain, e))
+        {
+            _ = ApplyLaterAsync($"Chain {chain.Name}", () => applier.ConfigureAgainAsync(chain.Spec.ChainId), e);
+        }
+    }
+
+    private bool CanStartWithout(ChainConfig chain, Exception fault) => config.Chains.Count > 1
+        ? TransientErrors.IsTransient(fault) || fault is JsonException
+        : fault is IOException && chains.Find(chain.Spec.ChainId) is DeferredStoreProxy;
 
     /// <summary>Retries a part of the configuration until its store is available. Logs each type of failure once.</summary>
     private async Task ApplyLaterAsync(string subject, Func<Task> apply, Exception first)
@@ -99,14 +109,16 @@ internal sealed class StartupConfigService(
     /// <summary>Configures the nodes, and removes those that are no longer in the configuration.</summary>
     private async Task ConfigureNodesAsync()
     {
-        List<Func<Task>> steps = [];
-        foreach ((string name, NodeSetup node) in config.Nodes) steps.Add(() => applier.SetAsync(name, node));
+        IEnumerable<Func<Task>> settings = config.Nodes.Select(n => (Func<Task>)(() => applier.SetAsync(n.Key, n.Value)));
+        List<Func<Task>> steps = [() => Task.WhenAll(settings.Chunk(NodesPerBatch).Select(ConfigApplier.RunAllAsync))];
 
         // A silo with no configured nodes leaves node management to the other silos.
         if (config.Role == Role.Silo && config.Nodes.Count + config.NodeGroups.Count == 0) return;
         foreach (string name in (await grains.GetNodeRegistry().List()).Except(config.Nodes.Keys))
         {
-            if (!config.NodeGroups.Any(g => g.Has(name))) steps.Add(() => applier.RemoveAsync(name));
+            // A discovered node's name starts with that of its entry.
+            bool isSkipped = config.SkippedNodes.Any(s => name == s || name.StartsWith($"{s}-", StringComparison.Ordinal));
+            if (!isSkipped && !config.NodeGroups.Any(g => g.Has(name))) steps.Add(() => applier.RemoveAsync(name));
         }
 
         await ConfigApplier.RunAllAsync(steps);

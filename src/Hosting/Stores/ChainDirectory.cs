@@ -119,6 +119,22 @@ internal static class ChainDirectory
             WriteIfChanged(Path.Combine(directory, FromName), Encoding.UTF8.GetBytes(Path.GetFullPath(from)));
     }
 
+    /// <summary>Deletes a chain's files. The directory stays if it has other files, or is a mount point.</summary>
+    public static void Delete(string directory)
+    {
+        DataDirectory.Delete(directory);
+        File.Delete(Path.Combine(directory, RollupName));
+        File.Delete(Path.Combine(directory, FromName));
+        try
+        {
+            Directory.Delete(directory);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // It has no data of OpSync any more.
+        }
+    }
+
     private static void WriteIfChanged(string file, ReadOnlySpan<byte> text)
     {
         if (TextFile.TryRead(file, out ReadOnlyMemory<byte> kept, out _) && kept.Span.SequenceEqual(text)) return;

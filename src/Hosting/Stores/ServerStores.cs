@@ -124,8 +124,9 @@ internal sealed class ServerStores : IAsyncDisposable
         PostgresDatabase database = Own(await PostgresDatabase.OpenAsync(postgres, null, cancellationToken));
         Database = database;
         database.OnWarning = Warn;
-        Lost = Own(
-            await PostgresSchemaLock.TakeAsync(database, null, cancellationToken, isShared: config.Role == Role.Silo)).Lost;
+        Lost = Own(await PostgresSchemaLock.TakeAsync(
+            database, null, cancellationToken, isShared: config.Role == Role.Silo,
+            config.Chains.Select(static c => c.Spec.ChainId))).Lost;
         foreach (ChainConfig chain in config.Chains)
         {
             ChainIdentity identity = ChainIdentity.Of(chain.Spec);

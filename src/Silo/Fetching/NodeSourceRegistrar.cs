@@ -43,19 +43,24 @@ internal sealed class NodeSourceRegistrar(
         if (!isOn && _isIdle && !hasEndpoints) return;
         _isIdle = false;
 
-        bool isAnyListed = false;
-        foreach (ulong chainId in chains.ChainIds)
-        {
-            ChainReport chain = await grains.GetChain(chainId).GetReport().ConfigureAwait(false);
-            transport.SetBlocked(chainId, chain.BannedPeerIds);
-            HashSet<PeerKey> listed = [.. chain.SourceIds.Where(NodeSourceKey.Is).Select(static id => new PeerKey(id))];
-            isAnyListed |= listed.Count > 0;
-            IEnumerable<PeerKey> keys = listed.Union(transport.Keys).Except(failed);
-            await Task.WhenAll(keys.Select(key => TryAsync(RegisterAsync(chain, key, listed.Contains(key)))))
-                .ConfigureAwait(false);
-        }
+        ILookup<ulong?, PeerKey> nodes = transport.Keys.ToLookup(key => transport.Find(key)?.Setup.ChainId);
+        bool[] mayHaveNodes = await Task.WhenAll(chains.ChainIds.Select(id => RefreshChainAsync(id, nodes[id], failed)))
+            .ConfigureAwait(false);
+        _isIdle = !isOn && !mayHaveNodes.Contains(true);
+    }
 
-        _isIdle = !isOn && !isAnyListed;
+    /// <summary>Updates one chain's data sources. Its failure does not affect the other chains.</summary>
+    /// <returns>False if the chain lists no node.</returns>
+    private async Task<bool> RefreshChainAsync(ulong chainId, IEnumerable<PeerKey> nodes, HashSet<PeerKey> failed)
+    {
+        Task<ChainReport> reading = grains.GetChain(chainId).GetReport();
+        if (!await TryAsync(reading).ConfigureAwait(false)) return true;
+        ChainReport chain = await reading.ConfigureAwait(false);
+        transport.SetBlocked(chainId, chain.BannedPeerIds);
+        HashSet<PeerKey> listed = [.. chain.SourceIds.Where(NodeSourceKey.Is).Select(static id => new PeerKey(id))];
+        IEnumerable<PeerKey> keys = listed.Union(nodes).Except(failed);
+        await Task.WhenAll(keys.Select(key => TryAsync(RegisterAsync(chain, key, listed.Contains(key))))).ConfigureAwait(false);
+        return listed.Count > 0;
     }
 
     /// <returns>The nodes whose status is unavailable. They keep their previous snapshot and registration.</returns>

@@ -26,18 +26,23 @@ internal sealed class SiloRegistration(
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
         await blocklistSync.TryRefreshAsync(cancellationToken).ConfigureAwait(false);
+        await Task.WhenAll(chains.ChainIds.Select(chain => JoinChainAsync(chain, cancellationToken))).ConfigureAwait(false);
+    }
+
+    /// <summary>Wakes the nodes and the unfinished ranges in the background. Runs once the swarm is listening.</summary>
+    public void ResumeWork() => wakeUp.Begin();
+
+    private async Task JoinChainAsync(ulong chain, CancellationToken cancellationToken)
+    {
         try
         {
-            foreach (ulong chain in chains.ChainIds)
+            await wakeUp.JoinAsync(chain).WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
+            ChainReport report = await grains.GetChain(chain).GetReport()
+                .WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
+            foreach (string[] some in report.BannedPeerIds.Chunk(RestoredAtOnce))
             {
-                await wakeUp.JoinAsync(chain).WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
-                ChainReport report = await grains.GetChain(chain).GetReport()
+                await Task.WhenAll(some.Select(id => grains.GetPeer(id).GetReport()))
                     .WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
-                foreach (string[] some in report.BannedPeerIds.Chunk(RestoredAtOnce))
-                {
-                    await Task.WhenAll(some.Select(id => grains.GetPeer(id).GetReport()))
-                        .WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
-                }
             }
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
@@ -46,7 +51,4 @@ internal sealed class SiloRegistration(
             Log.DeliveryFailed(log, nameof(IPeerGrain), 1, e);
         }
     }
-
-    /// <summary>Wakes the nodes and the unfinished ranges in the background. Runs once the swarm is listening.</summary>
-    public void ResumeWork() => wakeUp.Begin();
 }
