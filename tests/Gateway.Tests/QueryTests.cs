@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.Gateway.Tests.Kit;
 using Xunit;
@@ -45,6 +46,8 @@ public sealed class QueryTests
                     string invalid = name == "why" ? new string('x', 1_000) : Wrong;   // a reason can only be too long
                     using HttpRequestMessage request = new(
                         new HttpMethod(method.ToUpperInvariant()), $"{path}?{others}{name}={invalid}");
+                    if (operation["operationId"]?.ToString() == "beginTurn")
+                        request.Content = JsonContent.Create(new JsonObject { ["command"] = "first" });
                     using HttpResponseMessage response = await gateway.Client.SendAsync(request, Token);
                     string detail = (string)JsonNode.Parse(await response.Content.ReadAsStringAsync(Token))!["detail"]!;
                     if (name is "chain" or "range")

@@ -253,8 +253,10 @@ public sealed class GrainWorld
         IPairLink pair = Plan.Pair ?? StubProxy.Of<IPairLink>(static (_, _) => null);
         silo.Add(pair);
         silo.Add(StubProxy.Of<IProcessRestartDetector>(static (_, _) => Task.CompletedTask));
+        INodePlacement placement = new SingleSiloPlacement();
+        silo.Add(placement);
         silo.Add(new NodeServices(
-            nodes, new SyncTargetWatcher(silo.Grains, nodes, Time), new OpNodeDirectory(), new SingleSiloPlacement(), chains,
+            nodes, new SyncTargetWatcher(silo.Grains, nodes, Time), new OpNodeDirectory(), placement, chains,
             pair, silo.Grains, Time));
     }
 

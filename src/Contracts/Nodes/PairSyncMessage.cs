@@ -108,6 +108,13 @@ public sealed record RemoteRestarts
     /// <summary>True if the instance has priority when both start a rolling restart at the same time.</summary>
     [Id(4)] public bool IsFirst { get; init; }
 
+    /// <summary>The chains to which the rolling restarts are limited; null if they are not, or up to version 0.4.0.</summary>
+    [Id(5), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public ulong[]? Chains { get; init; }
+
+    /// <summary>Returns the restarts without the rolling restarts of other chains.</summary>
+    public RemoteRestarts ForChain(ulong chainId) =>
+        Chains?.Contains(chainId) == false ? this with { Out = [], Alone = [], IsHeld = false } : this;
+
     /// <summary>True if no restart is in progress or pending.</summary>
     public bool IsIdle() => !IsHeld && !HasNodeDown();
 

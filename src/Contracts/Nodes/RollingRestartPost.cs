@@ -44,6 +44,12 @@ public sealed record RollingRestartPost
 
     /// <summary>Fingerprint of the script. It is reported for each node on which the script ran.</summary>
     [Id(8), MaxLength(64), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Script { get; init; }
+
+    /// <summary>Limits the rolling restart to a chain. An older silo ignores this, so <see cref="Nodes"/> must be set.</summary>
+    [Id(9), JsonIgnore] public ulong? ChainId { get; init; }
+
+    /// <summary>True if all nodes of that chain were requested.</summary>
+    [Id(10), JsonIgnore] public bool IsWholeChain { get; init; }
 }
 
 /// <summary>Status of the scripts that a rolling restart command runs.</summary>

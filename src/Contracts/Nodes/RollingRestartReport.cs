@@ -51,6 +51,24 @@ public sealed record RollingRestartReport
     /// <summary>A node's name for each of its planned restarts in the last 10 minutes; null from older silos.</summary>
     [Id(10), JsonIgnore] public string[]? PlannedRestarts { get; init; }
 
+    /// <summary>The rolling restarts of single chains, which this report combines; null if silos do not support them.</summary>
+    [Id(11), JsonIgnore] public Dictionary<ulong, RollingRestartReport>? ByChain { get; init; }
+
+    /// <summary>Returns the chains whose rolling restarts are running; null if a fleet-wide one is, or may be.</summary>
+    public ulong[]? FindRestartingChains()
+    {
+        ulong[]? chains = ByChain?.Where(static c => c.Value.IsHeld).Select(static c => c.Key).ToArray();
+        return IsHeld && chains is [] ? null : chains;
+    }
+
+    /// <summary>Returns the rolling restart that applies to a chain: a running fleet-wide one, or else its own.</summary>
+    public RollingRestartReport ForChain(ulong chainId)
+    {
+        if (FindRestartingChains() is null) return this;
+        RollingRestartReport own = ByChain!.GetValueOrDefault(chainId) ?? new RollingRestartReport { IsOver = true };
+        return own with { Elsewhere = Elsewhere.ForChain(chainId) };
+    }
+
     /// <summary>True if an operator has drained a node.</summary>
     public bool IsDrained(string node) => Drained?.Contains(node) == true;
 

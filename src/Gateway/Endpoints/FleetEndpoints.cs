@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
@@ -23,9 +24,9 @@ internal static class FleetEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/fleet").WithTags("nodes");
         group.MapGet("/turn", ShowAsync).RequireAuthorization(Policies.Read).Produces<RollingRestartReport>()
-            .WithName("showTurn").WithSummary("Returns the progress of the rolling restart.");
+            .WithProblems(404).WithName("showTurn").WithSummary("Returns the progress of the rolling restart.");
         group.MapPost("/turn", BeginAsync).RequireAuthorization(Policies.Admin)
-            .Produces<RollingRestartReport>().WithProblems(400, 409)
+            .Produces<RollingRestartReport>().WithProblems(400, 404, 409)
             .WithName("beginTurn").WithSummary("Starts a rolling restart, or resumes an interrupted one.");
         group.MapPost("/turn/step", StepAsync).RequireAuthorization(Policies.Admin)
             .Produces<RollingRestartReport>().WithProblems(400, 409)
@@ -33,9 +34,10 @@ internal static class FleetEndpoints
             .WithName("stepTurn")
             .WithSummary("Reports the status of the restart scripts and returns which ones to run. Call it every few seconds.");
         group.MapPost("/pause", PauseAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<NodeReport>>()
-            .WithProblems(400).WithName("pauseAll").WithSummary("Pauses all nodes for a number of seconds.");
+            .WithProblems(400, 404).WithName("pauseAll")
+            .WithSummary("Pauses all nodes for a number of seconds, or each node of one chain as if by name.");
         group.MapPost("/resume", ResumeAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<NodeReport>>()
-            .WithProblems(400).WithName("resumeAll")
+            .WithProblems(400, 404).WithName("resumeAll")
             .WithSummary("Resumes all nodes. With fleetOnly=true, nodes that were paused by name stay paused.");
         group.MapPost("/pair", SyncPairAsync).RequireAuthorization(Policies.Admin)
             .Produces<PairSyncMessage>().WithProblems(400, 409)
@@ -53,16 +55,32 @@ internal static class FleetEndpoints
         return why?.Length > ReasonMax ? Problem.Bad("bad-reason", $"why must be at most {ReasonMax} characters.") : null;
     }
 
-    private static async Task<IResult> ShowAsync(IGrainFactory grains) =>
-        TypedResults.Ok(await grains.GetFleet().GetReport());
-
-    private static async Task<IResult> BeginAsync(RollingRestartPost body, IGrainFactory grains)
+    private static async Task<IResult> ShowAsync(string? chain, GatewayChains chains, IGrainFactory grains)
     {
+        if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
+        RollingRestartReport report = await grains.GetFleet().GetReport();
+        return TypedResults.Ok(chain is null ? report : report.ForChain(chains.Find(chain)!.ChainId));
+    }
+
+    private static async Task<IResult> BeginAsync(
+        RollingRestartPost body, string? chain, GatewayChains chains, IGrainFactory grains, GrainReportReader reports)
+    {
+        if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
         if (body.Nodes?.Any(static n => n is null || !NodeGrainKey.IsValidName(n)) == true)
             return Problem.Bad("bad-name", "nodes must contain valid node names.");
         List<ValidationResult> errors = [];
-        return Validator.TryValidateObject(body, new ValidationContext(body), errors, validateAllProperties: true)
-            ? ToResult(await grains.GetFleet().BeginRollingRestart(body)) : Problem.Bad("bad-turn", errors[0].ErrorMessage!);
+        if (!Validator.TryValidateObject(body, new ValidationContext(body), errors, validateAllProperties: true))
+            return Problem.Bad("bad-turn", errors[0].ErrorMessage!);
+        if (chain is null) return ToResult(await grains.GetFleet().BeginRollingRestart(body));
+
+        ulong chainId = chains.Find(chain)!.ChainId;
+        NodeReport[] nodes = await ReadNodesAsync(chainId, grains, reports);
+        if (body.Nodes?.Except(nodes.Select(static n => n.Name)).FirstOrDefault() is { } unknown)
+            return Problem.Conflict("turn-refused", $"Chain {chainId} has no node '{unknown}'.");
+        IEnumerable<string> eligible = nodes.Where(static n => n is { IsObserved: false, State: not NodeState.Paused })
+            .Select(static n => n.Name).OrderBy(Incidents.SortKeyOf, StringComparer.Ordinal);
+        return ToResult(await grains.GetFleet().BeginRollingRestart(
+            body with { ChainId = chainId, IsWholeChain = body.Nodes is null, Nodes = body.Nodes ?? [.. eligible] }));
     }
 
     private static async Task<IResult> SyncPairAsync(PairSyncMessage body, IGrainFactory grains, HttpContext context)
@@ -106,9 +124,17 @@ internal static class FleetEndpoints
             : Problem.Bad("bad-turn", "Incomplete step. Expected command and scripts.");
 
     private static async Task<IResult> PauseAsync(
-        [Range(1, PauseMax)] int? seconds, string? why, IGrainFactory grains, GrainReportReader reports, TimeProvider time)
+        [Range(1, PauseMax)] int? seconds, string? why, string? chain, GatewayChains chains, IGrainFactory grains,
+        GrainReportReader reports, TimeProvider time)
     {
         if (Check(seconds, why) is { } error) return error;
+        if (chain is not null)
+        {
+            return chains.Find(chain) is { } found
+                ? await PauseChainAsync(found.ChainId, seconds, why, grains, reports, time)
+                : ChainEndpoints.NoChain(chain);
+        }
+
         if (seconds is not { } length)
             return Problem.Bad("bad-seconds", "seconds is required, because a fleet-wide pause must expire.");
         await grains.GetFleet().PauseAll(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
@@ -117,8 +143,17 @@ internal static class FleetEndpoints
         return TypedResults.Ok(new PageJson<NodeReport>(confirmed, null));
     }
 
-    private static async Task<IResult> ResumeAsync(bool? fleetOnly, IGrainFactory grains, GrainReportReader reports)
+    private static async Task<IResult> ResumeAsync(
+        bool? fleetOnly, string? chain, GatewayChains chains, IGrainFactory grains, GrainReportReader reports)
     {
+        if (chain is not null)
+        {
+            if (fleetOnly == true) return Problem.Bad("bad-chain", "fleetOnly cannot be combined with chain.");
+            return chains.Find(chain) is { } found
+                ? await ResumeChainAsync(found.ChainId, grains, reports)
+                : ChainEndpoints.NoChain(chain);
+        }
+
         await grains.GetFleet().ResumeAll();
         if (fleetOnly != true)
         {
@@ -130,6 +165,37 @@ internal static class FleetEndpoints
         }
 
         return await ListAsync(reports);
+    }
+
+    private static async Task<IResult> PauseChainAsync(
+        ulong chainId, int? seconds, string? why, IGrainFactory grains, GrainReportReader reports, TimeProvider time)
+    {
+        DateTimeOffset? until = seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null;
+        string? reason = why is null ? null : PlainText.Clean(why);
+        NodeCatalog catalog = new(grains);
+        NodeReport?[] paused = await Task.WhenAll(
+            (await ReadNodesAsync(chainId, grains, reports)).Select(n => catalog.PauseAsync(n.Name, until, reason)));
+        NodeReport[] confirmed =
+            await Task.WhenAll(paused.OfType<NodeReport>().Select(n => PauseConfirmation.WaitAsync(n, grains, time)));
+        return TypedResults.Ok(new PageJson<NodeReport>(confirmed, null));
+    }
+
+    private static async Task<IResult> ResumeChainAsync(ulong chainId, IGrainFactory grains, GrainReportReader reports)
+    {
+        NodeReport[] nodes = await ReadNodesAsync(chainId, grains, reports);
+        IEnumerable<NodeReport> halted = nodes.Where(static n => n.State is NodeState.Paused or NodeState.Stopped);
+        await Task.WhenAll(halted.Select(n => grains.GetNode(n.Name).Pause(false)));
+        return TypedResults.Ok(new PageJson<NodeReport>([.. await reports.OfNodesAsync(chainId)], null));
+    }
+
+    /// <summary>Returns the current reports of a chain's nodes. Fails if a node that may belong to it does not respond.</summary>
+    private static async Task<NodeReport[]> ReadNodesAsync(ulong chainId, IGrainFactory grains, GrainReportReader reports)
+    {
+        IEnumerable<string> ofOtherChains = (await reports.OfNodesAsync(null))
+            .Where(n => n.ChainId != 0 && n.ChainId != chainId).Select(static n => n.Name);
+        string[] names = await grains.GetNodeRegistry().List();
+        NodeReport?[] nodes = await Task.WhenAll(names.Except(ofOtherChains).Select(name => grains.GetNode(name).GetReport()));
+        return [.. nodes.OfType<NodeReport>().Where(n => n.ChainId == chainId)];
     }
 
     private static async Task<IResult> ListAsync(GrainReportReader reports) =>

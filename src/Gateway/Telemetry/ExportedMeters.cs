@@ -8,8 +8,8 @@ namespace OpSync.Gateway.Telemetry;
 internal static class ExportedMeters
 {
     /// <summary>
-    /// Cardinality limit per instrument, above the number of chains, limits or grain types. Excess series are aggregated under
-    /// the label <c>otel.metric.overflow</c>. Memory for all series is allocated up front.
+    /// Cardinality limit per instrument, enough for all chains, limits or grain types. Excess series are aggregated under the
+    /// label <c>otel.metric.overflow</c>. Memory for all series is allocated up front.
     /// </summary>
     public const int SeriesMax = 128;
 
@@ -17,9 +17,12 @@ internal static class ExportedMeters
     public const int RequestSeriesMax = 1_024;
 
     /// <summary>
-    /// Cardinality limit for per-node metrics: 4 times the node limit, because removed nodes count until the process exits.
+    /// Cardinality limit for per-node metrics: twice the node limit, because removed nodes count until the process exits.
     /// </summary>
-    public const int NodeSeriesMax = 4 * INodeRegistryGrain.NodesMax;
+    public const int NodeSeriesMax = 2 * INodeRegistryGrain.NodesMax;
+
+    /// <summary>Cardinality limit for metrics with several series per chain, such as one for each of up to 16 sources.</summary>
+    public const int ChainSeriesMax = 16 * SeriesMax;
 
     private const string Orleans = "Microsoft.Orleans";
 
@@ -44,6 +47,8 @@ internal static class ExportedMeters
         {
             "http.server.request.duration" => RequestSeriesMax,
             FleetMetrics.IncidentsName => NodeSeriesMax,
+            "opsync.source.counts" or "opsync.chain.nodes" or "opsync.chain.ranges.stalled" or "opsync.chain.new.blocks" =>
+                ChainSeriesMax,
             string name when name.StartsWith(FleetMetrics.NodePrefix, StringComparison.Ordinal) => NodeSeriesMax,
             _ => SeriesMax,
         },

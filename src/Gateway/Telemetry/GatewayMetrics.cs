@@ -67,27 +67,27 @@ internal sealed class GatewayMetrics : IDisposable
     /// <summary>Refreshes all chains for subsequent measurements. An unreadable chain has no series.</summary>
     public async Task RefreshAsync(GatewayChains chains, ChainViewCache views)
     {
-        _chains = [.. (await views.ListAsync(chains.All)).Where(static c => c.Problem is null)];
-        List<Measurement<int>> all = [];
+        ChainJson[] readable = [.. (await views.ListAsync(chains.All)).Where(static c => c.Problem is null)];
+        (ChainView View, RangeReport[] Ranges)[] all =
+            await Task.WhenAll(readable.Select(chain => ReadAsync(views, chains.Find(chain.ChainId)!)));
+        List<Measurement<int>> open = [];
         List<Measurement<int>> stalled = [];
         List<Measurement<long>> reorgs = [];
         Dictionary<ulong, HeadsReport> heads = [];
-        foreach (ChainJson chain in _chains)
+        foreach ((ChainView view, RangeReport[] ranges) in all)
         {
-            ChainView view = await views.GetAsync(chains.Find(chain.ChainId)!);
+            ChainJson chain = view.Chain;
             if (view.Heads is { Reorganisations: var latest })
                 reorgs.Add(new(latest is [.., var last] ? last.Sequence : 0, ChainLabels.Of(chain.ChainId, chain.Name)));
-            string[] open = [.. view.Report.OpenRangeIds];
-            all.Add(new Measurement<int>(open.Length, ChainLabels.Of(chain.ChainId, chain.Name)));
-            if (view.IsStale) continue;
-            if (view.Heads is { } current) heads[chain.ChainId] = current;
-            RangeReport[] reports = await Task.WhenAll(open.Select(id => _reports.OfRangeAsync(chain.ChainId, id)));
-            stalled.AddRange(reports.Where(static r => r.IsStalled).CountBy(static r => r.Obstacle!.Code).Select(
+            open.Add(new Measurement<int>(view.Report.OpenRangeIds.Count(), ChainLabels.Of(chain.ChainId, chain.Name)));
+            if (view is { IsStale: false, Heads: { } current }) heads[chain.ChainId] = current;
+            stalled.AddRange(ranges.Where(static r => r.IsStalled).CountBy(static r => r.Obstacle!.Code).Select(
                 reason => new Measurement<int>(
                     reason.Value, ChainLabels.Of(chain.ChainId, chain.Name, "reason", reason.Key))));
         }
 
-        _open = [.. all];
+        _chains = readable;
+        _open = [.. open];
         _stalled = [.. stalled];
         _reorgs = [.. reorgs];
         _heads = heads;
@@ -95,6 +95,13 @@ internal sealed class GatewayMetrics : IDisposable
     }
 
     public void Dispose() => _meter.Dispose();
+
+    private async Task<(ChainView View, RangeReport[] Ranges)> ReadAsync(ChainViewCache views, GatewayChain chain)
+    {
+        ChainView view = await views.GetAsync(chain);
+        IEnumerable<string> open = view.IsStale ? [] : view.Report.OpenRangeIds;
+        return (view, await Task.WhenAll(open.Select(id => _reports.OfRangeAsync(chain.ChainId, id))));
+    }
 
     private IEnumerable<Measurement<int>> MeasureSources() =>
         from chain in _chains

@@ -57,13 +57,16 @@ internal sealed class GrainReportReader(
         string[] names = (await _nodeNames.ReadAsync(() => grains.GetNodeRegistry().List())).Value;
         foreach (string removed in _nodes.Keys.Except(names)) _nodes.TryRemove(removed, out _);
         NodeReading?[] all = await Task.WhenAll(names.Select(OfNodeAsync));   // null if it was just removed
-        NodeReport[] current = [.. all.Select(static n => n?.Current).OfType<NodeReport>()];
+        ILookup<ulong, NodeReport> current =
+            all.Select(static n => n?.Current).OfType<NodeReport>().ToLookup(static n => n.ChainId);
         RollingRestartReport? decisions = await fleet;
         return
         [
             .. from node in all.OfType<NodeReading>()
                where chainId is null || node.Shown.ChainId == chainId
-               select node.Shown.ChainId == 0 && node.Current is null ? node.Shown : WithServing(node, current, decisions),
+               select node.Shown.ChainId == 0 && node.Current is null
+                   ? node.Shown
+                   : WithServing(node, current[node.Shown.ChainId], decisions),
         ];
     }
 
@@ -81,7 +84,7 @@ internal sealed class GrainReportReader(
         return WithServing(new NodeReading(node, current), needsOthers ? await OfNodesAsync(node.ChainId) : [], fleet);
     }
 
-    private static NodeReport WithServing(NodeReading node, IReadOnlyList<NodeReport> current, RollingRestartReport? fleet) =>
+    private static NodeReport WithServing(NodeReading node, IEnumerable<NodeReport> current, RollingRestartReport? fleet) =>
         node.Shown with { Serving = NodeServing.Decide(node.Shown.Name, node.Current, current, fleet).Status };
 
     /// <summary>Returns the report from which the health check decides, so that the status agrees with it.</summary>

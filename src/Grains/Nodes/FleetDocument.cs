@@ -8,8 +8,11 @@ internal sealed record FleetDocument : IDocument
 {
     public static int CurrentVersion => 1;
 
-    /// <summary>The rolling restart and its progress; or null.</summary>
+    /// <summary>The fleet-wide rolling restart and its progress; or null.</summary>
     public RollingRestartState? Order { get; init; }
+
+    /// <summary>The rolling restarts of single chains; null if there are none. Versions up to 0.4.0 discard them.</summary>
+    public IReadOnlyDictionary<ulong, RollingRestartState>? ChainOrders { get; init; }
 
     /// <summary>Wall-clock restart time of each client that was stuck.</summary>
     public IReadOnlyDictionary<string, DateTimeOffset> Restarts { get; init; } = new Dictionary<string, DateTimeOffset>();

@@ -8,15 +8,17 @@ using OpSync.Sync.Nodes.Restarts;
 namespace OpSync.Grains.Nodes;
 
 /// <summary>
-/// Polls all nodes and executes the decisions of <see cref="RollingRestartController"/> and
+/// Polls all nodes and executes the decisions of <see cref="RollingRestartSet"/> and
 /// <see cref="StuckClientRestartPolicy"/>.
 /// </summary>
 [GrainType("turn")]
 internal sealed class FleetGrain(
     [PersistentState("turn", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink pair, TimeProvider time,
-    IProcessRestartDetector detector)
+    IProcessRestartDetector detector, INodePlacement placement)
     : GrainWithDocument<FleetDocument>(state, new FencingEpoch(time)), IFleetGrain, IRemindable, IDisposable
 {
+    private const ulong WholeFleet = RollingRestartSet.WholeFleet;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(2);
 
@@ -30,7 +32,7 @@ internal sealed class FleetGrain(
     private readonly SteadyTime _steady = new(time);
     private readonly SteadyTime _bootClock = new(BootTime.Of(time));   // boot time: the pause also expires during system suspend
     private readonly Dictionary<string, NodeReport> _known = [];
-    private RollingRestartController _controller = null!;       // both set on activation, once the document is loaded
+    private RollingRestartSet _rollouts = null!;       // both set on activation, once the document is loaded
     private StuckClientRestartPolicy _stuck = null!;
     private NodeRestartCounter? _restarts;
     private FleetNode[] _fleet = [];
@@ -46,6 +48,11 @@ internal sealed class FleetGrain(
 
     private string[] Drained => Document.Drained ?? [];
 
+    private IEnumerable<RollingRestartController> Controllers => _rollouts.ByScope.Values;
+
+    private IEnumerable<KeyValuePair<ulong, RollingRestartController>> OfChains =>
+        _rollouts.ByScope.Where(static c => c.Key != WholeFleet);
+
     private RemoteRestarts Remote => Now - _remote.At < RemoteRestartsTtl ? _remote.Restarts : new RemoteRestarts();
 
     /// <summary>Keeps the grain active during a fleet-wide pause, so that newly added nodes are paused too.</summary>
@@ -57,7 +64,7 @@ internal sealed class FleetGrain(
         // hour. Time conversion is accurate to a second.
         _stored = Document.Restarts.Where(r => r.Value < time.GetUtcNow() + TimeSpan.FromSeconds(1))
             .ToDictionary(static r => r.Key, r => _steady.RestoreStart(r.Value));
-        _controller = new RollingRestartController(Document.Order, Now);
+        _rollouts = new RollingRestartSet(Document.Order, Document.ChainOrders, Now);
         _stuck = new StuckClientRestartPolicy(_stored);
         if (Document.Pause is { } pause) _pauseEnd = _bootClock.RestoreEnd(pause.Begun ?? time.GetUtcNow(), pause.Until);
         this.RegisterGrainTimer(OnTick, TickInterval, TickInterval);
@@ -69,9 +76,13 @@ internal sealed class FleetGrain(
         await PollNodesAsync();
         RollingRestartOptions defaults = new();
 
+        // An older silo would discard the rolling restarts of single chains if it took this grain over.
+        ulong scope = placement.HasOlderSilo ? WholeFleet : post.ChainId ?? WholeFleet;
+        string[]? names = post.IsWholeChain && scope != WholeFleet ? null : post.Nodes;
+
         // The other instance may start at the same time. Within the default drain time, each learns of the other's restart and
         // one of them yields.
-        RollingRestartSpec spec = new(post.Command, post.Nodes, new RollingRestartOptions
+        RollingRestartSpec spec = new(post.Command, names, new RollingRestartOptions
         {
             AtOnce = post.AtOnce ?? defaults.AtOnce,
             LeastAtTip = post.LeastAtTip,
@@ -80,18 +91,20 @@ internal sealed class FleetGrain(
             Patience = Seconds(post.Patience) ?? defaults.Patience,
         })
         { IsFromStart = post.Anew, Script = post.Script };
-        string? refusal = Begin(spec);
-        if (refusal is null) await AdvanceAsync();
-        return BuildReport() with { Refusal = refusal };
+        string? refusal = Begin(scope, spec);
+        if (refusal is not null) return BuildReport() with { Refusal = refusal };
+        await AdvanceAsync();
+        return BuildReport([_rollouts.ByScope[scope]]);
     }
 
     public async Task<RollingRestartReport> StepRollingRestart(RollingRestartStepPost step)
     {
-        if (!_controller.OnHeartbeat(step.Command, step.Scripts, Now))
+        RollingRestartController? held = step.Command.Length > 0 ? _rollouts.Find(step.Command) : null;
+        if (held is null || !held.OnHeartbeat(step.Command, step.Scripts, Now))
             return BuildReport() with { Refusal = "No such rolling restart, or another command has taken it over." };
-        if (step.Ends) _controller.Leave(step.Command);
+        if (step.Ends) held.Leave(step.Command);
         await AdvanceAsync();
-        return BuildReport();
+        return BuildReport([held]);
     }
 
     public Task<RollingRestartReport> GetReport() => Task.FromResult(BuildReport());
@@ -99,7 +112,9 @@ internal sealed class FleetGrain(
     public async Task<bool> MustRestart(string node)
     {
         await PollNodesAsync();
-        bool must = _stuck.ShouldRestart(node, _fleet, isFree: !_controller.Out.Any() && Remote.IsIdle(), Now);
+        ulong chainId = _known.GetValueOrDefault(node)?.ChainId ?? WholeFleet;
+        bool isFree = !_rollouts.HasNodeOut(chainId) && Remote.ForChain(chainId).IsIdle();
+        bool must = _stuck.ShouldRestart(node, _fleet, isFree, Now);
         await StoreAsync();
         return must;
     }
@@ -155,17 +170,28 @@ internal sealed class FleetGrain(
     public Task ReceiveReminder(string reminderName, TickStatus status) => OnReminderAsync();
 
     /// <returns>The reason for rejecting the rolling restart; null if it started.</returns>
-    private string? Begin(RollingRestartSpec spec)
+    private string? Begin(ulong scope, RollingRestartSpec spec)
     {
         if (!_isFleetComplete) return "The status of some nodes is unavailable. Try again in a moment.";
-        if (!Remote.IsIdle()) return "The other instance of the HA pair is restarting nodes. Try again when it has finished.";
-        return _controller.Begin(spec, _fleet, Now);
+        if (!RemoteIn(scope).IsIdle())
+            return "The other instance of the HA pair is restarting nodes. Try again when it has finished.";
+        return _rollouts.Begin(scope, spec, _fleet, Now);
     }
+
+    private RemoteRestarts RemoteIn(ulong scope)
+    {
+        if (scope == WholeFleet) return Remote;
+        RemoteRestarts remote = Remote.ForChain(scope);
+        return MayBeIn(scope, remote.Stuck) ? remote : remote with { Stuck = null };
+    }
+
+    private bool MayBeIn(ulong scope, string? node) =>
+        node is not null && (scope == WholeFleet || (_known.GetValueOrDefault(node)?.ChainId ?? scope) == scope);
 
     private async Task OnTick()
     {
         TrackPlannedRestarts();
-        if (_controller.State is { IsHeld: true }) await AdvanceAsync();
+        if (Controllers.Any(static c => c.State is { IsHeld: true })) await AdvanceAsync();
         if (Document.Pause is null) return;
         if (_pauseEnd > _bootClock.Now) await PauseNewAsync([]);
         else await ReplaceAsync(Document with { Pause = null });   // each node expires its own copy
@@ -193,11 +219,18 @@ internal sealed class FleetGrain(
     {
         if (pair.Address is not null && _readingPair.IsCompleted) _readingPair = ReadPairNodesAsync();
         await PollNodesAsync();
-        bool mustWait = Remote.IsFirst ? !Remote.IsIdle() : Remote.HasNodeDown();
-        bool isBusy = !_isFleetComplete || mustWait || _stuck.Current(_fleet, Now) is not null;
+        string? stuck = _stuck.Current(_fleet, Now);
         _restarts ??= new NodeRestartCounter(detector, GrainFactory);
         FleetNode[] fleet = [.. _fleet.Select(n => n with { Restarts = n.Restarts + _restarts.CountOf(n.Name) })];
-        _controller.Reconcile(fleet, isBusy, Now, yieldsToPair: Remote is { IsFirst: true } && Remote.HasNodeDown());
+        foreach ((ulong scope, RollingRestartController controller) in _rollouts.ByScope)
+        {
+            RemoteRestarts remote = RemoteIn(scope);
+            bool mustWait = remote.IsFirst ? !remote.IsIdle() : remote.HasNodeDown();
+            bool isBusy = !_isFleetComplete || mustWait || MayBeIn(scope, stuck);
+            controller.Reconcile(
+                RollingRestartSet.NodesOf(scope, fleet), isBusy, Now, yieldsToPair: remote.IsFirst && remote.HasNodeDown());
+        }
+
         _restarts.Monitor(NamesIn(RollingRestartStage.Returning));
         TrackPlannedRestarts();
         await StoreAsync();
@@ -207,10 +240,15 @@ internal sealed class FleetGrain(
     private async Task StoreAsync()
     {
         IReadOnlyDictionary<string, Instant> restarts = _stuck.Restarts;
-        if (ReferenceEquals(_controller.State, Document.Order) && ReferenceEquals(restarts, _stored)) return;
+        RollingRestartState? fleet = _rollouts.ByScope[WholeFleet].State;
+        Dictionary<ulong, RollingRestartState> chains = OfChains.ToDictionary(static c => c.Key, static c => c.Value.State!);
+        bool isStored = ReferenceEquals(fleet, Document.Order) && chains.Count == (Document.ChainOrders?.Count ?? 0)
+            && chains.All(c => ReferenceEquals(c.Value, Document.ChainOrders!.GetValueOrDefault(c.Key)));
+        if (isStored && ReferenceEquals(restarts, _stored)) return;
         await ReplaceAsync(Document with
         {
-            Order = _controller.State,
+            Order = fleet,
+            ChainOrders = chains.Count > 0 ? chains : null,
             Restarts = restarts.ToDictionary(static r => r.Key, r => _steady.TimeOfDay(r.Value)),
         });
         _stored = restarts;
@@ -224,10 +262,12 @@ internal sealed class FleetGrain(
         foreach (string gone in _known.Keys.Except(names).ToArray()) _known.Remove(gone);
         foreach (NodeReport report in reports.OfType<NodeReport>()) _known[report.Name] = report;
         _isFleetComplete = names.All(_known.ContainsKey);
+        HashSet<string> fresh = [.. reports.OfType<NodeReport>().Select(static r => r.Name)];
+        ILookup<ulong, NodeReport> byChain = _known.Values.ToLookup(static n => n.ChainId);
         _fleet =
         [
             .. names.OrderBy(Incidents.SortKeyOf, StringComparer.Ordinal).Where(n => _known.GetValueOrDefault(n)?.ChainId > 0)
-                .Select(n => ToFleetNode(_known[n], isFresh: reports.Contains(_known[n]))),
+                .Select(n => ToFleetNode(_known[n], fresh.Contains(n), byChain[_known[n].ChainId])),
         ];
         _polledAt = time.GetTimestamp();
     }
@@ -245,44 +285,71 @@ internal sealed class FleetGrain(
         }
     }
 
-    private FleetNode ToFleetNode(NodeReport node, bool isFresh) => FleetNodeMapper.Map(
+    private FleetNode ToFleetNode(NodeReport node, bool isFresh, IEnumerable<NodeReport> ofChain) => FleetNodeMapper.Map(
         node, isFresh, Drained.Contains(node.Name),
         _pairNodes?.FirstOrDefault(n => n.Name == node.Name && n.ChainId == node.ChainId),
-        node.OthersIn(_known.Values, new RollingRestartReport { Drained = Drained }));
+        node.OthersIn(ofChain, new RollingRestartReport { Drained = Drained }));
 
     private async Task ReadPairNodesAsync() => _pairNodes = await pair.GetNodesAsync();
 
-    private string[] NamesIn(RollingRestartStage stage) => _controller.State is { IsHeld: true } held
-        ? [.. held.Nodes.Where(n => n.Stage == stage).Select(static n => n.Name)] : [];
+    private string[] NamesIn(RollingRestartStage stage) =>
+    [
+        .. Controllers.Where(static c => c.State is { IsHeld: true }).SelectMany(static c => c.State!.Nodes)
+            .Where(n => n.Stage == stage).Select(static n => n.Name),
+    ];
 
     private void TrackPlannedRestarts() =>
         _planned.Update([.. NamesIn(RollingRestartStage.Away), .. NamesIn(RollingRestartStage.Returning), .. Remote.Out], Now);
 
     private static TimeSpan? Seconds(double? count) => count is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
 
-    private RollingRestartReport BuildReport() => new()
+    /// <summary>
+    /// Combines the running rolling restarts, or else the stopped ones. Callers take every node of a held report for one that is
+    /// being restarted, so the two kinds are never mixed.
+    /// </summary>
+    private RollingRestartReport BuildReport()
     {
-        IsHeld = _controller.State is { IsHeld: true, IsOver: false },
-        IsOver = _controller.State?.IsOver ?? true,
-        Note = RollingRestartMessages.Describe(_controller.State, _controller.Wait),
-        IsAll = _controller.State?.IsAll,
+        RollingRestartController[] shown = [.. Controllers.Where(IsHeld)];
+        if (shown.Length == 0) shown = [.. Controllers.Where(static c => c.IsUnfinished)];
+        if (shown.Length == 0) shown = [.. Controllers.Where(static c => c.State is not null)];
+        Dictionary<ulong, RollingRestartReport> byChain = OfChains.ToDictionary(static c => c.Key, c => Describe([c.Value]));
+        RollingRestartReport report = BuildReport(shown);
+        return report with
+        {
+            IsAll = shown.All(c => c == _rollouts.ByScope[WholeFleet]) ? report.IsAll : false,
+            ByChain = byChain.Count == 0 && placement.HasOlderSilo ? null : byChain,
+        };
+    }
+
+    private RollingRestartReport BuildReport(RollingRestartController[] shown) => Describe(shown) with
+    {
         Elsewhere = Remote,
         Drained = Drained,
         PlannedRestarts = _planned.List(),
         Stuck = _stuck.Current(_fleet, Now),
         Pause = Document.Pause is { } pause && _pauseEnd is { } end
             ? new FleetPauseReport { Begun = pause.Begun ?? default, Left = end - _bootClock.Now, Why = pause.Why } : null,
-        Nodes =
-        [
-            .. (_controller.State?.Nodes ?? []).Select(n => new RollingRestartNodeReport
-            {
-                Name = n.Name,
-                Stage = n.Stage,
-                Script = n.Script,
-                Head = _known.GetValueOrDefault(n.Name)?.Head,
-                IsAlone = n.IsOut && _known.GetValueOrDefault(n.Name) is { } node
-                    && node.OthersIn(_known.Values).All(static other => other.TakesNoTraffic),
-            }),
-        ],
+    };
+
+    private static bool IsHeld(RollingRestartController controller) => controller.State is { IsHeld: true, IsOver: false };
+
+    /// <param name="shown">Rolling restarts that have begun.</param>
+    private RollingRestartReport Describe(RollingRestartController[] shown) => new()
+    {
+        IsHeld = shown.Any(IsHeld),
+        IsOver = shown.All(static c => c.State!.IsOver),
+        Note = shown.Select(static c => RollingRestartMessages.Describe(c.State, c.Wait)).OfType<string>().FirstOrDefault(),
+        IsAll = shown is [var only] ? only.State!.IsAll : null,
+        Nodes = [.. shown.SelectMany(static c => c.State!.Nodes).DistinctBy(static n => n.Name).Select(DescribeNode)],
+    };
+
+    private RollingRestartNodeReport DescribeNode(RollingRestartNode node) => new()
+    {
+        Name = node.Name,
+        Stage = node.Stage,
+        Script = node.Script,
+        Head = _known.GetValueOrDefault(node.Name)?.Head,
+        IsAlone = node.IsOut && _known.GetValueOrDefault(node.Name) is { } report
+            && report.OthersIn(_known.Values).All(static other => other.TakesNoTraffic),
     };
 }

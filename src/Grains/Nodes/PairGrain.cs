@@ -62,6 +62,8 @@ internal sealed class PairGrain(
     // From the last response; null if there was none, or the other instance is too old to report them.
     private PauseExemptions? _remoteExemptions;
     private string[]? _chainDifferences;
+    private bool _acceptsRestartChains;   // the other instance's last response had that member, so a request may have it too
+
     // Set on activation, once the document is loaded.
     private PairDecisionReplica _replica = null!;
     private long _stored = -1;
@@ -114,7 +116,7 @@ internal sealed class PairGrain(
 
         await StoreAsync();
         PairDecision? fleet = _replica.Find(All);
-        return await BuildMessageAsync([]) with
+        return await BuildMessageAsync([], isRequest: false) with
         {
             Exemptions = new PauseExemptions { Own = fleet?.Own ?? 0, Others = fleet?.Others ?? 0, Nodes = [.. _exempt] },
             Chains = PairConfigComparer.ReadChains(stores.ChainIds, chains),
@@ -159,7 +161,7 @@ internal sealed class PairGrain(
             await AdoptExemptionsAsync();
             await StoreAsync();
             PairEntry[] due = [.. _replica.All.Where(IsDue).Take(PairSyncMessage.DecisionsMax).Select(ToEntry)];
-            _pendingSend = (link.SendAsync(await BuildMessageAsync(due)), due);
+            _pendingSend = (link.SendAsync(await BuildMessageAsync(due, isRequest: true)), due);
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
@@ -170,6 +172,7 @@ internal sealed class PairGrain(
     private async Task HandleResponseAsync((PairSyncMessage? Answer, string? Problem) end, PairEntry[] sent)
     {
         _problem = end.Answer?.Run == _runId ? "pair.url points to this instance itself" : end.Problem;
+        _acceptsRestartChains = end.Answer?.Turn.Chains is not null;
         if (end.Answer is not { } response || _problem is not null) return;
         await OnMessageAsync(response);
         _remoteExemptions = response.Exemptions;
@@ -315,7 +318,7 @@ internal sealed class PairGrain(
         _stored = changes;
     }
 
-    private async Task<PairSyncMessage> BuildMessageAsync(PairEntry[] decisions)
+    private async Task<PairSyncMessage> BuildMessageAsync(PairEntry[] decisions, bool isRequest)
     {
         RollingRestartReport restart = await GrainFactory.GetFleet().GetReport();
         RollingRestartNodeReport[] gone = restart.IsHeld ? [.. restart.Nodes.Where(static n => n.IsOut)] : [];
@@ -329,6 +332,7 @@ internal sealed class PairGrain(
                 Alone = [.. gone.Where(static n => n.IsAlone).Select(static n => n.Name)],
                 Stuck = restart.Stuck,
                 IsHeld = restart is { IsHeld: true, IsOver: false },
+                Chains = !isRequest || (_acceptsRestartChains && restart.IsHeld) ? restart.FindRestartingChains() : null,
             },
             Told = _localStatus.Reported,
             Verdict = _localStatus.Health,

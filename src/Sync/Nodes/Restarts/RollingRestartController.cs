@@ -35,11 +35,17 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     public IEnumerable<string> Out =>
         State is { IsHeld: true } held ? held.Nodes.Where(static n => n.IsOut).Select(static n => n.Name) : [];
 
+    /// <summary>True if a node is not done, whether or not a command is running.</summary>
+    public bool IsUnfinished => State?.Nodes.Any(static n => n.Stage != RollingRestartStage.Done) == true;
+
+    /// <summary>True while a command runs the scripts.</summary>
+    public bool IsRunning(Instant now) => State is { IsHeld: true, IsOver: false } && now - _heartbeatAt < HolderTimeout;
+
     /// <summary>Starts a rolling restart, or resumes an unfinished one for the same nodes.</summary>
     /// <returns>The reason for rejecting it; null if it started.</returns>
     public string? Begin(RollingRestartSpec spec, IReadOnlyList<FleetNode> fleet, Instant now)
     {
-        if (State is { IsHeld: true, IsOver: false } held && held.Holder != spec.Holder && now - _heartbeatAt < HolderTimeout)
+        if (IsRunning(now) && State!.Holder != spec.Holder)
             return "Another command is running a rolling restart. If it was killed, retry in a minute.";
 
         FleetNode[] wanted = spec.Names is { } names
@@ -53,8 +59,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
                 + $"{spec.Rules.LeastAtTip} others must stay at the tip.";
         }
 
-        RollingRestartState? previous =
-            spec.IsFromStart || State?.Nodes.All(static n => n.Stage == RollingRestartStage.Done) == true ? null : State;
+        RollingRestartState? previous = IsUnfinished && !spec.IsFromStart ? State : null;
         if (previous is not null && !IsSame(previous, spec))
             return "An earlier rolling restart is unfinished. Resume it with the same nodes, or start over with --from-start.";
         RollingRestartNode[] nodes =
@@ -96,6 +101,12 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     public void Leave(string holder)
     {
         if (State is { IsHeld: true } order && order.Holder == holder) State = order with { IsHeld = false };
+    }
+
+    /// <summary>Returns all nodes to service, and rejects further heartbeats of the command. The progress is kept.</summary>
+    public void Revoke()
+    {
+        if (State is { Holder.Length: > 0 } order) State = order with { Holder = "", IsHeld = false };
     }
 
     /// <summary>Advances the stages from the current status of all nodes.</summary>
