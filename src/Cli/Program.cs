@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using OpSync.Cli.Backup;
 using OpSync.Cli.Blocks;
+using OpSync.Cli.Chains;
 using OpSync.Cli.Config;
 using OpSync.Cli.Demo;
 using OpSync.Cli.Diagnostics;
@@ -45,6 +46,7 @@ public static class Program
             PeersCommand.Create(),
             NodesCommand.Create(),
             BlocksCommand.Create(),
+            ChainsCommand.Create(),
             ExportCommand.Create(),
             ImportCommand.Create(),
             StateCommand.Create(),

@@ -1,8 +1,11 @@
+using System.Text.Json.Nodes;
 using OpSync.Cli.Arguments;
 using OpSync.Codec.OpStack;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
+using OpSync.ProcessKit;
+using OpSync.Storage;
 using OpSync.TestKit;
 using Xunit;
 
@@ -79,6 +82,34 @@ public sealed class ChainDirectoryTests : IDisposable
             (Own, _temp[$"data/{Own}"]),
             (ChainLocation.Find(_temp["data"], null, null).Chain.ChainId,
                 ChainLocation.Find(_temp["data"], null, null).Directory));
+    }
+
+    [Fact]
+    public async Task Config_check_rejects_a_new_genesis_until_the_chain_is_deleted()
+    {
+        await MakeServiceAsync();
+        JsonNode reset = JsonNode.Parse(await File.ReadAllTextAsync(Rollup, TestContext.Current.CancellationToken))!;
+        reset["genesis"]!["l2"]!["hash"] = $"0x{new string('7', 64)}";
+        await File.WriteAllTextAsync(_temp["reset.json"], reset.ToJsonString(), TestContext.Current.CancellationToken);
+        string[] check = ["config", "check", "--rollup", _temp["reset.json"], "--data-dir", _temp["data"]];
+        string[] delete = ["chains", "delete", $"{Own}", "--data-dir", _temp["data"], "--yes"];
+        StateKey own = new("heads", $"{Own:X}", "heads"), other = new("heads", $"{OpMainnet:X}", "heads");
+
+        Assert.Contains($"chains delete {Own}", (await Opsync.RunAsync(check)).ExpectExit(2).Error, StringComparison.Ordinal);
+        await using (StateDirectory running = StateDirectory.Open(_temp["data"]))
+        {
+            foreach (StateKey key in (StateKey[])[own, other])
+                await running.State.WriteAsync(key, null, [1], CancellationToken.None);
+            (await Opsync.RunAsync(delete)).ExpectExit(1);
+        }
+
+        (await Opsync.RunAsync(delete)).ExpectExit(0);
+
+        (await Opsync.RunAsync(check)).ExpectExit(0);
+        Assert.Equal((false, true), (Path.Exists(_temp[$"data/{Own}"]), DataDirectory.HasBlocks(_temp["data/10"])));
+        await using StateDirectory state = StateDirectory.Open(_temp["data"]);
+        Assert.Null(await state.State.ReadAsync(own, CancellationToken.None));
+        Assert.NotNull(await state.State.ReadAsync(other, CancellationToken.None));
     }
 
     /// <summary>Creates the data directory of a service with two chains.</summary>

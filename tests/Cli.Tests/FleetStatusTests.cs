@@ -124,8 +124,19 @@ public sealed class FleetStatusTests
         Assert.Contains($"\e[K{full}\n", LiveScreen.FormatFrame([full], shown: 1), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Status_of_100_chains_begins_with_the_problems_and_only_counts_what_is_healthy()
+    {
+        IReadOnlyList<string> lines = Draw(300, 2, height: null, chains: 100);
+
+        Assert.InRange(lines.Count, 1, Height);
+        Assert.Equal("Unhealthy: 2 problems.", lines[3]);
+        Assert.Equal(2, lines.Count(static l => l.StartsWith("node-", StringComparison.Ordinal)));
+        Assert.Contains("100 chains and 298 nodes", string.Join(' ', lines), StringComparison.Ordinal);
+    }
+
     private static IReadOnlyList<string> Draw(
-        int size, int failing, int? height, RollingRestartReport? rollout = null, bool isWide = false)
+        int size, int failing, int? height, RollingRestartReport? rollout = null, bool isWide = false, int chains = 1)
     {
         NodeReport[] nodes = [.. Enumerable.Range(0, size).Select(i => new NodeReport
         {
@@ -152,7 +163,10 @@ public sealed class FleetStatusTests
             Now = default,
             UptimeSeconds = 60,
             Anonymous = "all",
-            Chains = [new ChainJson { ChainId = 10, Name = "op-mainnet" }],
+            Chains = chains == 1
+                ? [new ChainJson { ChainId = 10, Name = "op-mainnet" }]
+                : [.. Enumerable.Range(10, chains).Select(
+                    static i => new ChainJson { ChainId = (ulong)i, Name = $"c{i}", State = "live" })],
             Verdict = new HealthSummary { Count = failing, Troubles = problems },
         };
         return StatusView.Draw(status, nodes, new StatusLayout(80, isWide) { Height = height }, rollout);

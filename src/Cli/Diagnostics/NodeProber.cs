@@ -24,7 +24,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
     private const int VersionLengthMax = 40;
 
     /// <summary>Maximum number of chains read from an op-supernode.</summary>
-    private const int ChainsMax = 64;
+    private const int ChainsMax = 128;
 
     /// <summary>A source counts as synced if the L1 block that it derives from is at most this old.</summary>
     private static readonly TimeSpan L1AgeMax = TimeSpan.FromMinutes(10);

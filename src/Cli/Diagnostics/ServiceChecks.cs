@@ -100,7 +100,7 @@ internal static class ServiceChecks
     private static string AboutOf(IReadOnlyList<Incident> group, StatusJson status)
     {
         if (Incidents.FormatNodes(group) is { } nodes) return group.Count == 1 ? $"node {nodes}" : $"nodes {nodes}";
-        if (group[0].ChainId is not { } id) return "service";
-        return status.Chains.FirstOrDefault(c => c.ChainId == id)?.Name ?? $"chain {id}";
+        return Incidents.FormatChains(group, id => status.Chains.FirstOrDefault(c => c.ChainId == id)?.Name ?? $"chain {id}")
+            ?? "service";
     }
 }

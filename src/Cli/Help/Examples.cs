@@ -32,7 +32,11 @@ internal static class Examples
             "opsync sidecar --node node-1 --gateway http://10.0.0.5:8645 --token-file read.token",
             "opsync sidecar --gateway http://10.0.0.5:8645 --op-node-listen :9545 --metrics-listen :7300",
         ],
-        ["status"] = ["opsync status", "opsync status --watch", "opsync status --wide", "opsync status --exit-code"],
+        ["status"] =
+        [
+            "opsync status", "opsync status --watch", "opsync status --wide", "opsync status --chain op-mainnet --exit-code",
+        ],
+        ["chains"] = ["opsync chains delete 11155420", "opsync chains delete op-sepolia --yes"],
         ["incidents"] = ["opsync incidents", "opsync incidents --chain op-mainnet"],
         ["alerts"] = ["opsync alerts test", "opsync alerts test --config opsync.json"],
         ["upgrade-check"] = ["opsync upgrade-check --data-dir /var/lib/opsync"],
@@ -56,6 +60,7 @@ internal static class Examples
         ["nodes rolling-restart"] =
         [
             "opsync nodes rolling-restart --all -- ./upgrade.sh",
+            "opsync nodes rolling-restart --all --chain op-mainnet -- ./upgrade.sh",
             "opsync nodes rolling-restart replica-1 replica-2 --max-unavailable 2 --min-ready 5m -- ./restart.sh",
         ],
         ["nodes add"] =

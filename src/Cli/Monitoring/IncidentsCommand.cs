@@ -32,6 +32,6 @@ internal static class IncidentsCommand
             ? DisplayFormat.Duration((end - g.Min(static i => i.Began)).TotalSeconds) : "ongoing", 1),
         new("severity", static g => EnumText<Severity>.Of(g[0].Level), 2) { Tone = static g => AnsiColors.ToneOf(g[0].Level) },
         new("node", static g => Incidents.FormatNodes(g) ?? "-", 1),
-        new("chain", static g => g[0].ChainId?.ToString(CultureInfo.InvariantCulture) ?? "-", 3),
+        new("chain", static g => Incidents.FormatChains(g, static id => id.ToString(CultureInfo.InvariantCulture)) ?? "-", 3),
         new("description", static g => $"{g[0].Code}: {g[0].Text}") { IsText = true });
 }

@@ -97,13 +97,17 @@ internal static class NodesCommand
         Argument<string> id = nodes.Id();
         id.Arity = ArgumentArity.ZeroOrOne;
         Option<bool> all = new("--all") { Description = "All nodes" };
+        Option<string?> chainOption = RemoteChain.Filter("With --all: only the nodes of this chain, each as if it were named");
         command.Arguments.Add(id);
         command.Options.Add(all);
+        command.Options.Add(chainOption);
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             string? node = parsed.GetValue(id);
             if (node is null != parsed.GetValue(all)) throw new UsageException("Specify either a node name or --all.");
-            string suffix = $"/{command.Name}{query(parsed)}";
+            string? chain = parsed.GetValue(chainOption);
+            if (chain is not null && node is not null) throw new UsageException("--chain requires --all.");
+            string suffix = RemoteChain.AddTo($"/{command.Name}{query(parsed)}", chain);
             if (node is not null)
             {
                 NodeReport changed = await nodes.SendAsync(
@@ -112,7 +116,7 @@ internal static class NodesCommand
                 return;
             }
 
-            if (needed is not null && parsed.GetResult(needed) is null)
+            if (chain is null && needed is not null && parsed.GetResult(needed) is null)
                 throw new UsageException($"--all requires {needed.Name} TIME, because a fleet-wide pause must expire.");
             PageJson<NodeReport> page = await client.SendAsync<PageJson<NodeReport>>(
                 HttpMethod.Post, "/v1/fleet" + suffix, null, cancellationToken);
@@ -146,9 +150,10 @@ internal static class NodesCommand
     /// <summary>Returns the route of a node.</summary>
     public static string PathOf(string name) => $"/v1/nodes/{Uri.EscapeDataString(name)}";
 
-    /// <summary>All nodes of a service.</summary>
-    public static Task<IReadOnlyList<NodeReport>> AllAsync(GatewayClient client, CancellationToken cancellationToken) =>
-        Of(new RemoteOptions()).AllAsync(client, null, cancellationToken);
+    /// <summary>All nodes of a service, or of one of its chains.</summary>
+    public static Task<IReadOnlyList<NodeReport>> AllAsync(
+        GatewayClient client, CancellationToken cancellationToken, string? chain = null) =>
+        Of(new RemoteOptions()).AllAsync(client, chain, cancellationToken);
 
     private static RemoteCommands<NodeReport> Of(RemoteOptions remote) =>
         new(remote, "node", "/v1/nodes", Print, nameOf: static n => n.Name);

@@ -32,10 +32,11 @@ internal static class RollingRestartCommand
         };
         Option<bool> resume = new("--resume") { Description = "Skip finished nodes even if a different script ran on them" };
         Option<bool> dryRun = new("--dry-run") { Description = "Check the script and print the plan, without changing anything" };
+        Option<string?> chainOption = RemoteChain.Filter("Restart only nodes of this chain, so that other chains can run theirs");
         Command command = new(
             "rolling-restart", "Restart or upgrade nodes by running a script for each in sequence. Put the script after '--'.")
         {
-            names, all, maxUnavailable, minAvailable, minReady, drain, progressTimeout, fromStart, resume, dryRun,
+            names, all, chainOption, maxUnavailable, minAvailable, minReady, drain, progressTimeout, fromStart, resume, dryRun,
         };
         command.Aliases.Add("turn");
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
@@ -61,19 +62,20 @@ internal static class RollingRestartCommand
                 Anew = parsed.GetValue(fromStart),
                 Script = script?.Fingerprint,
             };
+            string? chain = parsed.GetValue(chainOption);
             return parsed.GetValue(dryRun)
-                ? await DryRunAsync(client, post, isJson, cancellationToken)
-                : await RunAsync(client, post, script!, parsed.GetValue(resume), isJson, cancellationToken);
+                ? await DryRunAsync(client, post, chain, isJson, cancellationToken)
+                : await RunAsync(client, post, chain, script!, parsed.GetValue(resume), isJson, cancellationToken);
         });
     }
 
     private static async Task<int> DryRunAsync(
-        GatewayClient client, RollingRestartPost post, bool isJson, CancellationToken cancellationToken)
+        GatewayClient client, RollingRestartPost post, string? chain, bool isJson, CancellationToken cancellationToken)
     {
         List<ValidationResult> errors = [];
         if (!Validator.TryValidateObject(post, new ValidationContext(post), errors, validateAllProperties: true))
             throw new UsageException(errors[0].ErrorMessage!);
-        RollingRestartPlan plan = await RollingRestartPlan.LoadAsync(client, post, cancellationToken);
+        RollingRestartPlan plan = await RollingRestartPlan.LoadAsync(client, post, chain, cancellationToken);
         if (plan.Report.Refusal is { } refusal) throw new CommandFailedException(refusal);
         if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(plan.Report));
         else plan.Print();
@@ -92,10 +94,10 @@ internal static class RollingRestartCommand
 
     /// <param name="acceptsSkips">True if nodes on which a different script ran count as done.</param>
     private static async Task<int> RunAsync(
-        GatewayClient client, RollingRestartPost post, RestartScript script, bool acceptsSkips, bool isJson,
+        GatewayClient client, RollingRestartPost post, string? chain, RestartScript script, bool acceptsSkips, bool isJson,
         CancellationToken cancellationToken)
     {
-        if (await TryPlanAsync(client, post, cancellationToken) is { Report.Refusal: null } plan)
+        if (await TryPlanAsync(client, post, chain, cancellationToken) is { Report.Refusal: null } plan)
         {
             PrintExcluded(plan, post);
             string[] finished = RollingRestartPlan.FindOtherScript(plan.Report, script.Fingerprint);
@@ -106,7 +108,7 @@ internal static class RollingRestartCommand
             }
         }
 
-        using RollingRestartRunner runner = new(client, script);
+        using RollingRestartRunner runner = new(client, script, chain);
         RollingRestartReport last = await runner.RunAsync(post, cancellationToken);
         if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(last));
         if (!last.IsOver) return ExitCode.Incomplete;
@@ -124,11 +126,11 @@ internal static class RollingRestartCommand
     }
 
     private static async Task<RollingRestartPlan?> TryPlanAsync(
-        GatewayClient client, RollingRestartPost post, CancellationToken cancellationToken)
+        GatewayClient client, RollingRestartPost post, string? chain, CancellationToken cancellationToken)
     {
         try
         {
-            return await RollingRestartPlan.LoadAsync(client, post, cancellationToken);
+            return await RollingRestartPlan.LoadAsync(client, post, chain, cancellationToken);
         }
         catch (RemoteException e) when (!e.NeedsToken)
         {

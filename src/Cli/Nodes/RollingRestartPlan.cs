@@ -12,10 +12,11 @@ namespace OpSync.Cli.Nodes;
 internal sealed record RollingRestartPlan(RollingRestartReport Report, IReadOnlyList<NodeReport> Fleet)
 {
     public static async Task<RollingRestartPlan> LoadAsync(
-        GatewayClient client, RollingRestartPost post, CancellationToken cancellationToken)
+        GatewayClient client, RollingRestartPost post, string? chain, CancellationToken cancellationToken)
     {
-        RollingRestartReport previous = await client.GetAsync<RollingRestartReport>(RollingRestartRunner.Path, cancellationToken);
-        IReadOnlyList<NodeReport> fleet = await NodesCommand.AllAsync(client, cancellationToken);
+        RollingRestartReport previous = await client.GetAsync<RollingRestartReport>(
+            RemoteChain.AddTo(RollingRestartRunner.Path, chain), cancellationToken);
+        IReadOnlyList<NodeReport> fleet = await NodesCommand.AllAsync(client, cancellationToken, chain);
         RollingRestartOptions options = new() { AtOnce = post.AtOnce ?? 1, LeastAtTip = post.LeastAtTip };
         RollingRestartNode[] stages =
             [.. previous.Nodes.Select(static n => new RollingRestartNode(n.Name, n.Stage) { Script = n.Script })];

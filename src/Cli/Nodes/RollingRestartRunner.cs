@@ -10,7 +10,8 @@ namespace OpSync.Cli.Nodes;
 /// <summary>
 /// Runs the script for each node of a rolling restart, and continuously reports the scripts' status to the service.
 /// </summary>
-internal sealed class RollingRestartRunner(GatewayClient client, RestartScript script) : IDisposable
+/// <param name="chain">The chain to which the rolling restart is limited, or null.</param>
+internal sealed class RollingRestartRunner(GatewayClient client, RestartScript script, string? chain = null) : IDisposable
 {
     public const string Path = "/v1/fleet/turn";
 
@@ -72,14 +73,15 @@ internal sealed class RollingRestartRunner(GatewayClient client, RestartScript s
 
     private async Task<RollingRestartReport> BeginAsync(RollingRestartPost post, CancellationToken cancellationToken)
     {
+        string path = RemoteChain.AddTo(Path, chain);
         try
         {
-            return await client.PostAsync<RollingRestartReport>(Path, post, cancellationToken);
+            return await client.PostAsync<RollingRestartReport>(path, post, cancellationToken);
         }
         catch (RemoteException e) when (e.IsUsage)
         {
             // Gateways before 0.3.0 reject the fingerprint as an unknown field.
-            return await client.PostAsync<RollingRestartReport>(Path, post with { Script = null }, cancellationToken);
+            return await client.PostAsync<RollingRestartReport>(path, post with { Script = null }, cancellationToken);
         }
     }
 

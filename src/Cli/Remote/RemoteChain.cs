@@ -13,6 +13,17 @@ internal static class RemoteChain
     public static Option<string?> Option(string what) =>
         new("--chain") { Description = $"Name or ID of {what}; optional if the service has only one", HelpName = "CHAIN" };
 
+    /// <summary>Creates the option that limits a fleet-wide command to one chain.</summary>
+    public static Option<string?> Filter(string description) => new("--chain") { Description = description, HelpName = "CHAIN" };
+
+    /// <summary>Limits a route to a chain, unless that is null.</summary>
+    public static string AddTo(string path, string? chain)
+    {
+        if (chain is null) return path;
+        char separator = path.Contains('?', StringComparison.Ordinal) ? '&' : '?';
+        return $"{path}{separator}chain={Uri.EscapeDataString(chain)}";
+    }
+
     /// <summary>Returns the chain's name or ID from --network or the rollup file, or the service's only chain.</summary>
     /// <param name="option">The flag to mention in the error.</param>
     public static async Task<string> FindAsync(

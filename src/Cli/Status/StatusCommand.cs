@@ -22,14 +22,16 @@ internal static class StatusCommand
         Option<bool> exitCode =
             new("--exit-code") { Description = "Exit with 1 if the service is unhealthy or its health is unknown" };
         Option<bool> wide = new("--wide") { Description = "Show all columns, such as addresses, versions and rates" };
+        Option<string?> chainOption =
+            RemoteChain.Filter("Show only this chain, and ignore the problems of others in the exit code");
         Command command = new("status", "Show whether users are served, and the nodes, chains and health.")
         {
-            watch, wide, exitCode,
+            watch, wide, exitCode, chainOption,
         };
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             bool isWide = parsed.GetValue(wide);
-            Snapshot snapshot = await PollAsync(client, isJson, cancellationToken);
+            Snapshot snapshot = await PollAsync(client, parsed.GetValue(chainOption), isJson, cancellationToken);
             if (parsed.GetValue(watch)) snapshot = await WatchAsync(client, snapshot, isJson, isWide, cancellationToken);
             else if (isJson) Console.Out.WriteLine(GatewayClient.ToJson(snapshot.Status));
             else Console.Out.WriteLine(string.Join('\n', Draw(snapshot, isWide, height: null)));
@@ -51,7 +53,7 @@ internal static class StatusCommand
             try
             {
                 if (await QuitKey.WaitAsync(WatchPeriod, cancellationToken)) return snapshot;
-                snapshot = await PollAsync(client, isJson, cancellationToken);
+                snapshot = await PollAsync(client, snapshot.Chain, isJson, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -77,26 +79,29 @@ internal static class StatusCommand
         return [.. lines, .. footer];
     }
 
-    private static async Task<Snapshot> PollAsync(GatewayClient client, bool isJson, CancellationToken cancellationToken)
+    private static async Task<Snapshot> PollAsync(
+        GatewayClient client, string? chain, bool isJson, CancellationToken cancellationToken)
     {
-        StatusJson status = await client.GetAsync<StatusJson>("/v1/status", cancellationToken);
-        if (isJson) return new Snapshot(status, [], Rollout: null);
+        StatusJson status = await client.GetAsync<StatusJson>(RemoteChain.AddTo("/v1/status", chain), cancellationToken);
+        if (isJson) return new Snapshot(chain, status, [], Rollout: null);
         IReadOnlyList<NodeReport> nodes = status.Nodes ?? await NodesCommand.AllAsync(client, cancellationToken);
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(RolloutTimeout);
         try
         {
             RollingRestartReport? rollout =
-                await client.FindAsync<RollingRestartReport>(RollingRestartRunner.Path, timeout.Token);
-            return new Snapshot(status, nodes, rollout);
+                await client.FindAsync<RollingRestartReport>(RemoteChain.AddTo(RollingRestartRunner.Path, chain), timeout.Token);
+            return new Snapshot(chain, status, nodes, rollout);
         }
         catch (Exception e) when (e is RemoteException or OperationCanceledException)
         {
-            return new Snapshot(status, nodes, new RollingRestartReport { Refusal = "Rolling restart status is unavailable." });
+            return new Snapshot(
+                chain, status, nodes, new RollingRestartReport { Refusal = "Rolling restart status is unavailable." });
         }
     }
 
-    private sealed record Snapshot(StatusJson Status, IReadOnlyList<NodeReport> Nodes, RollingRestartReport? Rollout)
+    private sealed record Snapshot(
+        string? Chain, StatusJson Status, IReadOnlyList<NodeReport> Nodes, RollingRestartReport? Rollout)
     {
         public DateTimeOffset TakenAt { get; } = TimeProvider.System.GetLocalNow();
 

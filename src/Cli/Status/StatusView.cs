@@ -21,6 +21,9 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
     /// <summary>A table and the list of problems each start with a blank line and a heading.</summary>
     private const int HeaderLines = 2;
 
+    /// <summary>With more chains than this, problems come first, and healthy chains and nodes are only counted.</summary>
+    private const int ListedChainsMax = 10;
+
     private readonly List<string> _lines = [];
 
     /// <param name="rollout">The latest rolling restart; null if unknown.</param>
@@ -35,10 +38,11 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
         Add($"OpSync {status.Version}, up for {DisplayFormat.Duration(Math.Floor(status.UptimeSeconds))}", Tone.Quiet);
         AddRollout(rollout);
         ScreenSection title = EndSection();
+        if (status.Chains.Length > ListedChainsMax && !layout.IsWide) return RenderMany(title, status, nodes, rollout);
 
         NodeReport[] sorted = [.. NodeColumns.Sort(nodes, problems).OrderBy(IsHealthy)];
         int healthy = sorted.Count(IsHealthy);
-        if (sorted.Length > 0) AddTable(sorted, ColumnsOfNodes(sorted, status, ProblemOf, rollout));
+        if (sorted.Length > 0) AddTable(sorted, ColumnsOfNodes(sorted, status, ProblemOf, rollout, sorted));
         ScreenSection nodeTable = EndSection(
             folded => $"... {folded} more nodes, {(folded <= healthy ? "all" : $"{healthy} of them")} healthy");
         AddNotes(sorted, problems);
@@ -72,9 +76,59 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
 
         Incident? ProblemOf(NodeReport node) => Array.Find(problems, t => t.Node == node.Name);
 
-        bool IsHealthy(NodeReport node) =>
-            NodeColumns.IsInSync(node) && ProblemOf(node) is null && NodeColumns.RestartStageOf(node, rollout) is null;
+        bool IsHealthy(NodeReport node) => IsNodeHealthy(node, ProblemOf(node), rollout);
     }
+
+    private string[] RenderMany(
+        ScreenSection title, StatusJson status, IReadOnlyList<NodeReport> nodes, RollingRestartReport? rollout)
+    {
+        Incident[] problems = status.Verdict?.Troubles ?? [];
+        if (status.Verdict is { } verdict) AddProblems(verdict, status);
+        else Add("The health status is unavailable.", Tone.Warn);
+        if (status.Verdict is { Ok: true } ok) Add(ok.DisplayText, ok.State == HealthState.Well ? Tone.Good : Tone.Busy);
+        ScreenSection health = EndSection();
+
+        NodeReport[] failing = [.. NodeColumns.Sort(nodes, problems).Where(n => !IsNodeHealthy(n, OfNode(n), rollout))];
+        if (failing.Length > 0) AddTable(failing, ColumnsOfNodes(failing, status, OfNode, rollout, nodes));
+        ScreenSection nodeTable = EndSection();
+
+        ChainJson[] chains =
+        [
+            .. status.Chains.Where(c => OfChain(c) is not null || c is not { Problem: null, State: "live" or "off" })
+                .OrderByDescending(c => OfChain(c)?.Level),
+        ];
+        if (chains.Length > 0) AddTable(chains, Columns(OfChain));
+        ScreenSection chainTable = EndSection();
+        AddDetails(status with { Chains = [.. chains.Take(ListedChainsMax)] }, nodes, problems);
+        ScreenSection details = EndSection();
+        _lines.Add("");
+        Add(
+            $"Not listed, because they are healthy: {Plural.Of(status.Chains.Length - chains.Length, "chain")} and "
+                + $"{Plural.Of(nodes.Count - failing.Length, "node")}. Use --chain or --wide to show them.",
+            Tone.Quiet);
+
+        ScreenSection[] sections = [title, health, nodeTable, chainTable, details, EndSection()];
+        if (layout.Height is { } available)
+        {
+            (ScreenSection Section, int Kept)[] steps =
+            [
+                (details, 0), (nodeTable, available / 4), (chainTable, available / 4), (health, available / 3),
+                (nodeTable, HeaderLines), (chainTable, HeaderLines), (health, HeaderLines),
+            ];
+            foreach ((ScreenSection section, int kept) in steps)
+                section.Fold(sections.Sum(static s => s.Height) - available, kept);
+        }
+
+        if (health.IsFolded && !isCompact) return new StatusView(layout, isCompact: true).Render(status, nodes, rollout);
+        return [.. sections.SelectMany(static s => s.Lines)];
+
+        Incident? OfNode(NodeReport node) => Array.Find(problems, t => t.Node == node.Name);
+
+        Incident? OfChain(ChainJson chain) => Array.Find(problems, t => t.ChainId == chain.ChainId && t.Node is null);
+    }
+
+    private static bool IsNodeHealthy(NodeReport node, Incident? problem, RollingRestartReport? rollout) =>
+        NodeColumns.IsInSync(node) && problem is null && NodeColumns.RestartStageOf(node, rollout) is null;
 
     /// <summary>Returns the lines that were added since the previous section.</summary>
     private ScreenSection EndSection(Func<int, string>? summarize = null)
@@ -117,11 +171,12 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
 
     /// <summary>Returns the columns of <c>opsync nodes</c>, with the serving status and, if needed, the chain's name.</summary>
     private List<TableColumn<NodeReport>> ColumnsOfNodes(
-        NodeReport[] nodes, StatusJson status, Func<NodeReport, Incident?> problemOf, RollingRestartReport? rollout)
+        NodeReport[] nodes, StatusJson status, Func<NodeReport, Incident?> problemOf, RollingRestartReport? rollout,
+        IReadOnlyList<NodeReport> fleet)
     {
         const int afterState = 2;
         List<TableColumn<NodeReport>> columns = [.. NodeColumns.Of(nodes, problemOf, rollout)];
-        columns.Insert(afterState, new("serves", n => ServingSummary.CellOf(n, nodes), 1));
+        columns.Insert(afterState, new("serves", n => ServingSummary.CellOf(n, fleet), 1));
         if (status.Chains.Length > 1 && !layout.IsWide) columns.Add(new("chain", n => NameOfChain(n.ChainId, status), 4));
         return columns;
     }
@@ -215,8 +270,8 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
     private static string NameOf(IReadOnlyList<Incident> group, StatusJson status)
     {
         if (Incidents.FormatNodes(group) is { } nodes) return $"{nodes}: ";
-        if (group[0].ChainId is not { } id || status.Chains.Length <= 1) return "";
-        return $"{NameOfChain(id, status)}: ";
+        if (status.Chains.Length <= 1) return "";
+        return Incidents.FormatChains(group, id => NameOfChain(id, status)) is { } chains ? $"{chains}: " : "";
     }
 
     /// <param name="id">0 for a node whose status is unavailable.</param>

@@ -22,6 +22,10 @@ public static partial class Incidents
     /// <summary>Formats the affected nodes for use in a sentence; null if there are none.</summary>
     public static string? FormatNodes(IEnumerable<Incident> group) => FormatNames(group.Select(static i => i.Node));
 
+    /// <summary>Formats the affected chains for use in a sentence; null if there are none.</summary>
+    public static string? FormatChains(IEnumerable<Incident> group, Func<ulong, string> nameOf) =>
+        FormatNames(group.Select(static i => i.ChainId).OfType<ulong>().Distinct().Select(nameOf));
+
     /// <summary>
     /// Formats names for use in a sentence: <c>a, b and c</c>, or <c>a, b, c and 38 others</c>; null if there are none.
     /// </summary>

@@ -25,7 +25,8 @@ internal sealed partial record IncidentPayload(
         incidents = [.. incidents.Select(static i => i.Ended is null ? i : i with { Advice = null })];
         Incident first = incidents[0];
         string? subject = OpSync.Contracts.Monitoring.Incidents.FormatNodes(incidents)
-            ?? (first.ChainId is { } id ? settings.Chains.GetValueOrDefault(id, $"chain {id}") : null);
+            ?? OpSync.Contracts.Monitoring.Incidents.FormatChains(
+                incidents, id => settings.Chains.GetValueOrDefault(id, $"chain {id}"));
         string problem = first.Ended is null ? first.Text : $"The problem was: {DescribeResolved(first)}";
         string about = subject is null ? problem : $"{subject}: {problem}";
         string? removed = OpSync.Contracts.Monitoring.Incidents.FormatNodes(incidents.Where(static i => i.NodeRemoved));
