@@ -7,7 +7,7 @@ import { forms } from './forms.js';
 import { Live, token } from './gateway.js';
 import { lists } from './lists.js';
 import { Refresher, loadHistories, loadSnapshot, loadRest, loadRollout } from './loading.js';
-import { Model } from './model.js';
+import { Model, areMany } from './model.js';
 import { ConnectionSlots } from './tab-connections.js';
 import { healthView } from './health.js';
 
@@ -24,11 +24,14 @@ let lostAt = null;
 let retryAt = 0;
 let drawing = false;
 let isPollingRollout = false;
+let isLoadingView = false;
+let loadedView = '';        // the chains that were on the screen at the last load
 let seconds = 0;
 
 const reload = async () => {
   const own = model;
-  if (own.unavailable.length > 0) await loadSnapshot().then(snapshot => own.load(snapshot), () => {});   // retried periodically
+  // A failure is retried periodically.
+  if (own.unavailable.length > 0) await loadSnapshot(own.chainsWithPanel).then(snapshot => own.load(snapshot), () => {});
   await loadRest(own);
   draw();
 };
@@ -70,7 +73,21 @@ function draw() {
     drawing = false;
     if (document.body.dataset.state === 'ready') showLists();
     showHead();
+    loadView();
   });
+}
+
+/** Among many chains, loads the details of those that have come onto the screen. */
+async function loadView() {
+  const own = model;
+  const view = [own.chainsWithPanel, own.chainsWithRow].map(ids => [...ids].sort().join()).join(' ');
+  if (isLoadingView || view === loadedView || !areMany(own.chains) || own.chainsWithPanel.size === 0) return;
+  isLoadingView = true;
+  loadedView = view;
+  for (const chain of own.chainsIn(own.chainsWithPanel)) refresher.ask(chain.name);
+  await Promise.all([loadRest(own), loadHistories(own)]);
+  isLoadingView = false;
+  draw();
 }
 
 function showHead() {
@@ -102,9 +119,10 @@ const namesOf = verdict => `${verdict?.state} ${verdict?.troubles.map(t => t.id)
 
 function take(type, data) {
   const hasChanged = type === 'verdict' && namesOf(data) !== namesOf(model.verdict);   // ignores changing numbers
-  if (type === 'chain' || type === 'reorganisation') refresher.ask(data.name ?? data.chain);
+  const isFolded = areMany(model.chains) && model.details.has(data.chainId) && !model.chainsWithPanel.has(data.chainId);
+  if ((type === 'chain' && !isFolded) || type === 'reorganisation') refresher.ask(data.name ?? data.chain);
   else model.receive(type, data);
-  if (type === 'range') refresher.ask(model.nameOfChain(data.chainId));   // the chain panel shows its blocks
+  if (type === 'range' && !isFolded) refresher.ask(model.nameOfChain(data.chainId));   // the chain panel shows its blocks
   if (hasChanged) {
     text(byId('announcer'), data.text);
     reload();
@@ -128,6 +146,7 @@ function start() {
   const own = model = new Model();
   link = 'connecting';
   lostAt = null;
+  loadedView = '';
   setState('loading');
   text(byId('verdict-title'), 'Loading …');
   text(byId('verdict-more'), '');
@@ -135,7 +154,7 @@ function start() {
   draw();
   const mine = live = new Live({
     async begin() {
-      own.load(await loadSnapshot());
+      own.load(await loadSnapshot(own.chainsWithPanel));
       await Promise.all([loadRest(own), loadHistories(own), loadRollout(own)]);
       if (live !== mine) return;
       setState('ready');

@@ -2,7 +2,9 @@
 
 import { chainView } from './chains.js';
 import { Keyed, attribute, byId, make, text } from './dom.js';
+import { describeFolded } from './fleet.js';
 import { count, moment } from './format.js';
+import { chainsShown } from './model.js';
 import { nodeTable } from './node-table.js';
 import { historyView } from './history.js';
 import { peerView } from './peers.js';
@@ -37,7 +39,7 @@ function blockedView(act) {
 /** Returns the render function. act holds the actions for each kind of item. */
 export function lists(act, model, redraw) {
   const showNodes = nodeTable(act.node, model, redraw);
-  const showSources = sourceTable();
+  const showSources = sourceTable(redraw);
   const showSilos = siloTable();
   const chains = new Keyed(byId('chains'), () => chainView(act.chain, model));
   const ranges = new Keyed(byId('ranges'), () => rangeView(act.range, model));
@@ -46,7 +48,16 @@ export function lists(act, model, redraw) {
   const blocked = new Keyed(byId('blocked-list'), () => blockedView(act));
   const fewRanges = shorten(byId('ranges-rest'), byId('ranges-all'), rangesShown, redraw);
   const fewPeers = shorten(byId('peers-rest'), byId('peers-all'), peersShown, redraw);
+  const fewChains = shorten(byId('chains-rest'), byId('chains-all'), chainsShown, redraw);
   const showHistory = historyView();
+
+  function showChains(known) {
+    const all = known.chainsByUrgency;
+    const shown = fewChains(all, all.filter(chain => !known.isHealthy(chain)).length);
+    known.chainsWithPanel = new Set(shown.map(chain => chain.chainId));
+    chains.show(shown.map(chain => known.details.get(chain.chainId)), detail => detail.chain.chainId);
+    text(byId('chains-hidden'), describeFolded(all.slice(shown.length).map(chain => ({ isHealthy: known.isHealthy(chain) }))));
+  }
 
   function showRanges(known) {
     const all = known.ranges;
@@ -89,7 +100,7 @@ export function lists(act, model, redraw) {
     const known = model();
     text(byId('unavailable'), known.unavailable.length > 0 ? `Failed to load ${listed(known.unavailable)}. Retrying.` : '');
     showNodes();
-    chains.show([...known.details.values()], detail => detail.chain.chainId);
+    showChains(known);
     showSources(known);
     showSilos(known);
     showRanges(known);

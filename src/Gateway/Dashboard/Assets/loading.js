@@ -2,10 +2,10 @@
 
 import { get } from './gateway.js';
 import { hoursKnown } from './curve.js';
-import { endedMax } from './model.js';
+import { areMany, endedMax } from './model.js';
 
 const pageMax = 200;              // maximum page size of the API
-const nodesMax = 1_024;           // maximum number of nodes
+const nodesMax = 4_096;           // maximum number of nodes
 const incidentsMax = 200;
 const detailDelay = 400;          // ms between a chain's change and its reload; the service polls once per second
 
@@ -23,16 +23,21 @@ async function all(path, most) {
   return items;
 }
 
-/** Loads all items. During a database outage only the status may be available, so the result lists the parts that failed. */
-export async function loadSnapshot() {
+/**
+ * Loads all items. During a database outage only the status may be available, so the result lists the parts that failed.
+ * chainsWithPanel: among many chains, the ids of those whose details are needed.
+ */
+export async function loadSnapshot(chainsWithPanel = new Set()) {
   const status = await get('v1/status');
+  const needsDetails = chain => !chain.problem && (!areMany(status.chains) || chainsWithPanel.has(chain.chainId));
   const unavailable = new Set();
   const optional = (name, request, fallback) => request.catch(() => {
     unavailable.add(name);
     return fallback;
   });
   const [details, open, ended, peers, nodes] = await Promise.all([
-    Promise.all(status.chains.map(c => c.problem ? withoutDetails(c) : optional('stored blocks', get(of(c)), withoutDetails(c)))),
+    Promise.all(status.chains.map(
+      c => needsDetails(c) ? optional('stored blocks', get(of(c)), withoutDetails(c)) : withoutDetails(c))),
     optional('ranges', all('v1/ranges?state=open&', pageMax), []),
     optional('ranges', get(`v1/ranges?state=ended&limit=${endedMax}`), { items: [] }),
     optional('peers', all('v1/peers?', pageMax), []),
@@ -56,6 +61,10 @@ const withoutDetails = chain => ({
 /** Loads incidents, the blocklist, syncs and states. A failed request leaves the previous data in place. */
 export async function loadRest(model) {
   const keep = (request, take) => request.then(take, () => {});
+  const chains = model.chainsIn(model.chainsWithPanel);
+  for (const id of model.jobs.keys()) {
+    if (!chains.some(chain => chain.chainId === id)) model.jobs.delete(id);
+  }
   await Promise.all([
     keep(get(`v1/incidents?limit=${incidentsMax}`), page => {
       model.incidents = page.items;
@@ -63,7 +72,7 @@ export async function loadRest(model) {
     keep(get(`v1/blocked?limit=${pageMax}`), page => {
       model.blocked = page.items;
     }),
-    ...model.chains.map(chain => keep(Promise.all([get(`${of(chain)}/targets`), get(`${of(chain)}/states`)]),
+    ...chains.map(chain => keep(Promise.all([get(`${of(chain)}/targets`), get(`${of(chain)}/states`)]),
       ([targets, states]) => model.jobs.set(chain.chainId, { targets: targets.items, states: states.items }))),
   ]);
 }
@@ -75,7 +84,8 @@ export async function loadRollout(model) {
 
 /** Loads the rate and lag history: a day, or fewer hours if little is recorded, so that it fills the chart. */
 export async function loadHistories(model) {
-  const load = hours => Promise.all(model.chains.map(chain => get(`${of(chain)}/history?hours=${hours}`).catch(() => null)));
+  const chains = model.chainsIn(model.chainsWithPanel, model.chainsWithRow);
+  const load = hours => Promise.all(chains.map(chain => get(`${of(chain)}/history?hours=${hours}`).catch(() => null)));
   let histories = (await load(24)).filter(Boolean);
   let hours = 24;
   const known = Math.max(0, ...histories.map(hoursKnown));

@@ -2,9 +2,13 @@
 
 import { withStatuses } from './incidents.js';
 import { RateMeter } from './rate.js';
-import { isEnded, peerStatus } from './labels.js';
+import { isEnded, isProblem, peerStatus } from './labels.js';
 
 export const endedMax = 8;        // ranges that ended, and are shown
+export const chainsShown = 6;     // panels of a folded list
+
+/** True if the chains' panels are folded. Details are then loaded only for the chains on the screen. */
+export const areMany = chains => chains.length > chainsShown + 1;
 
 const byName = new Intl.Collator('en', { numeric: true });
 
@@ -17,6 +21,8 @@ export class Model {
   blocked = [];
   unavailable = [];               // names of the parts that the snapshot lacks
   rollout = null;                 // progress of the latest rolling restart
+  chainsWithPanel = new Set();    // ids of the chains whose panel is rendered
+  chainsWithRow = new Set();      // ids of the chains of which a node is rendered
   #verdict = null;
   #incidents = [];                // newest first, each with its status
   #ranges = new Map();
@@ -62,6 +68,27 @@ export class Model {
 
   get chains() {
     return [...this.details.values()].map(d => d.chain);
+  }
+
+  /** Among many chains, those with problems come first, the most severe on top. */
+  get chainsByUrgency() {
+    const chains = this.chains;
+    if (!areMany(chains)) return chains;
+    const affected = [...new Set((this.verdict?.troubles ?? []).filter(isProblem).map(t => t.chainId))];
+    const rank = chain => affected.includes(chain.chainId)
+      ? affected.indexOf(chain.chainId) : affected.length + Number(this.isHealthy(chain));
+    return chains.map(chain => [rank(chain), chain]).sort(([a], [b]) => a - b).map(([, chain]) => chain);
+  }
+
+  isHealthy({ chainId, state, problem }) {
+    return !problem && ['live', 'off'].includes(state)
+      && !this.verdict?.troubles.some(t => t.chainId === chainId && isProblem(t));
+  }
+
+  /** Returns the chains that are in one of the sets of ids; all chains if there are few. */
+  chainsIn(...sets) {
+    const chains = this.chains;
+    return areMany(chains) ? chains.filter(chain => sets.some(ids => ids.has(chain.chainId))) : chains;
   }
 
   nameOfChain(id) {
@@ -125,9 +152,10 @@ export class Model {
     const affected = [...new Set((this.verdict?.troubles ?? []).map(t => t.node).filter(Boolean))];
     const place = new Map(affected.map((name, i) => [name, i]));
     const rank = node => place.get(node.name) ?? affected.length;
-    const chains = [...this.details.keys()];
+    const chains = new Map([...this.details.keys()].map((id, i) => [id, i]));
+    const placeOfChain = node => chains.get(node.chainId) ?? -1;
     return [...this.#nodes.values()].sort((a, b) => rank(a) - rank(b)
-      || chains.indexOf(a.chainId) - chains.indexOf(b.chainId) || byName.compare(a.name, b.name));
+      || placeOfChain(a) - placeOfChain(b) || byName.compare(a.name, b.name));
   }
 
   /** Open ranges, the most urgent first, then the latest that ended. */
@@ -151,6 +179,7 @@ export class Model {
     const id = data.peerId ?? data.id ?? data.name;
     for (const updated of this.#pendingRequests) updated.add(id);
     switch (type) {
+      case 'chain': this.setDetail({ ...this.details.get(data.chainId), chain: data }); break;
       case 'range': this.setRange(data); break;
       case 'peer': this.setPeer(data); break;
       case 'node': this.setNode(data); break;

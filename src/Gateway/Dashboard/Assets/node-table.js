@@ -66,6 +66,7 @@ export function nodeTable(act, model, redraw) {
     const matching = sortRows(filterRows(all, filter.value), sort.value, isDescending);
     const shown = fold(matching, matching.filter(row => !row.isHealthy).length);
     views.show(shown, row => row.node.name);
+    model().chainsWithRow = new Set(shown.map(row => row.node.chainId));
     showFolded(matching.slice(shown.length));
     showRollout(describeRollout(model().rollout));
 

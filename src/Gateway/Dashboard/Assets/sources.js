@@ -2,8 +2,9 @@
 
 import { Keyed, byId, text } from './dom.js';
 import { count, plural } from './format.js';
-import { chip, plainRow } from './row.js';
+import { chip, plainRow, shorten } from './row.js';
 
+const sourcesShown = 8;
 const kinds = { opNode: 'op-node', execution: 'execution client', supernode: 'op-supernode' };
 
 function sourceView() {
@@ -24,14 +25,17 @@ function sourceView() {
 }
 
 /** Returns the render function. */
-export function sourceTable() {
+export function sourceTable(redraw) {
   const views = new Keyed(byId('sources'), sourceView, byId('source-head'));
+  const fold = shorten(byId('sources-rest'), byId('sources-all'), sourcesShown, redraw);
   return model => {
     // Two sources may share a host and differ only in their path, so the position identifies a source.
     const rows = [...model.details.values()].flatMap(({ chain, sources }) =>
       (chain.sources ?? sources).map((source, i) => ({ chain, source, key: `${chain.chainId}/${i}` })));
     const used = rows.filter(row => !row.source.problem);
-    views.show([...rows.filter(row => row.source.problem), ...used], row => row.key);
+    const shown = fold([...rows.filter(row => row.source.problem), ...used], rows.length - used.length);
+    views.show(shown, row => row.key);
+    text(byId('sources-hidden'), `${count(rows.length - shown.length)} more`);
     text(byId('sources-sum'), `${count(used.length)} of ${plural(rows.length, 'source')} in use`);
     byId('sources-section').hidden = rows.length === 0;
   };
