@@ -1,7 +1,7 @@
 namespace OpSync.GrainSimulationKit.Hosting;
 
 /// <summary>Fails the calls that get no response in time. A call that has started keeps running.</summary>
-/// <remarks>All calls share one scheduled event, because one for each would keep thousands of completed calls in memory.</remarks>
+/// <remarks>The calls share one scheduled event, because one for each would keep thousands of calls in memory.</remarks>
 internal sealed class CallTimeouts(EventScheduler scheduler)
 {
     /// <summary>The Orleans response timeout.</summary>

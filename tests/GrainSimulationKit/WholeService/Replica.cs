@@ -106,7 +106,7 @@ internal sealed class Replica
 
     public bool RejectsCanonicalBlock => Model.Bad.Any(hash => Chain.Find(hash) is var (block, _) && Chain.IsCanonical(block));
 
-    /// <summary>True once the client may lack the state to follow the chain, so that it may need a rewind or a snapshot.</summary>
+    /// <summary>True once the client may lack the state to follow the chain, and so need a rewind or a snapshot.</summary>
     public bool MayNeedRepair => _world.Plan.Events.Any(e => e.At <= _world.Now && e.Kind switch
     {
         ServiceEventKind.DeepReorg => true,

@@ -102,7 +102,8 @@ internal sealed class HeadOracle(ServiceWorld world)
         || (world.Plan.HasGossip && !world.Plan.Events.Any(e => e.At <= world.Now && MayCauseGap(e)));
 
     private static bool MayCauseGap(ServiceEvent e) => e.Kind is not (SourceLost or StoreOutage or StoreHung or DiskFull
-        or HeadGrainDown or FlakyStore or PortClosed or PortFailing or PortHanging or WrongToken or Drain or Partition or DnsOutage);
+        or HeadGrainDown or FlakyStore or PortClosed or PortFailing or PortHanging or WrongToken or Drain or Partition
+        or DnsOutage);
 
     /// <summary>A running op-node sets its client's tags itself.</summary>
     private void CheckTags(Replica replica, Instance[] drivers)

@@ -135,7 +135,7 @@ internal sealed class TrafficOracle(ServiceWorld world)
             world.Violations.FailAfter(15, "G5", "a replica can serve, but none passes", balancer.Name, replica);
     }
 
-    /// <summary>The documented limit of fail-open: a gateway passes a replica, and cannot know that its sidecar fails it.</summary>
+    /// <summary>The documented limit of fail-open: a gateway cannot know that only a sidecar fails its replica.</summary>
     private static bool IsOnlySidecarFailing(Balancer balancer, Replica replica) => balancer.IsSidecars && balancer.Gateways.Any(
         g => g.Views[replica] is { FailOpenCheck.Passes: true } view
             && (replica.Responds ? replica.Has(WrongToken) : !view.HasPortResponded));
