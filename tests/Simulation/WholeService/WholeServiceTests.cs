@@ -48,7 +48,7 @@ public sealed class WholeServiceTests
             [Added, Driven], new ServiceEvent(40, Kill, 60) { Instance = 1 }, new ServiceEvent(90, RemoveNode, 40, 0),
             new ServiceEvent(90, Drain, 40, 1), new ServiceEvent(91, Kill, 70) { Instance = 0 }),
         ["both instances begin to drive lagging clients"] = Pair(
-            [Driven, Driven], new ServiceEvent(0, OldDatabase, 0, Size: 899), new ServiceEvent(1, Crash, 300)) with
+            [Driven, Driven], new ServiceEvent(0, OldDatabase, 0, Size: 899), new ServiceEvent(2, Crash, 298)) with
         {
             Timing = ChainTiming.Devnet(2_000),
             Seconds = 400,
@@ -157,8 +157,8 @@ public sealed class WholeServiceTests
     [Fact]
     public void Clients_follow_a_signed_reorg_after_which_the_sequencer_halts()
     {
-        ServiceWorld world = new(new ServicePlan(
-            [Driven, new(Driver: null)], [new(130, Halt, 300), new(130, ServiceEventKind.Reorg, 0, Size: 3)]) { Seconds = 190 });
+        ServiceEvent[] events = [new(130, Halt, 300), new(130, ServiceEventKind.Reorg, 0, Size: 3)];
+        ServiceWorld world = new(new ServicePlan([Driven, new(Driver: null)], events) { Seconds = 190 });
 
         Assert.Empty(world.Run());
         Assert.All(world.Replicas, static replica => Assert.Equal(replica.Chain.Tip, replica.Model.Head));
