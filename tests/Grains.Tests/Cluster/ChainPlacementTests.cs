@@ -52,8 +52,12 @@ public sealed class ChainPlacementTests
                 return all.All(grain => fleet.FindSilo(grain) == second);
             },
             () => string.Join(", ", all.Select(grain => $"{grain.GetGrainId()} is on {fleet.FindSilo(grain)?.Name}")));
-        Assert.Equal(
-            [second.SiloAddress], Get<ChainPlacementFilter>(first).Filter("added", [first.SiloAddress, second.SiloAddress]));
+
+        // A silo learns a node's chain from its next snapshot of the nodes.
+        SiloAddress[] both = [first.SiloAddress, second.SiloAddress];
+        await UntilAsync(
+            () => Get<ChainPlacementFilter>(first).Filter("added", both).SequenceEqual([second.SiloAddress]),
+            "The node may return to the silo that lacks its chain.");
 
         IAddressable[] keyed =
         [
