@@ -163,7 +163,8 @@ internal sealed class GuideFleet : IAsyncDisposable
         await Opsync.SignalAsync(service, "-TERM");
         await service.WaitForExitAsync(Token).WaitAsync(TestTime.Max, Token);
         _services.Remove(machine);
-        using (service) Assert.Equal(0, service.ExitCode);
+        string log = await File.ReadAllTextAsync(_temp[$"{machine}/service.log"], Token);
+        using (service) Assert.True(service.ExitCode == 0, $"{machine} exited with {service.ExitCode}:\n{log}");
     }
 
     private Process Start(string machine, string program, params string[] arguments)
