@@ -78,8 +78,22 @@ internal static class Opsync
     public static async Task SignalAsync(Process process, string signal)
     {
         if (process.HasExited) return;
+        if (signal is "-TERM") await RaisePriorityAsync(process);
         using Process kill = Process.Start("kill", [signal, $"{process.Id}"]);
         await kill.WaitForExitAsync();
+    }
+
+    /// <summary>
+    /// OpSync abandons its shutdown after 10 s, which a process that shares two cores with dozens of others can exceed.
+    /// Without root, the priority stays as it is.
+    /// </summary>
+    private static async Task RaisePriorityAsync(Process process)
+    {
+        if (!OperatingSystem.IsLinux()) return;
+
+        // Linux has a priority per thread.
+        using Process renice = Process.Start("sh", ["-c", $"exec 2>/dev/null; renice -n -20 -p $(ls /proc/{process.Id}/task) >&2"]);
+        await renice.WaitForExitAsync();
     }
 
     /// <summary>Starts OpSync so that it receives SIGHUP even when the tests run under <c>nohup</c>.</summary>
