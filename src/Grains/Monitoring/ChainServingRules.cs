@@ -4,7 +4,8 @@ using OpSync.Contracts.Nodes;
 namespace OpSync.Grains.Monitoring;
 
 /// <summary>Reports a chain whose replicas all fail their health checks, or pass them only by failing open.</summary>
-internal sealed class ChainServingRules
+/// <param name="served">The persisted list of the chains of which a replica has ever served.</param>
+internal sealed class ChainServingRules(List<ulong> served)
 {
     /// <summary>
     /// A stalled replica fails its check after 30 s, so the incident opens within 2 minutes of the stall, and later than the
@@ -20,9 +21,6 @@ internal sealed class ChainServingRules
 
     /// <summary>Findings that follow a normal start.</summary>
     private static readonly Condition[] Startup = [Conditions.TipUnknown, Conditions.ChainCatchingUp, Conditions.NodeCatchingUp];
-
-    /// <summary>The chains of which a replica has served since the health monitor was activated.</summary>
-    private readonly HashSet<ulong> _served = [];
 
     /// <param name="findings">The other findings of this chain and its nodes.</param>
     /// <param name="open">The open incidents.</param>
@@ -40,18 +38,19 @@ internal sealed class ChainServingRules
             ServingVerdict verdict = NodeServing.Decide(replica.Name, replica, chain.Nodes, fleet);
             if (verdict.Passes)
             {
-                _served.Add(id);
+                if (!served.Contains(id)) served.Add(id);
                 return null;
             }
 
             failing.Add((replica.Name, verdict.Status));
         }
 
-        bool hasServed = _served.Contains(id);
-        bool isStarting = !hasServed && (replicas.Any(IsBooting) || findings.Any(static f => Startup.Contains(f.Condition)));
+        bool hasServed = served.Contains(id);
+        bool isStarting = replicas.Any(IsBooting) || findings.Any(static f => Startup.Contains(f.Condition));
+        bool isFirstSync = isStarting && !hasServed;
         Incident[] critical = [.. open.Where(i => i.Level == Severity.Critical && (i.ChainId ?? id) == id)];
         bool isOpen = critical.Any(static i => i.Code == Conditions.NoReplicaServing.Code);
-        if (!isOpen && (isStarting || IsReported(replicas, critical))) return null;
+        if (!isOpen && (isFirstSync || IsReported(replicas, critical))) return null;
 
         IEnumerable<string> reasons = failing.GroupBy(static f => f.Status)
             .Select(static g => $"{Describe(g.Key)}: {Incidents.FormatNames(g.Select(static f => f.Name))}.");
@@ -60,7 +59,7 @@ internal sealed class ChainServingRules
         {
             ChainId = id,
             GracePeriod = GracePeriod,
-            IsDelay = !hasServed,
+            IsDelay = isStarting || !hasServed,
         };
     }
 

@@ -25,6 +25,9 @@ internal sealed partial class HealthMonitorDocument : IDocument
     /// <summary>The observed progress of the safe and finalized heads, by chain ID.</summary>
     public Dictionary<ulong, HeadProgress> HeadProgress { get; set; } = [];
 
+    /// <summary>The chains of which a replica has ever passed its health check.</summary>
+    public List<ulong> ServedChains { get; set; } = [];
+
     /// <summary>The last assigned incident id.</summary>
     public long LastId { get; set; }
 

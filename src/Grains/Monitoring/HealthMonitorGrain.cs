@@ -48,10 +48,10 @@ internal sealed class HealthMonitorGrain(
     private readonly ConfigReloadRules _configuration = new();
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
     private readonly MaintenanceTracker _maintenance = new();
-    private readonly ChainServingRules _serving = new();
     private readonly long _activatedAt = time.GetTimestamp();
-    private IncidentTracker _tracker = null!;   // these three are set on activation, once the document is loaded
+    private IncidentTracker _tracker = null!;   // these four are set on activation, once the document is loaded
     private HeadAgeRules _headAges = null!;
+    private ChainServingRules _serving = null!;
     private PairAlertDeduplicator _deduplicator = null!;
     private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
     private HealthSummary _health = new();
@@ -69,6 +69,7 @@ internal sealed class HealthMonitorGrain(
         if (Document.MaskSecrets()) await TryAsync(WriteAsync());
         _tracker = new IncidentTracker(Document);
         _headAges = new HeadAgeRules(Document.HeadProgress);
+        _serving = new ChainServingRules(Document.ServedChains);
         _deduplicator = new PairAlertDeduplicator(
             Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
     }
@@ -98,6 +99,7 @@ internal sealed class HealthMonitorGrain(
         HealthFinding[] ofChains = _maintenance.Apply(
             chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)), nodes, _rollingRestart,
             time.GetElapsedTime(0));
+        int servedChains = Document.ServedChains.Count;
         List<Incident> update = _tracker.Update(
             [
                 .. ClusterHealthRules.Evaluate(_cluster),
@@ -110,6 +112,7 @@ internal sealed class HealthMonitorGrain(
             now, time.GetElapsedTime(0),
             incident => missing.Affect(incident) || pairRules.CannotCheck(incident),
             fleet?.Select(static n => n.Name).ToHashSet());
+        _hasUnwrittenChanges |= Document.ServedChains.Count != servedChains;
         bool isRejoining = other is not null && time.GetElapsedTime(_activatedAt) < RejoinTime;
         _health = _tracker.Summary with
         {

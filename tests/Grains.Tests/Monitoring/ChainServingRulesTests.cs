@@ -22,7 +22,7 @@ public sealed class ChainServingRulesTests
 
     private static readonly NodeReport Stale = Current with { Name = "b", State = NodeState.Paused, LagSeconds = 60 };
 
-    private readonly ChainServingRules _rules = new();
+    private readonly ChainServingRules _rules = new(served: []);
 
     [Fact]
     public void Chain_is_reported_once_its_last_current_replica_is_drained()
@@ -70,6 +70,19 @@ public sealed class ChainServingRulesTests
         Evaluate([Current]);
 
         Assert.NotNull(_rules.Evaluate(chain, fleet: null, catchingUp, []));
+    }
+
+    [Fact]
+    public void Catch_up_after_a_restart_is_reported_if_a_replica_served_before_it()
+    {
+        List<ulong> stored = [];
+        new ChainServingRules(stored).Evaluate(ChainOf([Current]), fleet: null, [], []);
+        ChainSnapshot chain = ChainOf([Stale with { State = NodeState.Syncing }]);
+
+        HealthFinding? found = new ChainServingRules(stored)
+            .Evaluate(chain, fleet: null, [new HealthFinding(Conditions.NodeCatchingUp, "Catching up.")], []);
+
+        Assert.Equal(Conditions.NoReplicaServing, found?.Condition);
     }
 
     [Fact]
