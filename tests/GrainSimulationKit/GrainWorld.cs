@@ -89,6 +89,9 @@ public sealed class GrainWorld
 
     public bool IsDiskFull { get; set; }
 
+    /// <summary>The chains whose write queues accept no blocks.</summary>
+    public ulong[] UnwritableChains { get; set; } = [];
+
     /// <summary>Payload bytes received.</summary>
     public long BytesFetched { get; set; }
 

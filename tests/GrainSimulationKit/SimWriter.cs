@@ -22,6 +22,8 @@ public sealed class SimWriter(GrainWorld world) : IStoreQueue
 
     public bool TryEnqueue(StoreJob job)
     {
+        if (world.UnwritableChains.Contains(job.ChainId)) return false;
+
         (ulong, Hash32) key = (job.ChainId, job.Item.Block.Hash);
         if (job.Done is not null && !world.IsDiskFull)
         {

@@ -73,6 +73,7 @@ internal sealed class ConfigReloader(
         ConfigDiff changes = ConfigDiff.Find(started, _running ?? started, wanted, time);
         _running = changes.Plan;
         _warnings = changes.Warnings;
+        SetFailedChains(wanted.FailedChains.UnionBy(FindAwaitingRestart(wanted), static f => f.Label));
         foreach (ConfigChange step in changes.Steps)
         {
             int at = _steps.FindIndex(s => s.Subject == step.Subject);
@@ -192,7 +193,6 @@ internal sealed class ConfigReloader(
         if (read is not { } wanted) return;
         foreach (string warning in wanted.Warnings.Except((_running ?? started).Warnings)) LogMessages.Warning(log, warning);
         ConfigDiff changes = QueueSteps(wanted);
-        SetFailedChains(wanted.FailedChains.UnionBy(FindAwaitingRestart(wanted), static f => f.Label));
         _status = _status with
         {
             Error = errors.Length > 0 ? errors : null,
@@ -213,7 +213,7 @@ internal sealed class ConfigReloader(
         where failure.ChainId is null && wanted.Chains.Any(c => c.Name == failure.Label || c.RollupFile == failure.Label)
         select failure with { Errors = $"At the start: {failure.Errors}" };
 
-    private void SetFailedChains(IEnumerable<ChainFailure> failures)
+    internal void SetFailedChains(IEnumerable<ChainFailure> failures)
     {
         ChainLoadProblem[] problems = [.. failures.Select(static f => new ChainLoadProblem(f.ChainId, f.Text))];
         foreach (ChainLoadProblem problem in problems.Except(_status.Chains ?? [])) LogMessages.Warning(log, problem.Text);
@@ -313,7 +313,7 @@ internal sealed class ConfigReloader(
     }
 
     /// <summary>Reports settings that are not in effect to the health monitor, and reports once when they are resolved.</summary>
-    private async Task ReportStatusAsync(CancellationToken stop)
+    internal async Task ReportStatusAsync(CancellationToken stop)
     {
         if (_status.IsHealthy
             ? _lastReported is null

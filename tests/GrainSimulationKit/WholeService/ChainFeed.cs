@@ -21,7 +21,7 @@ internal sealed class ChainFeed(ServiceWorld world, Instance instance, TrueChain
         instance.Host.Scheduler.After(FetchTime, FetchLostBlocks);
 
         SimStore store = instance.Host.StoreOf(chain.Id);
-        bool canStore = instance.CanWrite;
+        bool canStore = instance.CanWrite && !instance.LacksDataOf(chain);
         bool isLinked = _linkRule.TryAccept(block, out long version)
             || _linkRule.TryAcceptAbove(block, canStore ? store.At(block.Id.Number - 1) : null, version);
         bool isCanonical = canStore

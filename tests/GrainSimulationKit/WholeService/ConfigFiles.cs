@@ -41,6 +41,11 @@ internal sealed class ConfigFiles(ServiceWorld world, Instance instance)
             DataDir = "",
             Postgres = null,
             Chains = [.. world.Chains.Select(ChainOf)],
+            FailedChains =
+            [
+                .. world.Chains.Where(chain => world.Has(ServiceEventKind.BrokenRollup, chain))
+                    .Select(static chain => new ChainFailure($"chain-{chain.Id}", "The rollup file is truncated.", chain.Id)),
+            ],
             Nodes = nodes,
             NodeGroups = groups,
             Silo = new SiloSettings

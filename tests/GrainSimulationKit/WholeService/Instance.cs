@@ -86,6 +86,10 @@ internal sealed class Instance
         return false;
     }
 
+    /// <summary>True while a fault of only this chain makes its stored blocks unavailable.</summary>
+    public bool LacksDataOf(TrueChain chain) =>
+        _world.Has(ServiceEventKind.ChainDataLost, _world.Plan.Sabotage == Sabotage.G13 ? null : chain);
+
     public void Kill()
     {
         Host.Silo.ThrowIfFailed();
@@ -100,6 +104,7 @@ internal sealed class Instance
     {
         Host.Silo.ThrowIfFailed();
         Host.IsDiskFull = !CanWrite;
+        Host.UnwritableChains = [.. _world.Chains.Where(LacksDataOf).Select(static c => c.Id)];
         Host.Disk.FailureShare = Has(ServiceEventKind.FlakyStore) ? 1 / 3.0 : 0;
         if (CanWrite) Host.Disk.Unwritable.Clear();
         else Host.Disk.Unwritable.UnionWith(GrainTypes);
@@ -181,7 +186,8 @@ internal sealed class Instance
             {
                 bool isWrite = method is nameof(SimStore.RaiseRankAsync) or nameof(SimStore.LowerRankAsync)
                     or nameof(SimStore.SetCanonicalAsync);
-                if (isWrite ? !CanWrite : IsStoreDown) throw new IOException("The store is unavailable.");
+                bool isDown = isWrite ? !CanWrite : IsStoreDown;
+                if (isDown || LacksDataOf(chain)) throw new IOException("The store is unavailable.");
             };
         }
     }

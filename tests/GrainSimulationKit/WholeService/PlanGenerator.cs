@@ -14,7 +14,7 @@ internal sealed class PlanGenerator
     [
         Halt, ServiceEventKind.Reorg, L1Reorg, SourceLost, StoreOutage, FlakyStore, Kill, Partition, LostActivation,
         DuplicateActivation, DnsOutage, SlowClient, Crash, Restore, DeadOpNode, EngineLost, PortClosed, PortFailing, PortHanging,
-        WrongToken, .. Enum.GetValues<ServiceEventKind>().Where(static kind => kind >= Pause),
+        WrongToken, ChainDataLost, BrokenRollup, .. Enum.GetValues<ServiceEventKind>().Where(static kind => kind >= Pause),
     ];
 
     private readonly Random _random;
@@ -118,6 +118,7 @@ internal sealed class PlanGenerator
     {
         Partition => setup.Deployment == Deployment.Pair,
         LostActivation or DuplicateActivation => setup.Deployment == Deployment.Cluster,
+        ChainDataLost or BrokenRollup => setup.ChainCount > 1,
         WrongToken => setup.HasSidecars,
         _ => setup.Replicas.Any(replica => CanTarget(kind, replica)),
     };

@@ -41,6 +41,9 @@ internal enum Sabotage
     /// <summary>The route of the node list caches its response forever.</summary>
     G12,
 
+    /// <summary>The store fails for every chain while one chain's blocks are unavailable.</summary>
+    G13,
+
     /// <summary>The Engine API link sends the head as safe.</summary>
     Driver,
 }

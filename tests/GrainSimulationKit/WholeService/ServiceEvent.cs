@@ -27,6 +27,12 @@ internal enum ServiceEventKind
     /// <summary>An op-node that OpSync drives restarts, and its client loses blocks.</summary>
     OpNodeRestart,
 
+    /// <summary>One chain's stored blocks can be neither read nor written, as if its table were locked.</summary>
+    ChainDataLost,
+
+    /// <summary>One of several chains has a truncated rollup file.</summary>
+    BrokenRollup,
+
     SourceLost,
     StoreOutage,
 
@@ -158,7 +164,7 @@ internal sealed record ServiceEvent(int At, ServiceEventKind Kind, int Seconds, 
         or ServiceEventKind.EngineLost or ServiceEventKind.GracefulRestart or ServiceEventKind.ObserveService;
 
     /// <summary>True if the event changes the configuration file or a node's definition.</summary>
-    public bool IsEdit => Kind >= ServiceEventKind.RotateSecret;
+    public bool IsEdit => Kind is >= ServiceEventKind.RotateSecret or ServiceEventKind.BrokenRollup;
 
     public bool IsActiveAt(int second) => At <= second && second < End;
 

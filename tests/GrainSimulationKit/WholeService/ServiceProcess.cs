@@ -189,12 +189,14 @@ internal sealed class ServiceProcess
 
     private async Task ReloadAsync(ConfigReloader reloader)
     {
+        reloader.SetFailedChains(Get<ServiceConfig>().FailedChains);
         while (!_isStopping)
         {
             await Task.Delay(ConfigReloader.Period, _instance.Host.Time);
             if (_files.Version != _fileVersion) reloader.QueueSteps(_files.Read());
             _fileVersion = _files.Version;
             await reloader.ApplyStepsAsync(CancellationToken.None);
+            Run(() => reloader.ReportStatusAsync(CancellationToken.None));
         }
     }
 

@@ -19,6 +19,7 @@ internal sealed class ServiceWorld
 
     private readonly Replica[] _clients;
     private readonly AlertOracle _alerts;
+    private readonly IsolationOracle _isolation;
 
     public ServiceWorld(ServicePlan plan)
     {
@@ -39,6 +40,7 @@ internal sealed class ServiceWorld
         Traffic = new TrafficOracle(this);
         Control = new ControlOracle(this);
         _alerts = new AlertOracle(this);
+        _isolation = new IsolationOracle(this);
         foreach (TrueChain chain in Chains) chain.Signed += block => Gossip(chain, block);
     }
 
@@ -161,6 +163,7 @@ internal sealed class ServiceWorld
         Traffic.OnSecond();
         Control.OnSecond();
         _alerts.OnSecond();
+        _isolation.OnSecond();
     }
 
     private void RunUntil(double second) => Instances[0].Host.RunOn(TimeSpan.FromSeconds(second) - Scheduler.Now);

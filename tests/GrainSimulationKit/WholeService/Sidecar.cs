@@ -49,7 +49,7 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
 
     private TimedHead? ReadChainHead()
     {
-        BlockId? latest = world.Instances.Where(static i => !i.IsStoreDown)
+        BlockId? latest = world.Instances.Where(i => !i.IsStoreDown && !i.LacksDataOf(replica.Chain))
             .Select(i => i.Gateway?.FindHeads(replica.Chain)?.Stored).FirstOrDefault(static head => head is not null);
         return latest is { } block ? ToHead(block) : null;
     }

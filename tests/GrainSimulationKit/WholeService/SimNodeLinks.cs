@@ -37,12 +37,12 @@ internal sealed class SimNodeLinks(ServiceWorld world, Instance instance) : INod
     }
 
     private NodeStepExecutor ExecutorOf(ulong chainId, StoreAccess access = StoreAccess.Normal) =>
-        new(new NodeStore(instance.Host.StoreOf(chainId), () => BeginReadAsync(access)));
+        new(new NodeStore(instance.Host.StoreOf(chainId), () => BeginReadAsync(chainId, access)));
 
-    private async ValueTask BeginReadAsync(StoreAccess access)
+    private async ValueTask BeginReadAsync(ulong chainId, StoreAccess access)
     {
         if (access == StoreAccess.None) world.Violations.Fail(DriverOracle.Name, "a step of the tip path read the store", "");
-        if (!instance.IsStoreHung) return;
+        if (!instance.IsStoreHung && !instance.Host.UnwritableChains.Contains(chainId)) return;
 
         await Task.Delay(access == StoreAccess.Brief ? StoreReadGuard.BriefTimeout : HungReadTime, instance.Host.Time);
         throw new IOException("The read timed out.");

@@ -82,6 +82,10 @@ public sealed class WholeServiceTests
         {
             HasSidecars = true,
         },
+        ["locked table of one chain"] = TwoChains(new ServiceEvent(60, ChainDataLost, 200), new ServiceEvent(70, Crash, 20, 0)),
+        ["broken rollup file through a restart"] = TwoChains(
+            new ServiceEvent(40, BrokenRollup, 250), new ServiceEvent(60, RemoveNode, 60, 2) { Chain = 1 },
+            new ServiceEvent(130, Kill, 5)),
         ["pause of a duplicate activation"] = Short(
             [Driven, Driven], new ServiceEvent(60, DuplicateActivation, 0, 0), new ServiceEvent(62, Pause, 60, 0)) with
         {
@@ -105,6 +109,7 @@ public sealed class WholeServiceTests
         [Sabotage.G10] = Pair([Driven, Driven], new ServiceEvent(60, GracefulRestart, 120) { Instance = 0 }),
         [Sabotage.G11] = Regressions["failing port"] with { Seconds = 1_520 },
         [Sabotage.G12] = Regressions["failing port"],
+        [Sabotage.G13] = Regressions["locked table of one chain"],
         [Sabotage.Driver] = Short([Driven, Driven]),
     };
 
@@ -181,6 +186,9 @@ public sealed class WholeServiceTests
 
     private static ServicePlan Pair(ReplicaPlan[] replicas, params ServiceEvent[] events) =>
         Short(replicas, events) with { Deployment = Deployment.Pair };
+
+    private static ServicePlan TwoChains(params ServiceEvent[] events) =>
+        Short([Driven, Driven, Driven with { Chain = 1 }, Driven with { Chain = 1 }], events);
 
     private static string? RunSeed(int seed) => FailureReport.Of(PlanGenerator.FromSeed(seed));
 

@@ -20,6 +20,8 @@ internal sealed class AlertOracle(ServiceWorld world)
     {
         [Halt] = (Deadline, ["chainSilent"]),
         [SourceLost] = (Deadline, ["sourceSilent"]),
+        [ChainDataLost] = (Deadline, ["unreadable", "chainSilent"]),
+        [BrokenRollup] = (Deadline, ["chainNotLoaded"]),
         [StoreOutage] = (Deadline, ["databaseUnavailable", "unreadable", "chainSilent"]),   // this store reports no full disk
         [Kill] = (Deadline, ["pairSilent"]),
         [Partition] = (Deadline, ["pairSilent"]),

@@ -4,7 +4,7 @@ using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;
 
-/// <summary>Checks G1 to G3 on the clients. Only the faults of a client's own chain exempt it, which checks G13 too.</summary>
+/// <summary>Checks G1 to G3 on the clients. Only the faults of a client's own chain exempt it.</summary>
 internal sealed class HeadOracle(ServiceWorld world)
 {
     /// <summary>Seconds to reconnect, take over, backfill and execute the longest gap of a plan.</summary>
@@ -94,7 +94,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         && definition.Secret == replica.Secret && world.Operator[replica].Pause.At(instance) == false;
 
     private bool HasSourceAndStore(Instance instance, TrueChain chain) =>
-        instance.HasWorkingStore && !world.Has(SourceLost, chain);
+        instance.HasWorkingStore && !world.Has(SourceLost, chain) && !world.Has(ChainDataLost, chain);
 
     /// <summary>Without its source or its store, an instance has only gossip, which fills no gap.</summary>
     private bool HasBlocks(Instance instance, Replica replica) =>
@@ -103,7 +103,7 @@ internal sealed class HeadOracle(ServiceWorld world)
 
     private static bool MayCauseGap(ServiceEvent e) => e.Kind is not (SourceLost or StoreOutage or StoreHung or DiskFull
         or HeadGrainDown or FlakyStore or PortClosed or PortFailing or PortHanging or WrongToken or Drain or Partition
-        or DnsOutage);
+        or DnsOutage or ChainDataLost or BrokenRollup);
 
     /// <summary>A running op-node sets its client's tags itself.</summary>
     private void CheckTags(Replica replica, Instance[] drivers)
