@@ -81,7 +81,7 @@ public sealed class FleetStatusTests
     [Theory]
     [InlineData(0, "Users are served by 3 of 3 replicas.")]
     [InlineData(2, "Users are served by 1 of 3 replicas.")]
-    [InlineData(3, "Users may get old blocks or errors: 0 of 3 replicas can serve.")]
+    [InlineData(3, "Users may get old blocks or errors: no replica serves current blocks.")]
     public void First_line_states_whether_users_are_served(int failing, string expected) =>
         Assert.Equal(expected, Draw(3, failing, Height)[0]);
 
@@ -101,7 +101,7 @@ public sealed class FleetStatusTests
 
         Assert.Equal(
             [
-                "c2: Users may get old blocks or errors: 0 of 1 replica can serve.",
+                "c2: Users may get old blocks or errors: no replica serves current blocks.",
                 "c3: Unknown whether users are served: no status of 1 of 2 replicas.",
                 "c1: Users are served by 1 of 1 replica.",
             ],

@@ -45,7 +45,7 @@ internal static class ServingSummary
         string others = unknown > 0 ? $" The status of {Plural.Of(unknown, "replica")} is unknown." : "";
         return outcome switch
         {
-            Outcome.NotServed => ($"Users may get old blocks or errors: 0 of {total} can serve.", Tone.Bad),
+            Outcome.NotServed => ("Users may get old blocks or errors: no replica serves current blocks.", Tone.Bad),
             Outcome.Unknown => ($"Unknown whether users are served: no status of {unknown} of {total}.", Tone.Warn),
             _ => ($"Users are served by {serving} of {total}.{others}", serving == replicas.Length ? Tone.Good : Tone.Warn),
         };
