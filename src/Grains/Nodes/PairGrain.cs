@@ -25,7 +25,7 @@ namespace OpSync.Grains.Nodes;
 [GrainType("pair")]
 internal sealed class PairGrain(
     [PersistentState("pair", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink link, TimeProvider time,
-    IBlockStores stores, IHeadSourcePoller chains)
+    IBlockStores stores, IHeadSourcePoller chains, PairView? view = null)
     : GrainWithDocument<PairDocument>(state, new FencingEpoch(time)), IPairGrain
 {
     private const string All = "all";
@@ -188,6 +188,7 @@ internal sealed class PairGrain(
         if (_lastReceived?.Message.Run != message.Run) _acknowledged.Clear();
         bool isIdle = message.Turn.IsIdle() && _lastReceived?.Message.Turn.IsIdle() != false;
         _lastReceived = (message, Now);
+        view?.SetIsSecond(IsFirst(message));
         if (!isIdle) await GrainFactory.GetFleet().SetRemoteRestarts(message.Turn with { IsFirst = IsFirst(message) });
     }
 

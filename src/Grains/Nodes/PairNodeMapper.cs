@@ -17,7 +17,7 @@ internal static class PairNodeMapper
         Failover? failover = remote?.Failover is { FailbackAt: null, IsFromPair: false } open
             ? new Failover(open.Count, clock.RestoreStart(open.At), open.Block) { IsFromPair = false }
             : null;
-        driver.SetPairRole(other.IsStopped ? PairRole.Stopped : RoleOf(remote), failover, clock.Now);
+        driver.SetPairRole(other.IsStopped ? PairRole.Stopped : RoleOf(remote), failover, clock.Now, other.IsSecond);
     }
 
     /// <param name="sinceChange">Time since the node's settings and pauses took effect.</param>

@@ -17,6 +17,9 @@ public readonly record struct PairSnapshot(
     /// <summary>Its last reported nodes, after it has announced a graceful stop. <see cref="Age"/> applies to them.</summary>
     public IReadOnlyDictionary<string, NodeReport>? NodesAtStop { get; init; }
 
+    /// <summary>True if this instance is the one that yields in a tie.</summary>
+    public bool IsSecond { get; init; }
+
     /// <summary>True while a graceful stop explains why the instance does not respond.</summary>
     public bool IsStopped => StoppedFor < RestartTimeMax;
 }

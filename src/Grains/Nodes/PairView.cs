@@ -21,6 +21,7 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
     private long? _polledAt;
     private long? _stoppedAt;
     private long _connectedAt;
+    private bool _isSecond;
 
     /// <summary>Completes when the other instance next announces its stop.</summary>
     public Task OtherStopping => _otherStopping.Next;
@@ -43,7 +44,10 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
             if (_polledAt is not { } polledAt) return new PairSnapshot(null, IsConnecting: true);
             if (_nodes is null || time.GetElapsedTime(polledAt) > ResponseTtl) return new PairSnapshot(null);
             return new PairSnapshot(
-                _nodes, time.GetElapsedTime(_requestedAt), IsConnecting: time.GetElapsedTime(_connectedAt) < ConnectTime);
+                _nodes, time.GetElapsedTime(_requestedAt), IsConnecting: time.GetElapsedTime(_connectedAt) < ConnectTime)
+            {
+                IsSecond = _isSecond,
+            };
         }
     }
 
@@ -61,6 +65,12 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
             _polledAt = time.GetTimestamp();
             _stoppedAt = null;
         }
+    }
+
+    /// <inheritdoc cref="PairSnapshot.IsSecond"/>
+    public void SetIsSecond(bool isSecond)
+    {
+        lock (_lock) _isSecond = isSecond;
     }
 
     public void OnOtherStopping()

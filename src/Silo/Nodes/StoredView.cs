@@ -11,7 +11,7 @@ internal sealed class StoredView(
     : INodeStore
 {
     /// <summary>Below <see cref="PendingCallStatus.ResponseGracePeriod"/>, after which the status blames the node.</summary>
-    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(4);
+    public static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(4);
 
     public BlockId Genesis => chain.Spec.Genesis;
 

@@ -10,8 +10,6 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>Connects the production <see cref="NodeStepExecutor"/> to the simulated stores and clients.</summary>
 internal sealed class SimNodeLinks(ServiceWorld world, Instance instance) : INodeLinks
 {
-    private static readonly TimeSpan HungReadTime = TimeSpan.FromSeconds(30);
-
     private readonly Dictionary<ulong, TipBuffer> _tips =
         world.Chains.ToDictionary(static c => c.Id, static _ => new TipBuffer());
 
@@ -44,7 +42,8 @@ internal sealed class SimNodeLinks(ServiceWorld world, Instance instance) : INod
         if (access == StoreAccess.None) world.Violations.Fail(DriverOracle.Name, "a step of the tip path read the store", "");
         if (!instance.IsStoreHung && !instance.Host.UnwritableChains.Contains(chainId)) return;
 
-        await Task.Delay(access == StoreAccess.Brief ? StoreReadGuard.BriefTimeout : HungReadTime, instance.Host.Time);
+        TimeSpan timeout = access == StoreAccess.Brief ? StoreReadGuard.BriefTimeout : StoredView.LookupTimeout;
+        await Task.Delay(timeout, instance.Host.Time);
         throw new IOException("The read timed out.");
     }
 

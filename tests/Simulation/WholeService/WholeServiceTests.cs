@@ -53,6 +53,8 @@ public sealed class WholeServiceTests
             Timing = ChainTiming.Devnet(2_000),
             Seconds = 400,
         },
+        ["both instances begin to drive a slow client"] = Pair(
+            [Driven, Driven], new ServiceEvent(20, ObserveNode, 170, 0), new ServiceEvent(150, SlowClient, 150, 0)),
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
         ["replaced pod of a pair in two networks"] = Pair([Pod, Driven], new ServiceEvent(147, ReplacePod, 31, 0)) with

@@ -165,8 +165,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
 
     /// <summary>Records the role of the other instance of the HA pair.</summary>
     /// <param name="openFailover">That instance's open failover from the client's op-node, or null.</param>
+    /// <param name="isSecond">True in the one instance that yields if both keep driving.</param>
     /// <returns>True if it has handed the client over.</returns>
-    public bool SetPairRole(PairRole role, Failover? openFailover, Instant now)
+    public bool SetPairRole(PairRole role, Failover? openFailover, bool isSecond, Instant now)
     {
         if (_pair.Update(role, openFailover))
         {
@@ -180,9 +181,23 @@ internal sealed class DriverFailover(EngineDriverOptions options)
 
         // Both instances may have taken over, and the one that saw the op-node stop may have yielded.
         if (Latest is not { FailbackAt: null }) Latest = openFailover ?? Latest;
-        if (role != PairRole.Driving) _pair.OnActive();
-        else if (now - _activatedAt > PairDriverTracker.ReportDelay) AddEvidence(Evidence.Indirect, now);
+        if (role == PairRole.Driving) OnBothDriving(isSecond, now);
+        else _pair.OnActive();
         return false;
+    }
+
+    /// <summary>Probes can collide, and a client that is far behind gets none, so the second instance has a deadline.</summary>
+    private void OnBothDriving(bool isSecond, Instant now)
+    {
+        if (_pair.OnOverlap(now) && isSecond)
+        {
+            EnterStandby(now);
+            _movedAt = now;
+        }
+        else if (now - _activatedAt > PairDriverTracker.ReportDelay)
+        {
+            AddEvidence(Evidence.Indirect, now);
+        }
     }
 
     /// <summary>Records whether another silo may have taken over the client.</summary>
@@ -311,10 +326,12 @@ internal sealed class DriverFailover(EngineDriverOptions options)
                 OnProbeFoundNothing(now);
                 return Activate(now);
             case Stage.Starting when stalledFor >= StartDelay(isFar) && MayStart(hasAll, newer):
+                _pair.OnTakeover(now);
                 return Activate(now);
             case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
                 if (!options.IsSoleDriver) Latest = BeginFailover(now);
                 _probeBackoff = ProbeBackoffMin;
+                _pair.OnTakeover(now);
                 return Activate(now);
             default:
                 return false;

@@ -93,9 +93,9 @@ public sealed class EngineDriver : NodeDriver
     public bool HasSecondDriver(Instant now) => _failover.HasSecondDriver(now);
 
     /// <summary>Records the role of the other instance of the HA pair, and its open failover from the op-node.</summary>
-    public void SetPairRole(PairRole role, Failover? openFailover, Instant now)
+    public void SetPairRole(PairRole role, Failover? openFailover, Instant now, bool isSecond = false)
     {
-        if (_failover.SetPairRole(role, openFailover, now)) _polls.Require();
+        if (_failover.SetPairRole(role, openFailover, isSecond, now)) _polls.Require();
     }
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)

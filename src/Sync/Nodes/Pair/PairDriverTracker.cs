@@ -7,7 +7,14 @@ internal sealed class PairDriverTracker
     /// <summary>Time within which a change of the other instance's role is normally known here.</summary>
     public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(3);
 
+    /// <summary>Probes normally make one of two driving instances yield within this time.</summary>
+    private static readonly TimeSpan OverlapMax = TimeSpan.FromSeconds(10);
+
+    /// <summary>An instance that lacks new blocks needs several polls to notice that it was replaced.</summary>
+    private static readonly TimeSpan OverlapAfterTakeoverMax = TimeSpan.FromMinutes(1);
+
     private Instant? _bothStandbySince;
+    private Instant? _overlapDeadline;
 
     /// <summary>True once a role has been reported, which happens only in a pair.</summary>
     public bool IsPaired { get; private set; }
@@ -27,6 +34,7 @@ internal sealed class PairDriverTracker
         IsPaired = true;
         Role = role;
         if (role != PairRole.Standby) _bothStandbySince = null;
+        if (role != PairRole.Driving) _overlapDeadline = null;
         if (role == PairRole.Driving)
         {
             IsPairDriving = true;
@@ -44,6 +52,16 @@ internal sealed class PairDriverTracker
         if (Role == PairRole.Standby && now - _bothStandbySince < ReportDelay) return;
         IsPairDriving = false;
         OpenFailover = null;
+    }
+
+    /// <summary>Records that this instance begins to drive, because the client has stalled.</summary>
+    public void OnTakeover(Instant now) => _overlapDeadline = Role == PairRole.Driving ? now + OverlapAfterTakeoverMax : null;
+
+    /// <summary>Records that both instances drive the client, and returns true if that has lasted too long.</summary>
+    public bool OnOverlap(Instant now)
+    {
+        _overlapDeadline ??= now + OverlapMax;
+        return now >= _overlapDeadline;
     }
 
     /// <summary>Records that this instance drives the client.</summary>
