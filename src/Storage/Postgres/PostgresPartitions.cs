@@ -166,13 +166,13 @@ internal sealed class PostgresPartitions
             int found = await connection.ExecuteAsync(
                 "DELETE FROM opsync_pages WHERE chain_id = $1 AND page = $2", _chainKey, partition).ConfigureAwait(false);
             if (found == 0) return 0;   // another process has dropped it
-            await connection.ExecuteAsync($"""
-                SET LOCAL lock_timeout = {(int)DropLockTimeout.TotalMilliseconds};
-                ALTER TABLE {Canonical} DETACH PARTITION {canonical};
-                ALTER TABLE {Blocks} DETACH PARTITION {blocks}
-                """).ConfigureAwait(false);
-            long deleted = (long)(await connection.ScalarAsync($"SELECT count(*) FROM {blocks}").ConfigureAwait(false))!;
-            await connection.ExecuteAsync($"DROP TABLE {canonical}, {blocks}").ConfigureAwait(false);
+            await connection.ExecuteAsync($"SET LOCAL lock_timeout = {(int)DropLockTimeout.TotalMilliseconds}")
+                .ConfigureAwait(false);
+            await TryDetachAsync(connection, Canonical, canonical).ConfigureAwait(false);
+            long deleted = await TryDetachAsync(connection, Blocks, blocks).ConfigureAwait(false)
+                ? (long)(await connection.ScalarAsync($"SELECT count(*) FROM {blocks}").ConfigureAwait(false))!
+                : 0;
+            await connection.ExecuteAsync($"DROP TABLE IF EXISTS {canonical}, {blocks}").ConfigureAwait(false);
             await transaction.CommitAsync().ConfigureAwait(false);
             _known.TryRemove(partition, out _);
             return deleted;
@@ -181,6 +181,15 @@ internal sealed class PostgresPartitions
         {
             return null;
         }
+    }
+
+    /// <returns>False if the table does not exist, because someone has dropped it manually.</returns>
+    private static async Task<bool> TryDetachAsync(NpgsqlConnection connection, string parent, string table)
+    {
+        if (await connection.ScalarAsync("SELECT to_regclass($1) IS NULL", table).ConfigureAwait(false) is true) return false;
+
+        await connection.ExecuteAsync($"ALTER TABLE {parent} DETACH PARTITION {table}").ConfigureAwait(false);
+        return true;
     }
 
     private static async Task<(Hash32 Genesis, long Length)?> FindAsync(NpgsqlConnection connection, ChainIdentity chain)

@@ -91,6 +91,22 @@ public sealed class PostgresChainsTests : IAsyncLifetime
         await (await _database.OpenTrieAsync(reset, static _ => [], Token)).DisposeAsync();
     }
 
+    [Theory]
+    [InlineData("opsync_canonical_901_0")]
+    [InlineData("opsync_blocks_901_0, opsync_canonical_901_0")]
+    [InlineData("opsync_blocks_901")]
+    public async Task Chain_with_dropped_tables_can_be_deleted_and_stored_again(string tables)
+    {
+        await using (NpgsqlConnection session = await _database.Source.OpenConnectionAsync(Token))
+            await session.ExecuteAsync($"DROP TABLE {tables} CASCADE");
+
+        await DeleteAsync();
+
+        await using PostgresBlockStore store = await _database.OpenBlocksAsync(Chains[0], Token);
+        await store.AppendAsync(_blocks.Items(700, 701), Token);
+        Assert.Equal(2, await store.CountAsync(Token));
+    }
+
     [Fact]
     public async Task Deletion_is_refused_while_a_silo_serves_the_chain_or_does_not_list_its_chains()
     {
