@@ -83,7 +83,8 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
         {
             // Missing inputs do not bring back a problem that an evaluation has found absent.
-            bool wasPresent = problem.IsUnconfirmed || problem.SeenLast == previous;
+            bool isStarting = problem.IsUnconfirmed && clock - _startedAt < StartupTime;
+            bool wasPresent = isStarting || problem.SeenLast == previous;
             if (wasPresent && problem.Incident is { } held && isUnknown?.Invoke(held) == true)
             {
                 problem.SeenAt = now;

@@ -147,6 +147,21 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
+    public void Incident_that_cleared_during_a_restart_is_not_prolonged_by_later_missing_inputs()
+    {
+        IncidentTracker tracker = new(_document);
+        Take(tracker, 0, [Symptom("goes")]);
+        Take(tracker, 60, [Symptom("goes")]);
+        tracker = new IncidentTracker(_document);
+        Take(tracker, 1_000, []);
+        Take(tracker, 1_040, []);
+
+        List<Incident> changed = tracker.Update([], Start.AddSeconds(1_070), TimeSpan.FromSeconds(1_070), static _ => true);
+
+        Assert.Equal(Start.AddSeconds(1_000), Assert.Single(changed).Ended);
+    }
+
+    [Fact]
     public void Incident_history_is_limited_to_one_week_and_a_maximum_count()
     {
         IncidentTracker tracker = new(_document);
