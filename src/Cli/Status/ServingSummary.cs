@@ -57,6 +57,10 @@ internal static class ServingSummary
         return replicas.Any(IsUnknown) ? Outcome.Unknown : Outcome.NotServed;
     }
 
+    /// <summary>True for a client that is expected to serve, and is known not to.</summary>
+    public static bool IsOutOfService(NodeReport node) =>
+        node is { Kind: NodeKind.Engine, KeptAt: null, TakesNoTraffic: false } && !Serves(node) && !IsUnknown(node);
+
     private static bool Serves(NodeReport node) => node.Serving == ServingStatus.Serving;
 
     private static bool IsUnknown(NodeReport node) => node.Serving is null or ServingStatus.Unknown;

@@ -88,7 +88,7 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
         if (status.Verdict is { Ok: true } ok) Add(ok.DisplayText, ok.State == HealthState.Well ? Tone.Good : Tone.Busy);
         ScreenSection health = EndSection();
 
-        NodeReport[] failing = [.. NodeColumns.Sort(nodes, problems).Where(n => !IsNodeHealthy(n, OfNode(n), rollout))];
+        NodeReport[] failing = [.. NodeColumns.Sort(nodes, problems).Where(IsFailing)];
         if (failing.Length > 0) AddTable(failing, ColumnsOfNodes(failing, status, OfNode, rollout, nodes));
         ScreenSection nodeTable = EndSection();
 
@@ -121,6 +121,8 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
 
         if (health.IsFolded && !isCompact) return new StatusView(layout, isCompact: true).Render(status, nodes, rollout);
         return [.. sections.SelectMany(static s => s.Lines)];
+
+        bool IsFailing(NodeReport node) => !IsNodeHealthy(node, OfNode(node), rollout) || ServingSummary.IsOutOfService(node);
 
         Incident? OfNode(NodeReport node) => Array.Find(problems, t => t.Node == node.Name);
 

@@ -135,5 +135,6 @@ internal static class ChainEndpoints
 
     public static IResult NoChain(string chain) =>
         Problem.NotFound(
-            "no-such-chain", $"Chain '{CallerText.Short(chain)}' is not configured here; GET /v1/chains lists those that are.");
+            "no-such-chain",
+            $"Chain '{CallerText.Short(chain)}' is not configured here, or failed to load; GET /v1/chains lists those that run.");
 }

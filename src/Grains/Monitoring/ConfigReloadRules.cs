@@ -40,6 +40,8 @@ internal sealed class ConfigReloadRules
         {
             yield return new HealthFinding(Conditions.ChainNotLoaded, Join(all, n => DescribeFailures(n, chainId))!)
             {
+                // A chain that is not running needs a restart, which its text already says.
+                Advice = chainId is null ? "'opsync config check' lists the errors." : Conditions.ChainNotLoaded.Advice,
                 ChainId = chainId,
                 GracePeriod = TimeSpan.Zero,
             };
