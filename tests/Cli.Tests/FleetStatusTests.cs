@@ -135,6 +135,16 @@ public sealed class FleetStatusTests
         Assert.Contains("100 chains and 298 nodes", string.Join(' ', lines), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Replica_at_the_tip_that_fails_its_health_check_is_out_of_service()
+    {
+        NodeReport node = new() { Name = "a", ChainId = 1, Address = "", Kind = NodeKind.Engine, State = NodeState.AtTip };
+
+        Assert.True(ServingSummary.IsOutOfService(node with { Serving = ServingStatus.Behind }));
+        Assert.False(ServingSummary.IsOutOfService(node with { Serving = ServingStatus.Behind, KeptAt = "safe" }));
+        Assert.False(ServingSummary.IsOutOfService(node with { Serving = ServingStatus.Serving }));
+    }
+
     private static IReadOnlyList<string> Draw(
         int size, int failing, int? height, RollingRestartReport? rollout = null, bool isWide = false, int chains = 1)
     {

@@ -261,6 +261,7 @@ public sealed class GrainWorld
         silo.Add(new NodeServices(
             nodes, new SyncTargetWatcher(silo.Grains, nodes, Time), new OpNodeDirectory(), placement, chains,
             pair, silo.Grains, Time));
+        silo.Add(silo.Get<NodeServices>().PairView);
     }
 
     private void Introduce(PeerRecord record) => _ = TryAsync(

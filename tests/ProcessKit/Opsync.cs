@@ -92,7 +92,8 @@ internal static class Opsync
         if (!OperatingSystem.IsLinux()) return;
 
         // Linux has a priority per thread.
-        using Process renice = Process.Start("sh", ["-c", $"exec 2>/dev/null; renice -n -20 -p $(ls /proc/{process.Id}/task) >&2"]);
+        string command = $"exec 2>/dev/null; renice -n -20 -p $(ls /proc/{process.Id}/task) >&2";
+        using Process renice = Process.Start("sh", ["-c", command]);
         await renice.WaitForExitAsync();
     }
 

@@ -26,16 +26,17 @@ internal sealed class IsolationOracle(ServiceWorld world)
         if (!replica.IsNearTip) Fail(StallSeconds, "another chain's fault stalls a replica");
         foreach (Instance instance in world.Instances)
         {
-            if (instance.Views[replica].PlainCheck is not { Passes: true }) Fail(StallSeconds, "another chain's fault fails a check");
+            if (instance.Views[replica].PlainCheck is not { Passes: true })
+                Fail(StallSeconds, "another chain's fault fails a check");
 
             ulong safe = instance.Process?.FindHeads(replica.Chain)?.Safe?.Id.Number ?? 0;
             if (safe < replica.Chain.Safe.Number)
-                world.Violations.FailAfter(SafeSeconds, "G13", "another chain's fault stalls a safe head", (instance, safe), replica);
+                Fail(SafeSeconds, "another chain's fault stalls a safe head", (instance, safe));
 
             foreach (Incident warning in instance.Warnings.Where(w => w.ChainId == replica.Chain.Id))
                 world.Violations.Fail("G13", $"another chain's fault opens {warning.Code}", warning.Text);
         }
 
-        void Fail(int seconds, string rule) => world.Violations.FailAfter(seconds, "G13", rule, null, replica);
+        void Fail(int seconds, string rule, object? key = null) => world.Violations.FailAfter(seconds, "G13", rule, key, replica);
     }
 }
