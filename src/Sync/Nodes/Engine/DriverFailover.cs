@@ -169,7 +169,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <returns>True if it has handed the client over.</returns>
     public bool SetPairRole(PairRole role, Failover? openFailover, bool isSecond, Instant now)
     {
-        if (_pair.Update(role, openFailover))
+        if (_pair.Update(role, openFailover, now))
         {
             Latest = _pair.OpenFailover ?? Latest;
             _baseline = Baseline.None;   // its last block is no evidence of another driver

@@ -14,6 +14,7 @@ internal sealed class PairDriverTracker
     private static readonly TimeSpan OverlapAfterTakeoverMax = TimeSpan.FromMinutes(1);
 
     private Instant? _bothStandbySince;
+    private Instant? _drivingSince;
     private Instant? _overlapDeadline;
 
     /// <summary>True once a role has been reported, which happens only in a pair.</summary>
@@ -28,11 +29,12 @@ internal sealed class PairDriverTracker
     public Failover? OpenFailover { get; private set; }
 
     /// <returns>True if the other instance has just handed the client over.</returns>
-    public bool Update(PairRole role, Failover? openFailover)
+    public bool Update(PairRole role, Failover? openFailover, Instant now)
     {
         bool isHandover = role == PairRole.Stopped && Role is PairRole.Driving or PairRole.Unknown && IsPairDriving == true;
         IsPaired = true;
         Role = role;
+        _drivingSince = role == PairRole.Driving ? _drivingSince ?? now : null;
         if (role != PairRole.Standby) _bothStandbySince = null;
         if (role != PairRole.Driving) _overlapDeadline = null;
         if (role == PairRole.Driving)
@@ -55,7 +57,9 @@ internal sealed class PairDriverTracker
     }
 
     /// <summary>Records that this instance begins to drive, because the client has stalled.</summary>
-    public void OnTakeover(Instant now) => _overlapDeadline = Role == PairRole.Driving ? now + OverlapAfterTakeoverMax : null;
+    /// <remarks>If the other instance has only just begun too, the stall does not show that it lacks new blocks.</remarks>
+    public void OnTakeover(Instant now) =>
+        _overlapDeadline = now - _drivingSince > OverlapMax ? now + OverlapAfterTakeoverMax : null;
 
     /// <summary>Records that both instances drive the client, and returns true if that has lasted too long.</summary>
     public bool OnOverlap(Instant now)
