@@ -55,6 +55,7 @@ public sealed class WholeServiceTests
         },
         ["both instances begin to drive a slow client"] = Pair(
             [Driven, Driven], new ServiceEvent(20, ObserveNode, 170, 0), new ServiceEvent(150, SlowClient, 150, 0)),
+        ["both instances leave observe mode at once"] = PlanGenerator.FromSeed(33_066),
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
         ["replaced pod of a pair in two networks"] = Pair([Pod, Driven], new ServiceEvent(147, ReplacePod, 31, 0)) with
