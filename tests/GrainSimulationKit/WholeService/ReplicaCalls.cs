@@ -100,7 +100,10 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
 
         NodeRpcResponse? error = IsRpc ? FindPortError() : FindEngineError();
         if (error is { Status: NodeStatusCode.Timeout }) await WaitAsync(QueryTimeout);
-        if (Target.Index is not null) instance.Views[Target].OnCall(IsRpc, error);
+
+        // A pod can be replaced during the call, which then shows nothing about its new address.
+        bool hasSameAddress = world.ClientAt(node.Url.Host) == Target;
+        if (Target.Index is not null && hasSameAddress) instance.Views[Target].OnCall(IsRpc, error);
         return error;
     }
 
