@@ -14,6 +14,9 @@ public interface INodePlacement
     /// <summary>True if this silo reaches neither the store nor another silo, so the others may have replaced it.</summary>
     bool IsIsolated { get; }
 
+    /// <summary>True if no silo that this one reaches has the store.</summary>
+    bool IsDatabaseDown => false;
+
     /// <summary>True while another silo may have activated a grain of this one, and the store can resolve that.</summary>
     bool MayHaveDuplicates => false;
 

@@ -54,7 +54,7 @@ internal sealed class NodeGrain
         _observe = observe;
         _placement = silo.Placement;
         _time = silo.Time;
-        _writer = new NodeProgressWriter(Epoch, TryWriteProgressAsync, _time);
+        _writer = new NodeProgressWriter(Epoch, TryWriteProgressAsync, () => _placement.IsDatabaseDown, _time);
         _session = new NodeSession(this.GetPrimaryKeyString(), GrainContext, silo, _writer, log);
         _reports = new NodeReportBuilder(_session, silo);
         _relocator = new NodeRelocator(_session, _placement, GrainContext);

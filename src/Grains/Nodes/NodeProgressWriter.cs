@@ -8,7 +8,8 @@ namespace OpSync.Grains.Nodes;
 /// the response to an earlier one may have waited in the socket while the node was moved and paused.
 /// </remarks>
 /// <param name="tryWrite">Writes the current document, and returns false if that failed.</param>
-internal sealed class NodeProgressWriter(FencingEpoch epoch, Func<Task<bool>> tryWrite, TimeProvider time)
+/// <param name="isStoreDown">True if the store is known to be down, so that waiting for the first write is useless.</param>
+internal sealed class NodeProgressWriter(FencingEpoch epoch, Func<Task<bool>> tryWrite, Func<bool> isStoreDown, TimeProvider time)
 {
     /// <summary>Maximum wait for the first write. A store that takes longer is treated as unavailable.</summary>
     private static readonly TimeSpan FencingTimeout = TimeSpan.FromSeconds(2);
@@ -36,8 +37,8 @@ internal sealed class NodeProgressWriter(FencingEpoch epoch, Func<Task<bool>> tr
     public bool WasFrozen => _thawedAt is { } at && time.GetElapsedTime(at) < FrozenFencingTimeout;
 
     /// <summary>The first write sets the epoch before it updates a reminder, on a silo that may have lost the store.</summary>
-    private bool AwaitsFirstWrite =>
-        epoch.Value == 0 && !_hasFailed && !_writing.IsCompleted && time.GetElapsedTime(_startedAt) < FencingTimeout;
+    private bool AwaitsFirstWrite => epoch.Value == 0 && !_hasFailed && !_writing.IsCompleted && !isStoreDown()
+        && time.GetElapsedTime(_startedAt) < FencingTimeout;
 
     /// <summary>Starts a write, or leaves it to the next tick if one is in flight.</summary>
     public void RequestWrite()

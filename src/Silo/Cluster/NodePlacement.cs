@@ -18,6 +18,8 @@ internal sealed class NodePlacement(
 
     public bool IsIsolated => cluster.Current.IsIsolated;
 
+    public bool IsDatabaseDown => cluster.Current.IsDatabaseDown;
+
     /// <summary>A stopping silo ends its activations anyway, and a write in flight would delay their migration.</summary>
     public bool MayHaveDuplicates => cluster is { HasRecentMembershipChange: true, IsStopping: false }
         && cluster.Current is { HasStore: true, HasMissedStoreProbe: false };

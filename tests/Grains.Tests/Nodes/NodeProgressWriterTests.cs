@@ -14,11 +14,12 @@ public sealed class NodeProgressWriterTests
     private readonly FencingEpoch _epoch;
     private readonly NodeProgressWriter _writer;
     private readonly List<TaskCompletionSource<bool>> _writes = [];
+    private bool _isStoreDown;
 
     public NodeProgressWriterTests()
     {
         _epoch = new FencingEpoch(_time);
-        _writer = new NodeProgressWriter(_epoch, BeginWrite, _time);
+        _writer = new NodeProgressWriter(_epoch, BeginWrite, () => _isStoreDown, _time);
     }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -28,6 +29,18 @@ public sealed class NodeProgressWriterTests
     [InlineData(true, 5)]
     public async Task Node_waits_longer_after_a_freeze_so_that_its_silo_can_learn_of_an_eviction(bool wasFrozen, int seconds)
     {
+        if (wasFrozen) Run();
+        _time.Advance(FencingEpoch.FrozenAfter);
+
+        Assert.Equal(TimeSpan.FromSeconds(seconds), await AdvanceUntilConfirmedAsync(_writer.ConfirmOwnershipAsync(Token)));
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 5)]
+    public async Task Known_store_outage_ends_the_wait_after_activation_but_not_after_a_freeze(bool wasFrozen, int seconds)
+    {
+        _isStoreDown = true;
         if (wasFrozen) Run();
         _time.Advance(FencingEpoch.FrozenAfter);
 
