@@ -97,6 +97,7 @@ internal sealed class MaintenanceTracker
             return OperatorLimit;
         }
 
-        return node is { HasStartupGrace: true, Head: null, State: NodeState.Unreachable } ? StartupLimit : null;
+        bool hasResponded = node.Head is not null || node.RpcPort == RpcPortStatus.Responding;
+        return node is { HasStartupGrace: true, State: NodeState.Unreachable } && !hasResponded ? StartupLimit : null;
     }
 }

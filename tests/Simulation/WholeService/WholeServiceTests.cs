@@ -62,6 +62,8 @@ public sealed class WholeServiceTests
         {
             HasTwoNetworks = true,
         },
+        ["replaced pod of which only the RPC port responds"] = Short(
+            [Pod, Driven], new ServiceEvent(30, ReplacePod, 31, 0), new ServiceEvent(31, EngineLost, 260, 0)),
         ["Engine API lost by one instance"] = Pair([Driven, Driven], new ServiceEvent(60, EngineLost, 90, 0) { Instance = 1 }),
         ["reorg while one instance has lost the Engine API"] = Pair(
             [Driven, Driven], new ServiceEvent(116, EngineLost, 90) { Instance = 1 }, new ServiceEvent(116, L1Reorg, 0)),
