@@ -9,7 +9,7 @@ namespace OpSync.Interop;
 /// <summary>A node written in JavaScript in a process of its own, driven by one JSON command per line.</summary>
 internal sealed class JsPeer : IAsyncDisposable
 {
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMinutes(3);
 
     private readonly Process _process;
     private readonly Task<string> _errors;

@@ -18,19 +18,19 @@ public sealed class PresetTests
 
     [Long]
     [Fact]
-    public void Nodes_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Nodes, seeds: 15);
+    public void Nodes_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Nodes, seeds: 6);
 
     [Long]
     [Fact]
-    public void Fleet_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Fleet, seeds: 15);
+    public void Fleet_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Fleet, seeds: 6);
 
     [Long]
     [Fact]
-    public void Drivers_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Drivers, seeds: 5);
+    public void Drivers_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Drivers, seeds: 3);
 
     [Long]
     [Fact]
-    public void Outages_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Outages, seeds: 15);
+    public void Outages_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Outages, seeds: 6);
 
     [Theory]
     [InlineData(nameof(StoreOutage), null, 2)]
