@@ -53,8 +53,12 @@ public sealed class NodeTests
             await builder.BuildAsync(10);
             await first.KillAsync();
             await builder.BuildAsync(10);
+
+            // After a rewind between two payloads, ethereumjs can return SYNCING indefinitely, so it gets none meanwhile.
+            (await service.Http.PostAsync("/v1/nodes/node-0/pause", null, Token)).EnsureSuccessStatusCode();
             await using EthereumJsClient again = await EthereumJsClient.StartAsync(isPrague, first.DataDirectory);
             await again.CallAsync("debug_setHead", "0x14");
+            (await service.Http.PostAsync("/v1/nodes/node-0/resume", null, Token)).EnsureSuccessStatusCode();
             await UntilAsync(service, 70);
             Assert.Equal(await HeadAsync(builder), await HeadAsync(again));
         }
