@@ -52,9 +52,11 @@ public sealed class SourceTests : IDisposable
         await using ScriptedEngine client = Client(sequencer);
         await using Service service = await sequencer.FollowAsync(
             Path.Combine(_directory.Path, "service"), ["--source", source.Url, .. await EngineAsync(client)]);
+
+        // The client gets safe and finalized heads while it is still catching up, so those do not show that it is at the tip.
         await TestTime.UntilAsync(
-            () => Task.FromResult((Safe: client.Model.Safe, client.Model.Finalized)),
-            static c => c is { Safe: not null, Finalized: not null }, static c => $"{c}");
+            () => Task.FromResult((client.Model.Head, client.Model.Finalized, source.Newest)),
+            static c => c.Finalized is not null && c.Head.Number + 3 >= c.Newest, static c => $"{c}");
 
         ulong split = source.Newest - 3, behindMax = 0;
         source.LostFrom = split;
