@@ -135,7 +135,7 @@ internal sealed class PairGrain(
             Verdict = verdict,
             ChainDifferences = _chainDifferences,
             Told = received?.Told ?? [],
-            IsSecond = received is not null && IsFirst(received),
+            IsSecond = received is not null && IsSenderFirst(received),
         });
     }
 
@@ -188,8 +188,8 @@ internal sealed class PairGrain(
         if (_lastReceived?.Message.Run != message.Run) _acknowledged.Clear();
         bool isIdle = message.Turn.IsIdle() && _lastReceived?.Message.Turn.IsIdle() != false;
         _lastReceived = (message, Now);
-        view?.SetIsSecond(IsFirst(message));
-        if (!isIdle) await GrainFactory.GetFleet().SetRemoteRestarts(message.Turn with { IsFirst = IsFirst(message) });
+        view?.SetIsSecond(IsSenderFirst(message));
+        if (!isIdle) await GrainFactory.GetFleet().SetRemoteRestarts(message.Turn with { IsFirst = IsSenderFirst(message) });
     }
 
     private async Task AdoptExemptionsAsync()
@@ -340,7 +340,7 @@ internal sealed class PairGrain(
         };
     }
 
-    private bool IsFirst(PairSyncMessage other) => string.CompareOrdinal(_runId, other.Run) > 0;
+    private bool IsSenderFirst(PairSyncMessage message) => string.CompareOrdinal(_runId, message.Run) > 0;
 
     private bool IsDue(PairDecision known) =>
         known.Mark is not null && _acknowledged.GetValueOrDefault(known.Key) != (known.Own, known.Others);
