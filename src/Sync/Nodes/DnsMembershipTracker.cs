@@ -10,8 +10,8 @@ namespace OpSync.Sync.Nodes;
 /// fails               unreachable    10 min
 /// fails               responds       never
 /// </code>
-/// After a new address has appeared, caches can still return the previous response. A client that reappears then does not show
-/// that lookups return subsets, and neither does an unreachable one.
+/// For a minute, caches can still return a previous response, so a client that reappears within that time keeps its deadline.
+/// One that is unreachable, or reappears just after a new address, does not show that lookups return subsets.
 /// </remarks>
 public sealed class DnsMembershipTracker
 {
@@ -96,11 +96,14 @@ public sealed class DnsMembershipTracker
 
     private void OnResolved(string node, bool isUnresponsive, TimeSpan now)
     {
-        bool mayBeCached = now - _changedAt < CacheTime;
-        bool wasUnresponsive = isUnresponsive || _wereUnresponsive.Contains(node);
+        if (!_missedSince.TryGetValue(node, out TimeSpan missedSince)) return;
 
-        // A cached response must not restart the grace period of a replaced address.
-        if (mayBeCached && wasUnresponsive && !_newest.Contains(node)) return;
-        if (_missedSince.Remove(node) && !mayBeCached && !wasUnresponsive) _cameBackAt[node] = now;
+        bool hasNewAddress = now - _changedAt < CacheTime;
+        bool wasUnresponsive = isUnresponsive || _wereUnresponsive.Contains(node);
+        if (!hasNewAddress && !wasUnresponsive) _cameBackAt[node] = now;
+
+        // A cached response must not restart the grace period of a deleted pod.
+        bool mayBeCached = now - missedSince < CacheTime && !(hasNewAddress && _newest.Contains(node));
+        if (!mayBeCached) _missedSince.Remove(node);
     }
 }

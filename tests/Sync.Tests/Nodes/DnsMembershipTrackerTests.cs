@@ -26,7 +26,7 @@ public sealed class DnsMembershipTrackerTests
     [Theory]
     [InlineData(true, true, false, 6)]
     [InlineData(true, false, false, 600)]
-    [InlineData(true, true, true, 597)]   // 10 minutes after it reappeared
+    [InlineData(true, true, true, 594)]   // 10 minutes after its first omission
     [InlineData(false, true, false, 600)]
     [InlineData(false, false, false, null)]
     public void Grace_period_before_removing_a_node_depends_on_whether_DNS_and_the_node_respond(
@@ -42,13 +42,16 @@ public sealed class DnsMembershipTrackerTests
     }
 
     /// <param name="lookups">The address of a recreated pod in each lookup: old, new or none.</param>
+    /// <param name="unnoticed">The number of lookups before the first call to the old address has failed.</param>
     [Theory]
-    [InlineData("non")]
-    [InlineData("nnon")]
-    [InlineData("nnnnon")]
-    [InlineData("nonononon")]
-    [InlineData("-o-n")]
-    public void Old_address_is_removed_promptly_although_caches_return_it_again(string lookups)
+    [InlineData("non", 0)]
+    [InlineData("nnon", 0)]
+    [InlineData("nnnnon", 0)]
+    [InlineData("nonononon", 0)]
+    [InlineData("nonononon", 2)]
+    [InlineData("-o-n", 0)]
+    [InlineData("-ononon", 2)]
+    public void Old_address_is_removed_promptly_although_caches_return_it_again(string lookups, int unnoticed)
     {
         const int stable = 1, old = 2, replacement = 3;
         Step(Set(stable, old), Set());
@@ -56,9 +59,10 @@ public sealed class DnsMembershipTrackerTests
 
         foreach (char lookup in lookups + new string('n', 20))
         {
-            Step(lookup switch { 'o' => Set(stable, old), 'n' => Set(stable, replacement), _ => Set(stable) }, Set(old));
+            HashSet<string> unreachable = unnoticed-- > 0 ? Set() : Set(old);
+            Step(lookup switch { 'o' => Set(stable, old), 'n' => Set(stable, replacement), _ => Set(stable) }, unreachable);
             lookupsListed = _nodes.Contains(Node(old)) ? lookupsListed + 1 : 0;
-            Assert.InRange(lookupsListed * Pause.TotalSeconds, 0, 14);   // an unreachable node alerts after 15 s
+            Assert.InRange(lookupsListed * Pause.TotalSeconds, 0, 9);   // an alert opens 15 s after the deletion
         }
 
         Assert.Equal(Set(stable, replacement), _nodes);
