@@ -57,10 +57,11 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     public RpcPortMonitor Rpc { get; private set; } = new(silo, RpcPortHistory.None);
 
     /// <summary>
-    /// The head of the RPC port while OpSync cannot read the Engine API. Null if the client has no other driver: it is
-    /// stalled then, so an advancing port belongs to another client.
+    /// The head of the RPC port while OpSync cannot read the Engine API. A client without another driver is stalled then, and
+    /// an advancing port belongs to another client, so that client's port only replaces an unknown head.
     /// </summary>
-    public BlockId? RpcHead => HasNoOtherDriver && silo.Pair.Address is null ? null : Rpc.Head;
+    public BlockId? RpcHead =>
+        HasNoOtherDriver && silo.Pair.Address is null && (Progress.Head is not null || Rpc.HasHeadAdvanced) ? null : Rpc.Head;
 
     public bool IsOnExcludedBranch => _branch.IsExcluded;
 

@@ -25,6 +25,9 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
     /// <summary>The port's head while the Engine API is unreachable or rejects OpSync's credentials; otherwise null.</summary>
     public BlockId? Head { get; private set; }
 
+    /// <summary>True once <see cref="Head"/> has risen between two polls.</summary>
+    public bool HasHeadAdvanced { get; private set; }
+
     /// <param name="engineHead">The last head that the Engine API reported or accepted.</param>
     public async Task PollAsync(
         NodeAddress engine, ChainSpec chain, BlockId? engineHead, bool isUnauthorized, CancellationToken stop)
@@ -50,6 +53,7 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
         bool isEngineLost = engineError is { Status: NodeStatusCode.Unreachable or NodeStatusCode.Timeout };
         bool isEngineUp = engineError is null or { Status: NodeStatusCode.Forbidden };
         bool usesPort = isUnauthorized ? isEngineUp : isEngineLost;
+        HasHeadAdvanced |= polled?.Number > Head?.Number;
         Head = usesPort && Status == RpcPortStatus.Responding ? polled : null;
     }
 
