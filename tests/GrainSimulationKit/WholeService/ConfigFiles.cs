@@ -16,6 +16,9 @@ internal sealed class ConfigFiles(ServiceWorld world, Instance instance)
     /// <summary>Suffix of a replica's host name in the second network.</summary>
     public const string OtherNetwork = ".b";
 
+    /// <summary>Suffix of a second host name that resolves to the same address.</summary>
+    public const string Alias = ".alias";
+
     /// <summary>Seconds within which a changed file applies.</summary>
     public const int ReloadSeconds = 5;
 

@@ -24,6 +24,10 @@ internal sealed class FleetOperator(ServiceWorld world)
     public bool MayBeRestarting(Replica replica) =>
         _restart is not null && (world.Now - _reportedAt > 2 || _report?.Restarts(replica.Name) == true);
 
+    /// <summary>True while an instance may list a client of the chain under two names, and so count it twice.</summary>
+    public bool MayListTwice(TrueChain chain) =>
+        _commands.Any(c => c.Key.Chain == chain && world.Instances.Exists(i => c.Value.Alias.At(i) != false));
+
     public void OnSecond()
     {
         if (_via is not { IsListening: true }) _via = world.Instances.Find(static i => i.IsListening);

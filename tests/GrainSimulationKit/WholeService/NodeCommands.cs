@@ -23,6 +23,11 @@ internal sealed class NodeCommands(ServiceWorld world, Replica replica)
     /// <summary>Used only for a node that a command adds.</summary>
     public Decision<NodeDefinition> Definition { get; } = new(world, replica.Name, default(NodeDefinition));
 
+    /// <summary>Whether the client is also listed as the node <see cref="AliasName"/>, which OpSync may drive.</summary>
+    public Decision<bool> Alias { get; } = new(world, $"the second name of {replica.Name}", initial: false);
+
+    public string AliasName => $"{Name}-again";
+
     /// <summary>The definition that the operator wants now.</summary>
     public NodeDefinition Wanted => replica.Has(ServiceEventKind.RemoveNode) ? default : new NodeDefinition(
         Exists: true, replica.Has(ServiceEventKind.ObserveNode) ? NodeSetup.Observe : replica.Plan.Driver, replica.Secret);
@@ -52,9 +57,18 @@ internal sealed class NodeCommands(ServiceWorld world, Replica replica)
         bool isDrained = replica.Has(ServiceEventKind.Drain) || pausesForWork == false;
         Pause.OnSecond(isPaused, via, exists ? process => PauseAsync(process, isPaused) : null);
         Drain.OnSecond(isDrained, via, exists ? process => DrainAsync(process, isDrained) : null);
+
+        bool hasAlias = replica.Has(ServiceEventKind.ListedTwice);
+        Alias.OnSecond(hasAlias, via, hasAlias && via is { MayObserve: true } ? null : p => SetAliasAsync(p, hasAlias));
     }
 
     private static bool IsSuccess(IResult result) => result is IStatusCodeHttpResult { StatusCode: >= 200 and < 300 };
+
+    private static async Task<bool> RemoveAsync(ServiceProcess process, string name)
+    {
+        IResult removal = await process.CallAsync(NodeEndpoints.RemoveAsync, ("node", name));
+        return IsSuccess(removal) || removal is IStatusCodeHttpResult { StatusCode: StatusCodes.Status404NotFound };
+    }
 
     private async Task<bool> PauseAsync(ServiceProcess process, bool on)
     {
@@ -68,13 +82,23 @@ internal sealed class NodeCommands(ServiceWorld world, Replica replica)
     private async Task<bool> DrainAsync(ServiceProcess process, bool on) =>
         IsSuccess(await process.CallAsync(NodeEndpoints.SetDrainedAsync, ("node", Name), ("isDrained", on)));
 
+    private async Task<bool> SetAliasAsync(ServiceProcess process, bool on)
+    {
+        if (!on) return await RemoveAsync(process, AliasName);
+
+        NodePostJson post = new()
+        {
+            Name = AliasName,
+            Chain = $"{replica.Chain.Id}",
+            Engine = ConfigFiles.UrlOf(Name + ConfigFiles.Alias, Replica.EnginePort),
+            JwtSecret = Convert.ToHexStringLower(ConfigFiles.SecretOf(replica.Secret)),
+        };
+        return IsSuccess(await process.CallAsync(NodeEndpoints.AddAsync, ("body", post)));
+    }
+
     private async Task<bool> DefineAsync(ServiceProcess process, NodeDefinition node, bool isEdit)
     {
-        if (!node.Exists)
-        {
-            IResult removal = await process.CallAsync(NodeEndpoints.RemoveAsync, ("node", Name));
-            return IsSuccess(removal) || removal is IStatusCodeHttpResult { StatusCode: StatusCodes.Status404NotFound };
-        }
+        if (!node.Exists) return await RemoveAsync(process, Name);
 
         ReplicaPlan plan = replica.Plan;
         string? secret = plan.HasOnlyRpc ? null : Convert.ToHexStringLower(ConfigFiles.SecretOf(node.Secret));

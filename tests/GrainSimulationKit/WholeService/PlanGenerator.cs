@@ -14,7 +14,8 @@ internal sealed class PlanGenerator
     [
         Halt, ServiceEventKind.Reorg, L1Reorg, SourceLost, StoreOutage, FlakyStore, Kill, Partition, LostActivation,
         DuplicateActivation, DnsOutage, SlowClient, Crash, Restore, DeadOpNode, EngineLost, PortClosed, PortFailing, PortHanging,
-        WrongToken, ChainDataLost, BrokenRollup, .. Enum.GetValues<ServiceEventKind>().Where(static kind => kind >= Pause),
+        WrongToken, ListedTwice, ChainDataLost, BrokenRollup,
+        .. Enum.GetValues<ServiceEventKind>().Where(static kind => kind >= Pause),
     ];
 
     private readonly Random _random;
@@ -105,7 +106,7 @@ internal sealed class PlanGenerator
         }
 
         ServiceEvent e = new(at, kind, seconds, Size: _random.Next(1_000));
-        bool targetsAll = OneIn(4) && kind <= Drain;
+        bool targetsAll = OneIn(4) && kind is <= Drain and not ListedTwice;
         return e with
         {
             Chain = setup.Replicas[replica].Chain,
@@ -127,6 +128,7 @@ internal sealed class PlanGenerator
     {
         DnsOutage or ReplacePod => replica.Origin == ReplicaOrigin.Dns,
         RemoveNode => replica.Origin != ReplicaOrigin.Dns,
+        ListedTwice => replica is { Origin: not ReplicaOrigin.Dns, Driver: NodeSetup.Observe },
         DeadOpNode => replica.HasOpNode,
         _ => true,
     };

@@ -19,18 +19,21 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
     private static readonly NodeRpcResponse Refused =
         new(NodeStatusCode.Unreachable, "connection refused") { IsConnectionRefused = true };
 
-    private readonly Replica? _replica = world.ClientAt(node.Url.Host);
+    private readonly Replica? _replica = world.ClientAt(AddressOf(node));
 
     /// <summary>Valid once <see cref="ConnectAsync"/> has succeeded.</summary>
     private Replica Target => _replica!;
 
     private SimEngineCalls Client => field ??= new SimEngineCalls(Target.Model)
     {
-        Server = new ResolvedNodeEndpoint(node.Url.Host, node.Url.Port),
+        Server = new ResolvedNodeEndpoint(AddressOf(node), node.Url.Port),
         Pass = work => work > TimeSpan.Zero ? WaitAsync(work) : Task.CompletedTask,
     };
 
     private bool IsRpc => node.Url.Port == Replica.RpcPort;
+
+    /// <summary>True for the calls of a client's second node, to which the settings of its first do not apply.</summary>
+    private bool IsAlias => node.Url.Host.EndsWith(ConfigFiles.Alias, StringComparison.Ordinal);
 
     private bool IsCached => IsRpc && Target.Plan.IsCached;
 
@@ -83,10 +86,12 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         NodeRpcResponse Apply() => Target.Model.Choose(update.Head, safe, finalized);
     }
 
+    private static string AddressOf(NodeAddress node) => node.Url.Host.Replace(ConfigFiles.Alias, "", StringComparison.Ordinal);
+
     private async Task<NodeRpcResponse?> BeginWriteAsync()
     {
         stop.ThrowIfCancellationRequested();
-        if (_replica is not null) world.Control.OnWrite(instance, _replica);
+        if (_replica is not null && !IsAlias) world.Control.OnWrite(instance, _replica);
         if (await ConnectAsync() is { } error) return error;
 
         while (Target.BusyUntil > world.Scheduler.Now) await WaitAsync(Target.BusyUntil - world.Scheduler.Now + Latency);
@@ -102,8 +107,8 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         if (error is { Status: NodeStatusCode.Timeout }) await WaitAsync(QueryTimeout);
 
         // A pod can be replaced during the call, which then shows nothing about its new address.
-        bool hasSameAddress = world.ClientAt(node.Url.Host) == Target;
-        if (Target.Index is not null && hasSameAddress) instance.Views[Target].OnCall(IsRpc, error);
+        bool hasSameAddress = world.ClientAt(AddressOf(node)) == Target;
+        if (Target.Index is not null && hasSameAddress && !IsAlias) instance.Views[Target].OnCall(IsRpc, error);
         return error;
     }
 

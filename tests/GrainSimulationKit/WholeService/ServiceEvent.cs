@@ -109,6 +109,9 @@ internal enum ServiceEventKind
     /// <summary>The gateways reject the token of a replica's sidecar.</summary>
     WrongToken,
 
+    /// <summary>The operator adds an observed client as a second node under another host name, and removes it later.</summary>
+    ListedTwice,
+
     /// <summary>The first kind of an operator's work. All kinds above are faults.</summary>
     Pause,
 

@@ -12,6 +12,7 @@ public sealed class WholeServiceTests
     private static readonly ReplicaPlan Observed = new(NodeSetup.Observe), Driven = new(NodeSetup.SoleDriver);
     private static readonly ReplicaPlan Added = Driven with { Origin = ReplicaOrigin.Command };
     private static readonly ReplicaPlan Pod = new(Driver: null) { Origin = ReplicaOrigin.Dns };
+    private static readonly ReplicaPlan DrivenPod = Driven with { Origin = ReplicaOrigin.Dns, HasRpc = false };
 
     /// <summary>Combinations that broke a guarantee in 0.4.0. They are explicit, because a seed's meaning changes.</summary>
     private static readonly Dictionary<string, ServicePlan> Regressions = new()
@@ -55,7 +56,14 @@ public sealed class WholeServiceTests
         },
         ["both instances begin to drive a slow client"] = Pair(
             [Driven, Driven], new ServiceEvent(20, ObserveNode, 170, 0), new ServiceEvent(150, SlowClient, 150, 0)),
-        ["both instances leave observe mode at once"] = PlanGenerator.FromSeed(33_066),
+        ["both instances leave observe mode at once"] = Pair(
+            [Added, Driven with { HasRpc = false, IsCached = true }], new ServiceEvent(406, ObserveService, 194),
+            new ServiceEvent(436, ObserveService, 162) { Instance = 0 },
+            new ServiceEvent(544, ObserveService, 5) { Instance = 1 }) with
+        {
+            Seed = 33_066,
+            Seconds = 800,
+        },
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
         ["replaced pod of a pair in two networks"] = Pair([Pod, Driven], new ServiceEvent(147, ReplacePod, 31, 0)) with
@@ -64,6 +72,12 @@ public sealed class WholeServiceTests
         },
         ["replaced pod of which only the RPC port responds"] = Short(
             [Pod, Driven], new ServiceEvent(30, ReplacePod, 31, 0), new ServiceEvent(31, EngineLost, 260, 0)),
+        ["replaced pods without a known head, of which only the RPC ports respond"] = Short(
+            [DrivenPod with { HasRpc = true }, DrivenPod with { HasRpc = true }], new ServiceEvent(41, EngineLost, 200),
+            new ServiceEvent(41, ReplacePod, 91, 0, Size: 1), new ServiceEvent(43, ReplacePod, 41, 1, Size: 1)) with
+        {
+            HasPodNames = true,
+        },
         ["Engine API lost by one instance"] = Pair([Driven, Driven], new ServiceEvent(60, EngineLost, 90, 0) { Instance = 1 }),
         ["reorg while one instance has lost the Engine API"] = Pair(
             [Driven, Driven], new ServiceEvent(116, EngineLost, 90) { Instance = 1 }, new ServiceEvent(116, L1Reorg, 0)),
@@ -76,6 +90,14 @@ public sealed class WholeServiceTests
         },
         ["replaced pod behind DNS caches"] = Short([Pod, Pod], new ServiceEvent(60, ReplacePod, 50, 0, Size: 0)),
         ["deleted pod that a DNS cache returns at once"] = Short([Pod, Pod], new ServiceEvent(99, ReplacePod, 103, 0, Size: 0)),
+        ["deleted pod that a DNS cache returns to a standby"] = Pair(
+            [Added, DrivenPod, DrivenPod, DrivenPod], new ServiceEvent(121, ReplacePod, 53, 3, Size: 0)) with
+        {
+            Seed = 40_349,
+            HasGossip = false,
+            ListsSource = true,
+            HasTwoNetworks = true,
+        },
         ["restart without the op-node"] = Short(
             [Observed, Observed], new ServiceEvent(60, Crash, 10, 0), new ServiceEvent(60, DeadOpNode, 230, 0)),
         ["failover while both instances drive"] = Pair(
@@ -87,6 +109,8 @@ public sealed class WholeServiceTests
         {
             HasSidecars = true,
         },
+        ["observed client under a second name"] = Short(
+            [Observed with { HasOnlyRpc = true }, Driven], new ServiceEvent(30, ListedTwice, 200, 0)),
         ["locked table of one chain"] = TwoChains(new ServiceEvent(60, ChainDataLost, 200), new ServiceEvent(70, Crash, 20, 0)),
         ["broken rollup file through a restart"] = TwoChains(
             new ServiceEvent(40, BrokenRollup, 250), new ServiceEvent(60, RemoveNode, 60, 2) { Chain = 1 },

@@ -35,6 +35,7 @@ internal sealed class AlertOracle(ServiceWorld world)
         [PortClosed] = (Deadline, ["nodeRpcClosed", "nodeUnreachable"]),
         [PortFailing] = (Deadline, ["nodeRpcClosed", "nodeUnreachable"]),
         [PortHanging] = (Deadline, ["nodeRpcClosed", "nodeUnreachable"]),
+        [ListedTwice] = (Deadline, ["nodeTwice"]),
     };
 
     private readonly Dictionary<ulong, int> _lastOutageAt = [];
@@ -67,9 +68,10 @@ internal sealed class AlertOracle(ServiceWorld world)
         if (fault.Kind == SourceLost && !world.Plan.HasGossip) codes = ["chainSilent"];   // no new blocks arrive either
         bool isAlone = FindRecentEvents(since: fault.At).All(e => e == fault);
         ulong? chain = fault.TargetsChain || fault.TargetsReplica ? world.Chains[fault.Chain].Id : null;
+        string? node = fault.Kind == ListedTwice ? world.Operator[replica!].AliasName : replica?.Name;
         bool isReported = observers.SelectMany(static i => i.Warnings).Any(w => isAlone
-            ? codes.Contains(w.Code) && w.Node == replica?.Name && (chain is null || w.ChainId == chain)
-            : (w.Node is null || replica is null || w.Node == replica.Name) && (chain is null || (w.ChainId ?? chain) == chain));
+            ? codes.Contains(w.Code) && w.Node == node && (chain is null || w.ChainId == chain)
+            : (w.Node is null || node is null || w.Node == node) && (chain is null || (w.ChainId ?? chain) == chain));
         if (isReported) return;
 
         // A restart of OpSync begins the deadline again.
@@ -89,7 +91,10 @@ internal sealed class AlertOracle(ServiceWorld world)
         {
             PortClosed or PortFailing or PortHanging => instance.Views[replica].HasPortResponded,
             EngineLost => !replica.Plan.HasOnlyRpc,
-            DeadOpNode => replica.Plan.Driver == NodeSetup.Observe || instance.Views[replica].HasSeenOpNode,
+            DeadOpNode when replica.Plan.Driver == NodeSetup.Observe => world.Operator[replica].Alias.Confirmed == false,
+            DeadOpNode => instance.Views[replica].HasSeenOpNode,
+            ListedTwice => world.Operator[replica].Alias.At(instance) == true && !instance.MayObserve
+                && !(world.Plan.HasTwoNetworks && instance.Index == 1),
             FalseRejection => replica.RejectsCanonicalBlock,
             _ => true,
         };
@@ -106,6 +111,8 @@ internal sealed class AlertOracle(ServiceWorld world)
     {
         bool failsAll = instance.Views.Where(v => v.Key.Chain == chain).All(static v => v.Value.PlainCheck is { Passes: false });
         if (failsAll) _lastOutageAt[chain.Id] = world.Now;
+        if (world.Operator.MayListTwice(chain)) return;
+
         if (failsAll && !instance.Warnings.Any(w => w.Level == Severity.Critical && (w.ChainId ?? chain.Id) == chain.Id))
             world.Violations.FailAfter(Deadline, "G9", "an outage has no critical incident", (instance, chain.Id), null);
     }

@@ -30,7 +30,7 @@ internal sealed class TrafficOracle(ServiceWorld world)
             && world.Now - _lastUnavailableAt.GetValueOrDefault((via, replica)) > 15;
         int others = world.Replicas.Count(r => r != replica && r.Chain == replica.Chain
             && world.Now - _lastAvailableAt.GetValueOrDefault((via, r)) <= 3 + ViolationLog.PollDelay);
-        if (wasServing && others < minAvailable)
+        if (wasServing && others < minAvailable && !world.Operator.MayListTwice(replica.Chain))
             world.Violations.Fail("G6", "too few replicas were left", $"{others} of {minAvailable} beside {replica.Name}");
     }
 
@@ -129,6 +129,8 @@ internal sealed class TrafficOracle(ServiceWorld world)
 
         if (IsCurrent(replica) && balancer.Gateways.All(g => ReachesEngine(g, replica)))
             world.Violations.FailAfter(30, "G4", "a current replica fails", balancer.Name, replica);
+
+        if (world.Operator.MayListTwice(replica.Chain)) return;
 
         bool isAmongBest = _bestHeadTimes[replica.Chain].Max() - replica.Chain.TimeOf(replica.Model.Head) <= AllowedLag;
         if (isAmongBest && !balancer.Pool.Any(r => balancer.Passes(r) || IsOnlySidecarFailing(balancer, r)))
