@@ -272,6 +272,17 @@ public sealed class DriverTests
     }
 
     [Fact]
+    public void Takeover_after_both_instances_have_yielded_is_no_failover()
+    {
+        EngineWorld world = StartOnStandby(PairRole.Driving);
+        world.Driver.SetPairRole(PairRole.Standby, null, world.Now);
+
+        Until(world, isDriven: false, () => world.IsAtTip);
+
+        Assert.Null(world.Driver.LatestFailover);
+    }
+
+    [Fact]
     public void Active_instance_yields_to_a_slower_one_that_also_reports_driving()
     {
         EngineWorld world = Start(isAlone: true);

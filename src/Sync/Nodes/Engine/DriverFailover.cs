@@ -329,7 +329,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
                 _pair.OnTakeover(now);
                 return Activate(now);
             case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
-                if (!options.IsSoleDriver) Latest = BeginFailover(now);
+                if (!options.IsSoleDriver && !_pair.HaveBothYielded) Latest = BeginFailover(now);
                 _probeBackoff = ProbeBackoffMin;
                 _pair.OnTakeover(now);
                 return Activate(now);

@@ -28,6 +28,9 @@ internal sealed class PairDriverTracker
     /// <summary>The open failover from the op-node to the other instance, which continues when this one takes over.</summary>
     public Failover? OpenFailover { get; private set; }
 
+    /// <summary>On standby, true if the instances have yielded to each other, so that no driver has failed.</summary>
+    public bool HaveBothYielded => Role == PairRole.Standby && IsPairDriving == true && OpenFailover is null;
+
     /// <returns>True if the other instance has just handed the client over.</returns>
     public bool Update(PairRole role, Failover? openFailover, Instant now)
     {
