@@ -28,6 +28,9 @@ internal sealed partial class HealthMonitorDocument : IDocument
     /// <summary>The chains of which a replica has ever passed its health check.</summary>
     public List<ulong> ServedChains { get; set; } = [];
 
+    /// <inheritdoc cref="MaintenanceTracker.SettledPods"/>
+    public Dictionary<string, string>? SettledPods { get; set; }
+
     /// <summary>The last assigned incident id.</summary>
     public long LastId { get; set; }
 

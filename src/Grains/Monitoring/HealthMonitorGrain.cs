@@ -47,11 +47,11 @@ internal sealed class HealthMonitorGrain(
     private readonly CertificateExpiryRules _certificates = new();
     private readonly ConfigReloadRules _configuration = new();
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
-    private readonly MaintenanceTracker _maintenance = new();
     private readonly long _activatedAt = time.GetTimestamp();
     private IncidentTracker _tracker = null!;   // these four are set on activation, once the document is loaded
     private HeadAgeRules _headAges = null!;
     private ChainServingRules _serving = null!;
+    private MaintenanceTracker _maintenance = null!;
     private PairAlertDeduplicator _deduplicator = null!;
     private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
     private HealthSummary _health = new();
@@ -70,6 +70,7 @@ internal sealed class HealthMonitorGrain(
         _tracker = new IncidentTracker(Document);
         _headAges = new HeadAgeRules(Document.HeadProgress);
         _serving = new ChainServingRules(Document.ServedChains);
+        _maintenance = new MaintenanceTracker(Document.SettledPods);
         _deduplicator = new PairAlertDeduplicator(
             Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
     }
@@ -112,7 +113,8 @@ internal sealed class HealthMonitorGrain(
             now, time.GetElapsedTime(0),
             incident => missing.Affect(incident) || pairRules.CannotCheck(incident),
             fleet?.Select(static n => n.Name).ToHashSet());
-        _hasUnwrittenChanges |= Document.ServedChains.Count != servedChains;
+        _hasUnwrittenChanges |= Document.ServedChains.Count != servedChains || Document.SettledPods != _maintenance.SettledPods;
+        Document.SettledPods = _maintenance.SettledPods;
         bool isRejoining = other is not null && time.GetElapsedTime(_activatedAt) < RejoinTime;
         _health = _tracker.Summary with
         {

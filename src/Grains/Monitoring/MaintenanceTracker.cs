@@ -10,7 +10,8 @@ namespace OpSync.Grains.Monitoring;
 /// incident     opens once its finding has outlasted the work's limit       waits     opens if its finding remains
 /// </code>
 /// </remarks>
-internal sealed class MaintenanceTracker
+/// <param name="settledPods">The persisted <see cref="SettledPods"/>.</param>
+internal sealed class MaintenanceTracker(Dictionary<string, string>? settledPods = null)
 {
     /// <summary>Time for an upgrade or a restart with its catch-up.</summary>
     private static readonly TimeSpan OperatorLimit = TimeSpan.FromMinutes(30);
@@ -34,8 +35,14 @@ internal sealed class MaintenanceTracker
 
     private readonly Dictionary<string, TimeSpan> _workSeenAt = [];
     private readonly Dictionary<string, int> _plannedRestarts = [];   // how many of a node's recent restarts were in maintenance
-    private Dictionary<string, string> _podAddresses = [];   // of the discovered nodes that have reported a head
+    private Dictionary<string, string>? _podAddresses = settledPods;   // of the discovered nodes that have reported a head
     private RollingRestartReport? _fleet;
+
+    /// <summary>
+    /// The address of each discovered node that is not in maintenance, by name; null until one has reported a head. After a
+    /// restart of OpSync, any other one counts as a new pod. The instance is replaced only when its content changes.
+    /// </summary>
+    public Dictionary<string, string>? SettledPods { get; private set; } = settledPods;
 
     /// <summary>Marks the expected findings of nodes in maintenance as planned.</summary>
     /// <param name="fleet">Null if it is unavailable. The previous one then applies.</param>
@@ -57,8 +64,7 @@ internal sealed class MaintenanceTracker
             else if (node.RecentRestarts == _plannedRestarts[node.Name]) withoutCrashes.Add(node.Name);
         }
 
-        _podAddresses = nodes.Where(static n => n is { HasStartupGrace: true, Head: not null })
-            .ToDictionary(static n => n.Name, static n => n.Address);
+        RecordPods(nodes);
         return
         [
             .. findings.Where(f => f.Condition != Conditions.NodeCrashLoop || !withoutCrashes.Contains(f.Node!))
@@ -86,9 +92,20 @@ internal sealed class MaintenanceTracker
         return null;
     }
 
+    private void RecordPods(IReadOnlyList<NodeReport> nodes)
+    {
+        Dictionary<string, string> addresses = nodes.Where(static n => n is { HasStartupGrace: true, Head: not null })
+            .ToDictionary(static n => n.Name, static n => n.Address);
+        if (addresses.Count == 0) return;
+
+        _podAddresses = addresses;
+        Dictionary<string, string> settled = addresses.Where(pod => !_workSeenAt.ContainsKey(pod.Key)).ToDictionary();
+        if (SettledPods?.Count != settled.Count || settled.Except(SettledPods).Any()) SettledPods = settled;
+    }
+
     /// <summary>A pod's client can start between two evaluations, so that none finds it unreachable.</summary>
     private bool IsNewPod(NodeReport node) => node is { HasStartupGrace: true, Head: not null }
-        && _podAddresses.Count > 0 && _podAddresses.GetValueOrDefault(node.Name) != node.Address;
+        && _podAddresses is not null && _podAddresses.GetValueOrDefault(node.Name) != node.Address;
 
     private TimeSpan? FindWorkLimit(NodeReport node)
     {

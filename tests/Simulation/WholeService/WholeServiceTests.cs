@@ -98,6 +98,12 @@ public sealed class WholeServiceTests
             ListsSource = true,
             HasTwoNetworks = true,
         },
+        ["pod that starts during a restart of OpSync"] = Pair(
+            [Driven, Observed with { Origin = ReplicaOrigin.Dns }], new ServiceEvent(52, ReplacePod, 53, 1, Size: 1),
+            new ServiceEvent(72, GracefulRestart, 19) { Instance = 0 }),
+        ["pod whose op-node starts after a restart of OpSync"] = Pair(
+            [Driven, Observed with { Origin = ReplicaOrigin.Dns }], new ServiceEvent(52, ReplacePod, 53, 1, Size: 1),
+            new ServiceEvent(91, GracefulRestart, 2) { Instance = 0 }),
         ["restart without the op-node"] = Short(
             [Observed, Observed], new ServiceEvent(60, Crash, 10, 0), new ServiceEvent(60, DeadOpNode, 230, 0)),
         ["failover while both instances drive"] = Pair(
