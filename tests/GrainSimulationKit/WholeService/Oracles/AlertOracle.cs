@@ -89,7 +89,7 @@ internal sealed class AlertOracle(ServiceWorld world)
 
         return fault.Kind switch
         {
-            PortClosed or PortFailing or PortHanging => instance.Views[replica].HasPortResponded,
+            PortClosed or PortFailing or PortHanging => replica.IsUp && instance.Views[replica].HasPortResponded,
             EngineLost => !replica.Plan.HasOnlyRpc,
             DeadOpNode when replica.Plan.Driver == NodeSetup.Observe => world.Operator[replica].Alias.Confirmed == false,
             DeadOpNode => instance.Views[replica].HasSeenOpNode,
