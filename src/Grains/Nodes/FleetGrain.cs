@@ -93,7 +93,17 @@ internal sealed class FleetGrain(
         { IsFromStart = post.Anew, Script = post.Script };
         string? refusal = Begin(scope, spec);
         if (refusal is not null) return BuildReport() with { Refusal = refusal };
-        await AdvanceAsync();
+        try
+        {
+            await AdvanceAsync();
+        }
+        catch
+        {
+            // The command may not retry, and its first node would stay out of service until the holder's timeout.
+            _rollouts.ByScope[scope].Leave(post.Command);
+            throw;
+        }
+
         return BuildReport([_rollouts.ByScope[scope]]);
     }
 

@@ -30,6 +30,10 @@ public sealed class WholeServiceTests
         {
             HasGossip = false,
         },
+        ["rolling restart that cannot store its start, and is then refused"] = Short(
+            [new(Driver: null), new(Driver: null), Added with { Driver = null, HasOpNode = true }],
+            new ServiceEvent(31, StoreOutage, 115), new ServiceEvent(101, RollingRestart, 150),
+            new ServiceEvent(124, ObserveService, 38)),
         ["lost Engine API beside a stale replica"] = Short(
             [new(Driver: null), Driven], new ServiceEvent(30, Pause, 220, Replica: 1), new ServiceEvent(100, EngineLost, 140, 0)),
         ["failing port"] = Short([Driven, Driven], new ServiceEvent(60, PortFailing, 120, Replica: 0)),
