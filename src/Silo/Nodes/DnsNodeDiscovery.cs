@@ -22,6 +22,7 @@ internal sealed class DnsNodeDiscovery(
 
     private readonly NodeCatalog _catalog = new(grains);
     private readonly DnsMembershipTracker _membership = new();
+    private readonly PodAddressTracker _addresses = new();
     private readonly NodeGroupResolver _resolver = new(group, resolve);
     private Dictionary<string, IPAddress> _applied = [];
     private bool _hadNodes;
@@ -48,7 +49,7 @@ internal sealed class DnsNodeDiscovery(
         Dictionary<string, IPAddress>? resolved = null;
         try
         {
-            resolved = await _resolver.ResolveAsync(stop).ConfigureAwait(false);
+            resolved = _addresses.Correct(await _resolver.ResolveAsync(stop).ConfigureAwait(false), time.GetElapsedTime(0));
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {

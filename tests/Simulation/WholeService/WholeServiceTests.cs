@@ -92,6 +92,11 @@ public sealed class WholeServiceTests
         {
             HasPodNames = true,
         },
+        ["cached address of a named pod before a DNS outage"] = Short(
+            [Pod, Pod], new ServiceEvent(63, ReplacePod, 47, 1, Size: 0), new ServiceEvent(75, DnsOutage, 200)) with
+        {
+            HasPodNames = true,
+        },
         ["replaced pod behind DNS caches"] = Short([Pod, Pod], new ServiceEvent(60, ReplacePod, 50, 0, Size: 0)),
         ["deleted pod that a DNS cache returns at once"] = Short([Pod, Pod], new ServiceEvent(99, ReplacePod, 103, 0, Size: 0)),
         ["deleted pod that a DNS cache returns to a standby"] = Pair(
