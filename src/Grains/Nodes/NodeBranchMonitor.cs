@@ -20,6 +20,7 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
 
     private (long At, BlockId? Stored)? _divergence;
     private BlockId? _stoppedAt;
+    private BlockId? _wrongBlock;   // the latest evidence against the node's branch
 
     public bool IsExcluded { get; private set; }
 
@@ -38,7 +39,7 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
 
         bool? hasExcluded = await HasExcludedBlockAsync(port, block, heads, stop);
         bool? hasDiverged = hasExcluded == false ? await DiffersFromStoreAsync(port, chain, block, heads, stop) : hasExcluded;
-        if (hasDiverged == false) Clear();
+        if (hasDiverged == false || (hasDiverged is null && await HasLeftWrongBlockAsync(port, stop))) Clear();
         if (hasDiverged != true) return;   // a failed call changes nothing
 
         // The stored branch disproves another one only if it is still growing.
@@ -55,6 +56,7 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
     {
         _divergence = null;
         _stoppedAt = null;
+        _wrongBlock = null;
         IsExcluded = false;
         IsReorgedOut = false;
     }
@@ -64,9 +66,12 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         IEnumerable<BlockId> roots = (heads.Excluded ?? []).Where(root => root.Number <= head.Number);
         foreach (BlockId root in roots.OrderByDescending(static root => root.Number).Take(RootsMax))
         {
-            NodeStepResult result = await silo.Links.DoAsync(port, new NodeStep.Compare(root.Number), stop);
+            NodeStepResult result = await ReadBlockAsync(port, root.Number, stop);
             if (result is NodeStepResult.Failed) return null;
-            if (result is NodeStepResult.Compared compared && compared.Theirs == root) return true;
+            if (result is not NodeStepResult.Compared compared || compared.Theirs != root) continue;
+
+            _wrongBlock = root;
+            return true;
         }
 
         return false;
@@ -79,6 +84,16 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         bool isCurrent = silo.Time.GetUtcNow() - chain.TimeOf(top.Number + 1) <= StoredAgeMax;
         if (!isCurrent && !IsExcluded) return false;
         NodeStepResult result = await silo.Links.DoAsync(port, new NodeStep.Compare(Math.Min(head.Number, top.Number)), stop);
-        return result is NodeStepResult.Compared { Theirs: { } theirs, Ours: { } ours } ? theirs != ours : null;
+        if (result is not NodeStepResult.Compared { Theirs: { } theirs, Ours: { } ours }) return null;
+
+        if (theirs != ours) _wrongBlock = theirs;
+        return theirs != ours;
     }
+
+    /// <summary>While the store is unavailable, only this shows that the evidence against the node is out of date.</summary>
+    private async Task<bool> HasLeftWrongBlockAsync(NodeAddress port, CancellationToken stop) => _wrongBlock is { } wrong
+        && await ReadBlockAsync(port, wrong.Number, stop) is NodeStepResult.Compared { Theirs: { } theirs } && theirs != wrong;
+
+    private Task<NodeStepResult> ReadBlockAsync(NodeAddress port, ulong number, CancellationToken stop) =>
+        silo.Links.DoAsync(port, new NodeStep.Compare(number) { Store = StoreAccess.None }, stop);
 }

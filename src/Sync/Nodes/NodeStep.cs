@@ -24,7 +24,7 @@ public abstract record NodeStep
     /// <summary>Read only an execution client's latest block, with one call and without the store.</summary>
     public sealed record GetLatest : NodeStep;
 
-    /// <summary>Compare the node's block at a height with the stored block.</summary>
+    /// <summary>Compare the node's block at a height with the stored block, or only read it if the store is not used.</summary>
     public sealed record Compare(ulong Number) : NodeStep
     {
         /// <summary>A block of the node at or above that height. Its stored ancestors stand in for pruned blocks.</summary>

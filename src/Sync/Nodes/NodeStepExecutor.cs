@@ -105,7 +105,8 @@ public sealed class NodeStepExecutor(INodeStore store)
     private async Task<NodeStepResult> CompareAsync(NodeStep.Compare compare, INodeCalls node)
     {
         ulong number = compare.Number;
-        BlockId? ours = await FindAsync(number) is { } entry ? new BlockId(number, entry.Hash) : null;
+        CanonicalEntry? stored = compare.Store == StoreAccess.None ? null : await FindAsync(number);
+        BlockId? ours = stored is { } entry ? new BlockId(number, entry.Hash) : null;
         (BlockId? theirs, NodeRpcResponse? error) = await node.BlockAsync(number);
         if (error is null or { Status: NodeStatusCode.Lacking }) return new NodeStepResult.Compared(number, theirs, ours);
         if (error.Status is not (NodeStatusCode.Pruned or NodeStatusCode.NoMethod)) return new NodeStepResult.Failed(error);

@@ -19,6 +19,12 @@ public sealed class WholeServiceTests
     {
         ["reorg of all observed replicas"] = Short(
             [Observed, Observed], new ServiceEvent(130, ServiceEventKind.Reorg, 0, Size: 1)),
+        ["observed replica that follows a reorg during a store outage"] = Pair(
+            [new(Driver: null), Observed], new ServiceEvent(129, ServiceEventKind.Reorg, 0, Size: 285),
+            new ServiceEvent(154, StoreOutage, 140) { Instance = 0 }) with
+        {
+            HasGossip = false,
+        },
         ["stall beside the source"] = Short([Driven, Driven], new ServiceEvent(60, Pause, 120)) with { ListsSource = true },
         ["restart of the last replica"] = Short(
             [Driven, Driven], new ServiceEvent(50, Drain, 200, Replica: 1), new ServiceEvent(60, RollingRestart, 150)) with
