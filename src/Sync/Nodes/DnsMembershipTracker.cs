@@ -27,7 +27,7 @@ public sealed class DnsMembershipTracker
     private readonly Dictionary<string, TimeSpan> _missedSince = [];
     private readonly Dictionary<string, TimeSpan> _resolvedAt = [];   // entries expire after RemoveAfter
     private readonly Dictionary<string, TimeSpan> _cameBackAt = [];   // likewise
-    private readonly HashSet<string> _wereUnresponsive = [];   // when they were last missing
+    private readonly HashSet<string> _omittedWhileUp = [];   // by the last lookup
     private HashSet<string> _newest = [];   // the nodes that first appeared at _changedAt
     private TimeSpan? _changedAt;
 
@@ -42,7 +42,7 @@ public sealed class DnsMembershipTracker
     {
         _done.IntersectWith(nodes);
         foreach (string missed in _missedSince.Keys.Where(n => !nodes.Contains(n)).ToArray()) _missedSince.Remove(missed);
-        _wereUnresponsive.IntersectWith(_missedSince.Keys);
+        _omittedWhileUp.IntersectWith(_missedSince.Keys);
         foreach (string old in _cameBackAt.Keys.Where(n => now - _cameBackAt[n] >= RemoveAfter).ToArray())
             _cameBackAt.Remove(old);
         if (resolved is not null) RecordLookup(resolved, now);
@@ -85,12 +85,11 @@ public sealed class DnsMembershipTracker
     private void OnMissed(string node, bool isUnresponsive, TimeSpan now)
     {
         _missedSince.TryAdd(node, now);
-        if (isUnresponsive) _wereUnresponsive.Add(node);
-        else _wereUnresponsive.Remove(node);
+        if (isUnresponsive) _omittedWhileUp.Remove(node);
+        else _omittedWhileUp.Add(node);
 
         // A cache can return a deleted pod before a call to it has failed, and before its successor has an address.
-        bool wasCached = isUnresponsive && now - _changedAt < CacheTime
-            && _cameBackAt.TryGetValue(node, out TimeSpan cameBackAt) && now - cameBackAt < CacheTime;
+        bool wasCached = isUnresponsive && _cameBackAt.TryGetValue(node, out TimeSpan cameBackAt) && now - cameBackAt < CacheTime;
         if (wasCached) _cameBackAt.Remove(node);
     }
 
@@ -99,8 +98,8 @@ public sealed class DnsMembershipTracker
         if (!_missedSince.TryGetValue(node, out TimeSpan missedSince)) return;
 
         bool hasNewAddress = now - _changedAt < CacheTime;
-        bool wasUnresponsive = isUnresponsive || _wereUnresponsive.Contains(node);
-        if (!hasNewAddress && !wasUnresponsive) _cameBackAt[node] = now;
+        bool hasComeBack = _omittedWhileUp.Remove(node);
+        if (hasComeBack && !hasNewAddress && !isUnresponsive) _cameBackAt[node] = now;
 
         // A cached response must not restart the grace period of a deleted pod.
         bool mayBeCached = now - missedSince < CacheTime && !(hasNewAddress && _newest.Contains(node));

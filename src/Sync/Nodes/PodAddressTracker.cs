@@ -2,10 +2,13 @@ using System.Net;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Keeps a recreated pod at its new address while DNS caches still return the previous one.</summary>
+/// <summary>Keeps a recreated pod at its new address while some DNS caches still return the previous one.</summary>
 /// <remarks>Each change of address restarts the node, and a failing lookup would leave it at the previous address.</remarks>
 public sealed class PodAddressTracker
 {
+    /// <summary>Consecutive lookups after which the previous address applies again, as it may really be the newer one.</summary>
+    private const int ReturnsMax = 3;
+
     private readonly Dictionary<string, Pod> _pods = [];
 
     /// <summary>Returns the result of a lookup, in which each cached address is replaced by the pod's newer one.</summary>
@@ -18,20 +21,23 @@ public sealed class PodAddressTracker
         HashSet<IPAddress> inUse = [.. resolved.Values];
         foreach ((string name, IPAddress address) in resolved)
         {
-            Pod pod = _pods.GetValueOrDefault(name) ?? new Pod(address, Previous: null, MovedAt: now);
+            Pod pod = _pods.GetValueOrDefault(name) ?? new Pod(address, Previous: null);
+            int returns = address.Equals(pod.Previous) ? pod.Returns + 1 : 0;
 
             // If another pod has the newer address, this one was recreated again.
-            bool isCached = address.Equals(pod.Previous) && now - pod.MovedAt < DnsMembershipTracker.CacheTime
-                && !inUse.Contains(pod.Address);
-            if (!isCached && !address.Equals(pod.Address)) pod = new Pod(address, pod.Address, now);
+            bool isCached = returns is > 0 and < ReturnsMax && !inUse.Contains(pod.Address);
+            pod = isCached || address.Equals(pod.Address) ? pod with { Returns = returns } : new Pod(address, pod.Address);
             _pods[name] = pod with { ResolvedAt = now };
         }
 
         return resolved.Keys.ToDictionary(static name => name, name => _pods[name].Address);
     }
 
-    private sealed record Pod(IPAddress Address, IPAddress? Previous, TimeSpan MovedAt)
+    private sealed record Pod(IPAddress Address, IPAddress? Previous)
     {
+        /// <summary>The number of consecutive lookups that have returned <see cref="Previous"/>.</summary>
+        public int Returns { get; init; }
+
         public TimeSpan ResolvedAt { get; init; }
     }
 }

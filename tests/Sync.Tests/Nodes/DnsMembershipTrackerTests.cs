@@ -26,14 +26,14 @@ public sealed class DnsMembershipTrackerTests
     [Theory]
     [InlineData(true, true, false, 6)]
     [InlineData(true, false, false, 600)]
-    [InlineData(true, true, true, 594)]   // 10 minutes after its first omission
+    [InlineData(true, true, true, 597)]   // 10 minutes after the other one reappeared
     [InlineData(false, true, false, 600)]
     [InlineData(false, false, false, null)]
     public void Grace_period_before_removing_a_node_depends_on_whether_DNS_and_the_node_respond(
         bool hasAnswer, bool isSilent, bool cameBack, int? seconds)
     {
         Step(Set(1, 2), Set());
-        if (cameBack) Step(Set(1), Set());
+        if (cameBack) Step(Set(2), Set());
         Step(Set(1, 2), Set());
         TimeSpan start = _now;   // the first lookup without it
         while (_nodes.Count == 2 && _now < TimeSpan.FromHours(2)) Step(hasAnswer ? Set(1) : null, isSilent ? Set(2) : Set());
@@ -51,6 +51,7 @@ public sealed class DnsMembershipTrackerTests
     [InlineData("nonononon", 2)]
     [InlineData("-o-n", 0)]
     [InlineData("-ononon", 2)]
+    [InlineData("-o----------n", 2)]
     public void Old_address_is_removed_promptly_although_caches_return_it_again(string lookups, int unnoticed)
     {
         const int stable = 1, old = 2, replacement = 3;
@@ -66,6 +67,20 @@ public sealed class DnsMembershipTrackerTests
         }
 
         Assert.Equal(Set(stable, replacement), _nodes);
+    }
+
+    [Fact]
+    public void Cached_response_that_omits_new_pods_does_not_delay_later_removals()
+    {
+        Step(Set(1), Set());
+        Step(Set(1, 2), Set());
+        Step(Set(1, 2, 3), Set());
+        Step(Set(1), Set());
+        for (int i = 0; i < 40; i++) Step(Set(1, 2, 3), Set());
+
+        for (int i = 0; i < 3; i++) Step(Set(2, 3, 4), Set(1));
+
+        Assert.Equal(Set(2, 3, 4), _nodes);
     }
 
     /// <summary>Some DNS servers return a different subset of the addresses each time.</summary>

@@ -7,15 +7,15 @@ public sealed class PodAddressTrackerTests
 {
     private readonly PodAddressTracker _tracker = new();
 
-    /// <param name="lookups">The last digit of the pod's address in lookups that are 20 s apart; a dash if it has none.</param>
+    /// <param name="lookups">The last digit of the pod's address in each lookup; a dash if it has none.</param>
     [Theory]
-    [InlineData("1212", "1222")]
+    [InlineData("1212121", "1222222")]
     [InlineData("1-21", "1-22")]
     [InlineData("123", "123")]
-    [InlineData("12111", "12221")]
-    public void Pod_returns_to_its_previous_address_only_after_caches_have_expired(string lookups, string expected)
+    [InlineData("212222", "211122")]   // the first response was the current one
+    public void Pod_returns_to_its_previous_address_only_if_lookups_keep_returning_it(string lookups, string expected)
     {
-        string actual = string.Concat(lookups.Select((host, i) => Correct(20 * i, host == '-' ? "" : $"{host}").PadLeft(1, '-')));
+        string actual = string.Concat(lookups.Select((host, i) => Correct(3 * i, host == '-' ? "" : $"{host}").PadLeft(1, '-')));
 
         Assert.Equal(expected, actual);
     }
