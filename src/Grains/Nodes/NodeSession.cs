@@ -61,7 +61,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     /// an advancing port belongs to another client, so that client's port only replaces an unknown head.
     /// </summary>
     public BlockId? RpcHead =>
-        HasNoOtherDriver && silo.Pair.Address is null && (Progress.Head is not null || Rpc.HasHeadAdvanced) ? null : Rpc.Head;
+        HasNoOtherDriver && silo.Pair.Address is null && (Progress.Head is not null || Rpc.IsHeadAdvancing) ? null : Rpc.Head;
 
     public bool IsOnExcludedBranch => _branch.IsExcluded;
 

@@ -10,11 +10,15 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
     /// <summary>Number of polls, a second apart, for which a proxy may cache the latest block.</summary>
     private const int CachedPollsMax = 5;
 
+    /// <summary>Number of polls without a new block after which a head is stalled, whatever the block time.</summary>
+    private const int StillPollsMin = 30;
+
     /// <summary>Maximum distance between the heads of a client's two ports.</summary>
     private static readonly TimeSpan HeadTolerance = TimeSpan.FromSeconds(5);
 
     private readonly RpcPortTracker _tracker = new(history);
     private readonly Queue<ulong> _recentHeads = new();
+    private int _pollsUntilStill;
 
     public RpcPortHistory History => _tracker.History;
 
@@ -25,8 +29,8 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
     /// <summary>The port's head while the Engine API is unreachable or rejects OpSync's credentials; otherwise null.</summary>
     public BlockId? Head { get; private set; }
 
-    /// <summary>True once <see cref="Head"/> has risen between two polls.</summary>
-    public bool HasHeadAdvanced { get; private set; }
+    /// <summary>True if <see cref="Head"/> has risen recently.</summary>
+    public bool IsHeadAdvancing => _pollsUntilStill > 0;
 
     /// <param name="engineHead">The last head that the Engine API reported or accepted.</param>
     public async Task PollAsync(
@@ -34,7 +38,8 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
     {
         if (NodePorts.RpcOf(engine) is not { } rpc) return;
         RecordEngineHead(engineHead);
-        (BlockId? polled, NodeRpcResponse? error) = await silo.ReadHeadAsync(rpc, checksChain: isUnauthorized, stop);
+        bool isUncompared = isUnauthorized || engineHead is null;
+        (BlockId? polled, NodeRpcResponse? error) = await silo.ReadHeadAsync(rpc, checksChain: isUncompared, stop);
         ulong tolerance = chain.BlocksIn(HeadTolerance, engineHead?.Number ?? chain.Genesis.Number);
         bool isPlausible = polled is { } head && engineHead is { } known
             && !RpcPortTracker.Contradicts(head, known, known, tolerance);
@@ -53,7 +58,7 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
         bool isEngineLost = engineError is { Status: NodeStatusCode.Unreachable or NodeStatusCode.Timeout };
         bool isEngineUp = engineError is null or { Status: NodeStatusCode.Forbidden };
         bool usesPort = isUnauthorized ? isEngineUp : isEngineLost;
-        HasHeadAdvanced |= polled?.Number > Head?.Number;
+        _pollsUntilStill = polled?.Number > Head?.Number ? StillPollsMin : Math.Max(_pollsUntilStill - 1, 0);
         Head = usesPort && Status == RpcPortStatus.Responding ? polled : null;
     }
 
