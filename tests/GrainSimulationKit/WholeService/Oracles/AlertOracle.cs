@@ -65,7 +65,10 @@ internal sealed class AlertOracle(ServiceWorld world)
 
         // Beside other events, OpSync may report only the one that it takes for the cause.
         (int seconds, string[] codes) = Expected[fault.Kind];
-        if (fault.Kind == SourceLost && !world.Plan.HasGossip) codes = ["chainSilent"];   // no new blocks arrive either
+
+        // Without gossip, no new blocks arrive either, and the last one that the source reported may be missing.
+        if (fault.Kind == SourceLost && !world.Plan.HasGossip) codes = ["chainSilent", "chainBehind"];
+
         bool isAlone = FindRecentEvents(since: fault.At).All(e => e == fault);
         ulong? chain = fault.TargetsChain || fault.TargetsReplica ? world.Chains[fault.Chain].Id : null;
         string? node = fault.Kind == ListedTwice ? world.Operator[replica!].AliasName : replica?.Name;
