@@ -21,7 +21,7 @@ public sealed class DnsMembershipTracker
     public static readonly TimeSpan RemoveAfter = TimeSpan.FromMinutes(10);
 
     /// <summary>Twice the TTL of CoreDNS in Kubernetes, because a node-local cache adds its own.</summary>
-    internal static readonly TimeSpan CacheTime = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan CacheTime = TimeSpan.FromMinutes(1);
 
     private readonly HashSet<string> _done = [];
     private readonly Dictionary<string, TimeSpan> _missedSince = [];

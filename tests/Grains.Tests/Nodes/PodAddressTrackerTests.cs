@@ -1,7 +1,8 @@
 using System.Net;
-using OpSync.Sync.Nodes;
+using OpSync.Silo.Nodes;
+using Xunit;
 
-namespace OpSync.Sync.Tests.Nodes;
+namespace OpSync.Grains.Tests.Nodes;
 
 public sealed class PodAddressTrackerTests
 {

@@ -1,10 +1,11 @@
 using System.Net;
+using OpSync.Sync.Nodes;
 
-namespace OpSync.Sync.Nodes;
+namespace OpSync.Silo.Nodes;
 
 /// <summary>Keeps a recreated pod at its new address while some DNS caches still return the previous one.</summary>
 /// <remarks>Each change of address restarts the node, and a failing lookup would leave it at the previous address.</remarks>
-public sealed class PodAddressTracker
+internal sealed class PodAddressTracker
 {
     /// <summary>Consecutive lookups after which the previous address applies again, as it may really be the newer one.</summary>
     private const int ReturnsMax = 3;
