@@ -8,8 +8,11 @@ namespace OpSync.Sync.Nodes;
 /// </summary>
 public abstract class NodeDriver(Instant now)
 {
-    /// <summary>Maximum backoff after a failure.</summary>
-    public static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(30);
+    /// <summary>
+    /// Maximum backoff after a failure. A repaired client must get its safe and finalized heads within 30 s, and a pair can need
+    /// more than half of that time to settle on one driver.
+    /// </summary>
+    public static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
 

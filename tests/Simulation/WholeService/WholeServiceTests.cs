@@ -74,6 +74,12 @@ public sealed class WholeServiceTests
             Seed = 33_066,
             Seconds = 800,
         },
+        ["both instances begin to drive after a rotated secret"] = Pair(
+            [Driven, Driven], new ServiceEvent(211, ObserveNode, 281, 0), new ServiceEvent(492, RotateSecret, 103, 0)) with
+        {
+            Seed = 54_874,
+            Seconds = 660,
+        },
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
         ["replaced pod of a pair in two networks"] = Pair([Pod, Driven], new ServiceEvent(147, ReplacePod, 31, 0)) with
