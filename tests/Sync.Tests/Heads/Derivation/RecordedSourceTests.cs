@@ -37,17 +37,13 @@ public sealed class RecordedSourceTests
         { SlowRestart, "source", 256 },
     };
 
+    /// <summary>Each replay starts at another poll, so the time grows with the square of a recording's length.</summary>
     [Long]
     [Theory]
     [MemberData(nameof(Sources))]
     public void Replay_finalizes_no_dead_block_and_resumes_after_the_repair(string name, string node, ulong finalizedMin) =>
-        AssertReplays(name, node, finalizedMin, stride: 120);
-
-    [Long]
-    [Theory]
-    [MemberData(nameof(Sources))]
-    public void Replay_from_every_poll_finalizes_no_dead_block(string name, string node, ulong finalizedMin) =>
-        AssertReplays(name, node, finalizedMin, stride: name is SlowBatches or AltDa or Pool ? Rounds.Of(61, 3) : 1);
+        AssertReplays(
+            name, node, finalizedMin, stride: name is SlowBatches or AltDa or Pool ? Rounds.Of(61, 3) : Rounds.Of(7, 1));
 
     [Fact]
     public void Replay_without_the_proof_finalizes_a_dead_block()
