@@ -45,11 +45,23 @@ internal static class PairConfigComparer
         IReadOnlyList<NodeReport> local, IReadOnlyList<NodeReport> remote, bool comparesAddresses = true)
     {
         HashSet<string> configured = [.. local.Concat(remote).Where(static n => n.IsConfigured).Select(static n => n.Name)];
+        configured.ExceptWith(FindLeaving(local, remote));
+        configured.ExceptWith(FindLeaving(remote, local));
         return Compare("node", Read(local), Read(remote));
 
         Dictionary<string, Dictionary<string, string>> Read(IEnumerable<NodeReport> nodes) =>
             nodes.Where(n => configured.Contains(n.Name)).ToDictionary(static n => n.Name, n => ReadNode(n, comparesAddresses));
     }
+
+    /// <summary>Finds the paused, unreachable nodes that only one instance lists.</summary>
+    /// <remarks>
+    /// DNS discovery keeps such a node for 10 minutes, so that its pause outlasts a restart of the client. A restart of an
+    /// instance begins that time again, so the instances can remove the node minutes apart.
+    /// </remarks>
+    private static IEnumerable<string> FindLeaving(IReadOnlyList<NodeReport> nodes, IReadOnlyList<NodeReport> others) => nodes
+        .Where(static n => n.State == NodeState.Paused && (n.IsSilent || n.Serving == ServingStatus.Unreachable))
+        .Select(static n => n.Name)
+        .Except(others.Select(static n => n.Name));
 
     private static Dictionary<string, string> ReadNode(NodeReport node, bool includesAddress)
     {

@@ -102,6 +102,20 @@ public sealed class PairHealthRulesTests
             Assert.Single(PairConfigComparer.CompareNodes([observed], [Node])));
     }
 
+    [Theory]
+    [InlineData(NodeState.Paused, ServingStatus.Unreachable, 0)]
+    [InlineData(NodeState.Paused, ServingStatus.Serving, 1)]
+    [InlineData(NodeState.Unreachable, ServingStatus.Unreachable, 1)]
+    public void Node_of_one_instance_is_a_difference_unless_it_is_paused_and_unreachable(
+        NodeState state, ServingStatus serving, int differences)
+    {
+        NodeReport node = Node with { State = state, Serving = serving };
+
+        Assert.Equal(differences, PairConfigComparer.CompareNodes([node], []).Count());
+        Assert.Equal(differences, PairConfigComparer.CompareNodes([], [node]).Count());
+        Assert.Single(PairConfigComparer.CompareNodes([node], [node with { KeptAt = "safe" }]));
+    }
+
     [Fact]
     public void Observed_client_that_the_other_instance_drives_confirms_no_finalized_block()
     {

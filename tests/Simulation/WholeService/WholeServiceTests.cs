@@ -119,6 +119,12 @@ public sealed class WholeServiceTests
             ListsSource = true,
             HasTwoNetworks = true,
         },
+        ["paused pod that is deleted before a restart of OpSync"] = Pair(
+            [Pod, Pod], new ServiceEvent(48, Maintenance, 135, 1, Size: 310), new ServiceEvent(115, ReplacePod, 95, 1, Size: 568),
+            new ServiceEvent(435, GracefulRestart, 15) { Instance = 0 }) with
+        {
+            Seconds = 900,
+        },
         ["pod that starts during a restart of OpSync"] = Pair(
             [Driven, Observed with { Origin = ReplicaOrigin.Dns }], new ServiceEvent(52, ReplacePod, 53, 1, Size: 1),
             new ServiceEvent(72, GracefulRestart, 19) { Instance = 0 }),
