@@ -80,6 +80,9 @@ public sealed class WholeServiceTests
             Seed = 54_874,
             Seconds = 660,
         },
+        ["takeover during a slow reorg of a halted chain"] = Pair(
+            [Driven, Driven], new ServiceEvent(10, GracefulRestart, 15) { Instance = 1 }, new ServiceEvent(96, Halt, 200),
+            new ServiceEvent(105, L1Reorg, 0)),
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
         ["replaced pod of a pair in two networks"] = Pair([Pod, Driven], new ServiceEvent(147, ReplacePod, 31, 0)) with
@@ -226,6 +229,19 @@ public sealed class WholeServiceTests
     {
         ServiceEvent[] events = [new(130, Halt, 300), new(130, ServiceEventKind.Reorg, 0, Size: 3)];
         ServiceWorld world = new(new ServicePlan([Driven, new(Driver: null)], events) { Seconds = 190 });
+
+        Assert.Empty(world.Run());
+        Assert.All(world.Replicas, static replica => Assert.Equal(replica.Chain.Tip, replica.Model.Head));
+    }
+
+    /// <summary>The replaced instance still reports that it drives. Yielding to it would stall the clients again.</summary>
+    [Fact]
+    public void Clients_stay_at_the_tip_after_a_takeover_from_an_instance_whose_store_hangs()
+    {
+        ServicePlan plan = Pair(
+            [Driven, Driven], new ServiceEvent(10, GracefulRestart, 15) { Instance = 1 },
+            new ServiceEvent(70, StoreHung, 70) { Instance = 0 });
+        ServiceWorld world = new(plan with { HasGossip = false, Seconds = 91 });
 
         Assert.Empty(world.Run());
         Assert.All(world.Replicas, static replica => Assert.Equal(replica.Chain.Tip, replica.Model.Head));

@@ -10,8 +10,9 @@ internal sealed class PairDriverTracker
     /// <summary>Probes normally make one of two driving instances yield within this time.</summary>
     private static readonly TimeSpan OverlapMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>An instance that lacks new blocks needs several polls to notice that it was replaced.</summary>
-    private static readonly TimeSpan OverlapAfterTakeoverMax = TimeSpan.FromMinutes(1);
+    /// <summary>An instance whose store hangs needs about 16 s to notice that it was replaced.</summary>
+    /// <remarks>Meanwhile, neither instance sends safe and finalized heads, which must reach the client within 30 s.</remarks>
+    private static readonly TimeSpan OverlapAfterTakeoverMax = TimeSpan.FromSeconds(20);
 
     private Instant? _bothStandbySince;
     private Instant? _drivingSince;
