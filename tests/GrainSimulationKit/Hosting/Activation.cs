@@ -64,10 +64,10 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
     }
 
     /// <summary>Ends the activation as the death of its silo does: none of its code runs again, and its calls fail.</summary>
-    public void Lose()
+    public void Lose(Exception cause)
     {
         _isLost = true;
-        Task failure = Task.FromException(new SiloUnavailableException());
+        Task failure = Task.FromException(cause);
         foreach (SimCall call in _inFlight) call.Ended(failure);
         Leave();
         _waiting.Clear();

@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Contracts;
 
 namespace OpSync.GrainSimulationKit.Hosting;
 
@@ -29,6 +30,7 @@ public sealed class SimSilo
     private readonly Dictionary<Type, object> _services = [];
     private readonly Dictionary<GrainId, Activation> _active = [];
     private readonly HashSet<GrainId> _down = [];
+    private readonly HashSet<(GrainId Grain, string Method)> _interrupted = [];
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly FaultInjector _chance;
     private readonly CallTimeouts _timeouts;
@@ -100,7 +102,10 @@ public sealed class SimSilo
     }
 
     /// <summary>Ends a grain's activation without its deactivation code, as the death of another silo does.</summary>
-    public void Lose(GrainId grain) => _active.GetValueOrDefault(grain)?.Lose();
+    public void Lose(GrainId grain) => _active.GetValueOrDefault(grain)?.Lose(new SiloUnavailableException());
+
+    /// <summary>Ends a grain's activation during its next call of a method, as the shutdown of its silo can.</summary>
+    public void InterruptNextCall(GrainId grain, string method) => _interrupted.Add((grain, method));
 
     /// <summary>Loses a grain's activation and fails its calls until it is up again, as if no silo could host it.</summary>
     public void SetDown(GrainId grain, bool isDown)
@@ -220,8 +225,17 @@ public sealed class SimSilo
 
         void Answer(TimeSpan time, Task ended)
         {
-            if (!call.IsOneWay) Scheduler.After(time, () => call.Complete(ended));
+            if (!call.IsOneWay) Scheduler.After(time, () => call.Complete(FilterAsync(call, ended)));
         }
+    }
+
+    /// <summary>Passes a failed call through production's filter.</summary>
+    private static Task FilterAsync(SimCall call, Task ended)
+    {
+        if (ended.IsCompletedSuccessfully) return ended;
+
+        return new FailedCallFilter().Invoke(
+            StubProxy.Of<IOutgoingGrainCallContext>((member, _) => member.ReturnType == typeof(Task) ? ended : call.Target));
     }
 
     private void Deliver(SimCall call)
@@ -229,6 +243,7 @@ public sealed class SimSilo
         if (_active.TryGetValue(call.Target, out Activation? activation))
         {
             activation.Take(call);
+            if (_interrupted.Remove((call.Target, call.Method.Name))) activation.Lose(new ActivationEndedException());
             return;
         }
 

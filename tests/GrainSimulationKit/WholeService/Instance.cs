@@ -20,6 +20,9 @@ internal sealed class Instance
             .Select(static attribute => (string)attribute.ConstructorArguments[0].Value!),
     ];
 
+    private static readonly string[] NodeChanges =
+        [nameof(INodeGrain.Configure), nameof(INodeGrain.Remove), nameof(INodeGrain.Pause)];
+
     private readonly ServiceWorld _world;
 
     public Instance(ServiceWorld world, int index)
@@ -215,6 +218,13 @@ internal sealed class Instance
         if (e.Kind == ServiceEventKind.DuplicateActivation)
         {
             foreach (IAddressable node in nodes) Host.Silo.Duplicate(SimSilo.IdOf(node));
+        }
+        else if (e.Kind == ServiceEventKind.LostActivation && e.Size % 3 == 1)
+        {
+            foreach (GrainId node in nodes.Select(SimSilo.IdOf))
+            {
+                foreach (string method in NodeChanges) Host.Silo.InterruptNextCall(node, method);
+            }
         }
         else if (e.Kind == ServiceEventKind.LostActivation)
         {

@@ -58,6 +58,7 @@ internal enum ServiceEventKind
     Partition,
 
     /// <summary>The silo that hosts a replica's grain and one shared grain dies.</summary>
+    /// <remarks>One in three instead ends the replica's grain during its next changes, which a random time rarely hits.</remarks>
     LostActivation,
 
     /// <summary>The cluster's directory loses a replica's grain, which is then activated a second time.</summary>
