@@ -83,6 +83,12 @@ public sealed class WholeServiceTests
         ["takeover during a slow reorg of a halted chain"] = Pair(
             [Driven, Driven], new ServiceEvent(10, GracefulRestart, 15) { Instance = 1 }, new ServiceEvent(96, Halt, 200),
             new ServiceEvent(105, L1Reorg, 0)),
+        ["halt just after a takeover from an instance without blocks"] = Pair(
+            [Driven, Driven], new ServiceEvent(10, GracefulRestart, 15) { Instance = 1 },
+            new ServiceEvent(70, StoreOutage, 220) { Instance = 0 }, new ServiceEvent(73, Halt, 200)) with
+        {
+            HasGossip = false,
+        },
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
         ["replaced pod of a pair in two networks"] = Pair([Pod, Driven], new ServiceEvent(147, ReplacePod, 31, 0)) with

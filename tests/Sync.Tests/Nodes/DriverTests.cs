@@ -122,6 +122,37 @@ public sealed class DriverTests
     }
 
     [Fact]
+    public void Driver_that_froze_during_a_poll_returns_on_standby_without_a_write()
+    {
+        EngineWorld world = Start(isAlone: true);
+        world.RunUntilTip();
+        Instant frozenUntil = world.Now + TimeSpan.FromSeconds(25);
+        world.PollDuration = TimeSpan.FromSeconds(25);
+        world.RunUntil(() => world.Now >= frozenUntil);
+        world.PollDuration = TimeSpan.Zero;
+        world.Top += 10;
+        Drive(world, world.Top);
+        world.Steps.Clear();
+
+        for (int n = 0; n < 5; n++) Produce(world, isDriven: true);
+
+        Assert.Equal(NodeState.Standby, world.Driver.Status.State);
+        Assert.All(world.Steps, static s => Assert.IsType<NodeStep.GetHeads>(s));
+    }
+
+    [Fact]
+    public void Client_whose_polls_are_always_slow_is_still_driven()
+    {
+        EngineWorld world = Start(isAlone: true);
+        world.RunUntilTip();
+        world.PollDuration = TimeSpan.FromSeconds(8);
+        world.RunFor(TimeSpan.FromMinutes(1));
+        world.Top += 10;
+
+        Assert.InRange(world.RunUntil(() => world.Engine.Head.Number == world.Top).TotalSeconds, 0, 20);
+    }
+
+    [Fact]
     public void Sole_driver_that_may_be_replaced_drives_only_while_no_other_silo_does()
     {
         EngineWorld world = new(new EngineDriverOptions { IsSoleDriver = true }, ClientKind.Reth) { Top = 300 };

@@ -44,6 +44,9 @@ internal sealed class EngineWorld : ListStore
 
     public bool FailsTagQueries { get; set; }
 
+    /// <summary>Time until the driver gets the heads that a poll has read.</summary>
+    public TimeSpan PollDuration { get; set; }
+
     public bool HasPeers { set => Engine.Peers = value ? FindOnChain : null; }
 
     /// <summary>The heads that L1 supports; null to accept the client's heads.</summary>
@@ -125,7 +128,9 @@ internal sealed class EngineWorld : ListStore
 
             steps++;
             Steps.Add(step);
-            Driver.On(Carry(step), Now);
+            NodeStepResult result = Carry(step);
+            if (step is NodeStep.GetHeads) Now += PollDuration;
+            Driver.On(result, Now);
         }
 
         return steps;

@@ -57,6 +57,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private Instant _movedAt;                                   // when the head last changed
     private Instant? _newerAt;                                  // since when the client is missing blocks
     private Instant? _contactAt;                                // the last poll or forkchoice update
+    private Instant? _pollSentAt;
+    private bool _isRepeatingPoll;
     private Stage? _stageBeforeIsolation;                       // null unless its silo may have been replaced
     private OtherDriver _otherDriver = InitialOtherDriver(options);
     private Evidence _evidence;
@@ -234,18 +236,28 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         if (_baseline == Baseline.HeadAndTags) _baseline = Baseline.HeadOnly;
     }
 
+    public void OnPollSent(Instant now) => _pollSentAt = now;
+
     /// <summary>Records the polled heads of the client.</summary>
     /// <param name="isBusy">True during EL sync, when the client's heads move without any driver.</param>
     public void OnHeads(NodeHeads heads, bool isBusy, Instant now)
     {
         if (_contactAt is null && IsActive && !IsExclusive) Activate(now);   // schedules the probes after a handover
         if (!isBusy && WasTakenOver(heads.Unsafe, now)) StepDown(now);
-        _contactAt = now;
+        RecordContact(now);
         bool isComparable = _baseline != Baseline.None;
         bool expectsNoChange = IsExclusive && isComparable && !isBusy;
         if (IsStandby && isComparable && heads.Unsafe.Number > _known.Head) _pair.OnAdvancedOnStandby(now);
         CompareHeads(heads, isBusy, now);
         _secondDriver.OnPolled(_known, expectsNoChange, now);
+    }
+
+    /// <summary>A late response, as after a freeze, may predate a takeover, so it leaves the contact stale.</summary>
+    /// <remarks>The repeated poll counts even if it is late too, because a slow client must still be driven.</remarks>
+    private void RecordContact(Instant now)
+    {
+        _isRepeatingPoll = !_isRepeatingPoll && now - _pollSentAt > _stallThreshold;
+        _contactAt = _isRepeatingPoll ? _pollSentAt : now;
     }
 
     /// <summary>True if the client advanced during a break in contact.</summary>
@@ -315,6 +327,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         TimeSpan newer = now - (_newerAt ?? now);
         switch (_stage)
         {
+            case Stage.Active when hasAll && IsOvertakenByPair(top):
+                EnterStandby(now);
+                return false;
             case Stage.Active:
                 if (hasAll || isFar || !IsProbeDue(now)) return true;
                 _stage = Stage.Probing;
@@ -358,6 +373,10 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private TimeSpan StartDelay(bool isFar) => IsAlone || isFar ? UsualDelay : _stallThreshold;
 
     private bool MayStart(bool hasAll, TimeSpan newer) => hasAll ? _pair.Role != PairRole.Driving : newer >= UsualDelay;
+
+    /// <summary>True if the other instance has sent blocks that this one lacks, which leaves no block for a probe.</summary>
+    private bool IsOvertakenByPair(BlockId top) =>
+        _pair.Role == PairRole.Driving && _evidence == Evidence.UnexpectedHeads && _known.Head > top.Number;
 
     private Failover BeginFailover(Instant now) =>
         _pair.OpenFailover ?? new Failover((Latest?.Count ?? 0) + 1, now, _known.Head) { IsFromPair = _pair.IsPairDriving };

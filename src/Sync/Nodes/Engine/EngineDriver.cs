@@ -101,6 +101,7 @@ public sealed class EngineDriver : NodeDriver
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
     {
         NodeStep step = SelectStep(tip, now);
+        if (step is NodeStep.GetHeads) _failover.OnPollSent(now);
         return _tip.LimitStoreAccess(step, _state, Head);
     }
 

@@ -10,7 +10,7 @@ internal sealed class PairDriverTracker
     /// <summary>Probes normally make one of two driving instances yield within this time.</summary>
     private static readonly TimeSpan OverlapMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>An instance whose store hangs needs about 16 s to notice that it was replaced.</summary>
+    /// <summary>An instance notices that it was replaced in its next poll, which a hung store or a slow client delays.</summary>
     /// <remarks>Meanwhile, neither instance sends safe and finalized heads, which must reach the client within 30 s.</remarks>
     private static readonly TimeSpan OverlapAfterTakeoverMax = TimeSpan.FromSeconds(20);
 

@@ -26,6 +26,7 @@ internal sealed class HeadOracle(ServiceWorld world)
     private readonly Dictionary<(Instance, TrueChain), int> _secondsSinceReorg = [];
 
     private readonly Dictionary<TrueChain, ulong> _finalizedWhenQuiet = [];
+    private readonly Dictionary<Replica, Instance> _lastSenders = [];
 
     /// <summary>Height of the highest block that OpSync sent as finalized.</summary>
     public ulong HighestFinalized { get; private set; }
@@ -33,6 +34,8 @@ internal sealed class HeadOracle(ServiceWorld world)
     /// <summary>Checks a forkchoice update from OpSync, and its effect.</summary>
     public NodeRpcResponse OnForkchoiceUpdate(Instance sender, Replica client, BlockId? finalized, Func<NodeRpcResponse> apply)
     {
+        _lastSenders[client] = sender;
+
         // The world never reorgs a block that L1 has finalized, and may reorg any other.
         TrueChain chain = client.Chain;
         HighestFinalized = Math.Max(HighestFinalized, finalized?.Number ?? 0);
@@ -113,9 +116,12 @@ internal sealed class HeadOracle(ServiceWorld world)
         // The documented limit: only a missing block shows that another driver has stopped.
         bool mayBeOnStandby = world.IsHalted(replica.Chain) && (replica.Plan.HasOpNode || drivers.Length < world.Instances.Count);
         bool isOnlyDriver = (!replica.Plan.HasOpNode || replica.Has(DeadOpNode)) && !mayBeOnStandby;
-        bool hasInputs = drivers.Length > 0
-            && world.Instances.All(i => !i.IsListening || HasSourceAndStore(i, replica.Chain));
-        if (!isOnlyDriver || !hasInputs || !replica.IsOnCanonicalChain)
+
+        // The documented limit: an instance that still has new blocks keeps its clients, also without a source or a store.
+        bool lacksInputs = _lastSenders.GetValueOrDefault(replica) is { IsListening: true } sender
+            && !HasSourceAndStore(sender, replica.Chain);
+        drivers = [.. drivers.Where(i => HasSourceAndStore(i, replica.Chain))];
+        if (!isOnlyDriver || lacksInputs || drivers is [] || !replica.IsOnCanonicalChain)
         {
             due.Clear();
             return;
