@@ -39,7 +39,7 @@ internal sealed class MaintenanceTracker(Dictionary<string, string>? settledPods
     private RollingRestartReport? _fleet;
 
     /// <summary>
-    /// The address of each discovered node that is not in maintenance, by name; null until one has reported a head. After a
+    /// The address of each discovered node that has finished its start, by name; null until one has reported a head. After a
     /// restart of OpSync, any other one counts as a new pod. The instance is replaced only when its content changes.
     /// </summary>
     public Dictionary<string, string>? SettledPods { get; private set; } = settledPods;
@@ -99,7 +99,9 @@ internal sealed class MaintenanceTracker(Dictionary<string, string>? settledPods
         if (addresses.Count == 0) return;
 
         _podAddresses = addresses;
-        Dictionary<string, string> settled = addresses.Where(pod => !_workSeenAt.ContainsKey(pod.Key)).ToDictionary();
+        Dictionary<string, string> settled = addresses
+            .Where(pod => !_workSeenAt.ContainsKey(pod.Key) || SettledPods?.GetValueOrDefault(pod.Key) == pod.Value)
+            .ToDictionary();
         if (SettledPods?.Count != settled.Count || settled.Except(SettledPods).Any()) SettledPods = settled;
     }
 
