@@ -22,19 +22,25 @@ public interface IPairGrain : IGrainWithIntegerKey
     Task<PairReport?> ExchangeStatus(string healthText, string[] alertedKeys);
 
     /// <summary>
-    /// Stores the decisions of the commands so far with the current time, which a restart would otherwise advance. Call it only
-    /// if <see cref="NodeReport.IsPaired"/>.
+    /// Stores the result of a command as the latest decision, with the current time, which a restart would otherwise advance.
+    /// Call it only if <see cref="NodeReport.IsPaired"/>.
     /// </summary>
-    [Alias("recordChanges")]
-    Task RecordChanges();
+    /// <remarks>A command counts even if it changed nothing here, because the other instance may have had its opposite.</remarks>
+    [Alias("recordDecision")]
+    Task RecordDecision(string node, DecisionSubject subject);
+}
 
-    /// <summary>
-    /// Like <see cref="RecordChanges"/>, and also records a command that changed nothing here. The other instance may have had
-    /// the opposite command while the two had no contact.
-    /// </summary>
-    /// <param name="isDrain">True for a drain or undrain; false for the node's settings.</param>
-    [Alias("recordCommand")]
-    Task RecordCommand(string node, bool isDrain);
+/// <summary>The part of a node that a command sets. The instances of an HA pair replicate each separately.</summary>
+public enum DecisionSubject
+{
+    /// <summary>The node's settings, or its removal.</summary>
+    Definition,
+
+    /// <summary>Whether the node is paused.</summary>
+    Pause,
+
+    /// <summary>Whether the node is drained.</summary>
+    Drain,
 }
 
 /// <summary>Builds the reference to the HA pair grain.</summary>

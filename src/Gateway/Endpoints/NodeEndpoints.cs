@@ -101,14 +101,15 @@ internal static class NodeEndpoints
     {
         NodeReport? before = await FindAsync(node, grains);
         NodeChangeResult change = await new NodeCatalog(grains).DeleteAsync(node, NodeOrigin.Command);
-        if (before is { IsPaired: true }) await grains.GetPair().RecordChanges();
+        if (before is { IsPaired: true } && change.Outcome == NodeChangeOutcome.Done)
+            await grains.GetPair().RecordDecision(node, DecisionSubject.Definition);
         return change;
     }
 
     private static async Task<NodeChangeResult> PutAsync(string node, Func<NodeSetup?, NodeSetup?> define, IGrainFactory grains)
     {
         NodeChangeResult change = await new NodeCatalog(grains).PutAsync(node, NodeOrigin.Command, define);
-        if (change.Report is { IsPaired: true }) await grains.GetPair().RecordCommand(node, isDrain: false);
+        if (change.Report is { IsPaired: true }) await grains.GetPair().RecordDecision(node, DecisionSubject.Definition);
         return change;
     }
 
@@ -197,7 +198,7 @@ internal static class NodeEndpoints
         if (FleetEndpoints.Check(seconds, why) is { } error) return error;
         DateTimeOffset? until = seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null;
         NodeReport? paused = await new NodeCatalog(grains).PauseAsync(node, until, why is null ? null : PlainText.Clean(why));
-        if (paused is { IsPaired: true }) await grains.GetPair().RecordChanges();
+        if (paused is { IsPaired: true }) await grains.GetPair().RecordDecision(node, DecisionSubject.Pause);
         if (paused is not null) paused = await PauseConfirmation.WaitAsync(paused, grains, time);
         return await ToResultAsync(node, paused, reports);
     }
@@ -205,7 +206,7 @@ internal static class NodeEndpoints
     internal static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports)
     {
         NodeReport? resumed = await new NodeCatalog(grains).ResumeAsync(node);
-        if (resumed is { IsPaired: true }) await grains.GetPair().RecordChanges();
+        if (resumed is { IsPaired: true }) await grains.GetPair().RecordDecision(node, DecisionSubject.Pause);
         return await ToResultAsync(node, resumed, reports);
     }
 
@@ -223,7 +224,7 @@ internal static class NodeEndpoints
         if (await FindAsync(node, grains) is not { } report) return NoNode(node);
         RollingRestartReport fleet = await grains.GetFleet().SetDrained(node, isDrained);
         statusCache.InvalidateFleet();
-        if (report.IsPaired) await grains.GetPair().RecordCommand(node, isDrain: true);
+        if (report.IsPaired) await grains.GetPair().RecordDecision(node, DecisionSubject.Drain);
         return TypedResults.Ok(await reports.WithServingAsync(report, fleet));
     }
 

@@ -68,7 +68,7 @@ internal sealed class PairGrain(
     private PairDecisionReplica _replica = null!;
     private long _stored = -1;
     private (PairSyncMessage Message, Instant At)? _lastReceived;
-    private (Task<(PairSyncMessage? Answer, string? Problem)> Answer, PairEntry[] Sent)? _pendingSend;
+    private (Task<(PairSyncMessage? Answer, string? Problem)> Answer, PairEntry[] Sent, Instant At)? _pendingSend;
     private string? _problem = "it has not responded yet";
     private (string Health, string[] Reported) _localStatus = ("", []);
 
@@ -139,14 +139,15 @@ internal sealed class PairGrain(
         });
     }
 
-    public Task RecordCommand(string node, bool isDrain)
+    public async Task RecordDecision(string node, DecisionSubject subject)
     {
-        _replica.Repeat((isDrain ? Drain : Node) + node, Now);
-        return RecordChanges();
-    }
-
-    public async Task RecordChanges()
-    {
+        string prefix = subject switch
+        {
+            DecisionSubject.Definition => Node,
+            DecisionSubject.Pause => Pause,
+            DecisionSubject.Drain => Drain,
+        };
+        _replica.OnLocalCommand(prefix + node, Now);
         await DetectLocalChangesAsync();
         await StoreAsync();
     }
@@ -156,12 +157,12 @@ internal sealed class PairGrain(
         if (_pendingSend is { Answer.IsCompleted: false }) return;
         try
         {
-            if (_pendingSend is { } reported) await HandleResponseAsync(await reported.Answer, reported.Sent);
+            if (_pendingSend is { } reported) await HandleResponseAsync(await reported.Answer, reported.Sent, reported.At);
             await DetectLocalChangesAsync();
             await AdoptExemptionsAsync();
             await StoreAsync();
             PairEntry[] due = [.. _replica.All.Where(IsDue).Take(PairSyncMessage.DecisionsMax).Select(ToEntry)];
-            _pendingSend = (link.SendAsync(await BuildMessageAsync(due, isRequest: true)), due);
+            _pendingSend = (link.SendAsync(await BuildMessageAsync(due, isRequest: true)), due, Now);
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
@@ -169,12 +170,15 @@ internal sealed class PairGrain(
         }
     }
 
-    private async Task HandleResponseAsync((PairSyncMessage? Answer, string? Problem) end, PairEntry[] sent)
+    private async Task HandleResponseAsync((PairSyncMessage? Answer, string? Problem) end, PairEntry[] sent, Instant sentAt)
     {
         _problem = end.Answer?.Run == _runId ? "pair.url points to this instance itself" : end.Problem;
         _acceptsRestartChains = end.Answer?.Turn.Chains is not null;
         if (end.Answer is not { } response || _problem is not null) return;
-        await OnMessageAsync(response);
+
+        // A response waits for the next tick. It would undo a request since then, and return a drained node to the load balancer.
+        bool isOutdated = _lastReceived is { } last && last.At > sentAt && last.Message.Run == response.Run;
+        if (!isOutdated) await OnMessageAsync(response);
         _remoteExemptions = response.Exemptions;
         _chainDifferences = response.Chains is { } remote
             ? [.. PairConfigComparer.CompareChains(PairConfigComparer.ReadChains(stores.ChainIds, chains), remote)]

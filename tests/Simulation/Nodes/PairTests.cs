@@ -251,6 +251,50 @@ public sealed class PairTests
         Assert.True(_one.IsPaused("a"));
     }
 
+    [Theory]
+    [InlineData(true, "on")]
+    [InlineData(false, "paused ")]
+    public void Command_wins_over_an_earlier_decision_that_could_not_be_persisted(bool pauses, string earlier)
+    {
+        IsCut = true;
+        _one.AddNode("a");
+        PairEntry entry = new() { Key = "pause/a", Value = earlier, Own = 1, Others = 0 };
+        PairSyncMessage message = new() { Run = "1", Decisions = [entry] };
+        _one.Disk.Unwritable.Add("pair");
+        Assert.ThrowsAny<Exception>(() => _one.Wait(_one.Grains.GetPair().Exchange(message)));
+        _one.Disk.Unwritable.Clear();
+
+        _one.Pause("a", pauses);
+        _one.Wait(_one.Grains.GetPair().RecordDecision("a", DecisionSubject.Pause));
+        _one.Wait(_one.Grains.GetPair().Exchange(message));
+
+        Assert.Equal(pauses, _one.IsPaused("a"));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Node_that_the_other_instance_restarts_stays_out_without_interruption(int delay)
+    {
+        // The instances normally start at different times, and so send their messages alternately.
+        _one.Pass(1);
+        _other.Deactivate(_other.Grains.GetPair());
+        _other.Wait(_other.Grains.GetPair().ExchangeStatus("", []));
+        _one.AddNode("a");
+        _one.Pass(10 + delay);
+        _one.Wait(_one.FleetGrain.BeginRollingRestart(new RollingRestartPost { Command = "x", Drain = 600 }));
+
+        List<bool> isOut = [];
+        for (int poll = 0; poll < 40; poll++)
+        {
+            _one.Wait(_one.FleetGrain.StepRollingRestart(new RollingRestartStepPost { Command = "x" }));
+            _one.RunOn(TimeSpan.FromMilliseconds(250));
+            isOut.Add(_other.Wait(_other.FleetGrain.GetReport()).Restarts("a"));
+        }
+
+        Assert.Equal([true], isOut.SkipWhile(static wasOut => !wasOut).Distinct());
+    }
+
     [Fact]
     public void Pair_messages_are_ignored_when_no_pair_is_configured()
     {

@@ -89,6 +89,16 @@ public sealed class WholeServiceTests
         {
             HasGossip = false,
         },
+        ["commands undone on an instance that could not store them"] = Pair(
+            [Added, Driven], new ServiceEvent(40, StoreOutage, 81) { Instance = 1 }, new ServiceEvent(50, Pause, 60, 1),
+            new ServiceEvent(50, Drain, 60, 1), new ServiceEvent(50, ObserveNode, 60, 0),
+            new ServiceEvent(70, GracefulRestart, 60) { Instance = 0 }),
+        ["fault of a drained pod before the health monitor moves"] = Short(
+            [Pod, Driven], new ServiceEvent(40, Drain, 20, 0), new ServiceEvent(70, EngineLost, 200, 0),
+            new ServiceEvent(140, LostActivation, 0, 1, Size: 2)) with
+        {
+            Deployment = Deployment.Cluster,
+        },
         ["pause with a reason in a pair"] = Pair([Driven, Driven], new ServiceEvent(60, Pause, 120, Replica: 1)),
         ["pair in two networks"] = Pair([Driven, Driven]) with { HasTwoNetworks = true },
         ["replaced pod of a pair in two networks"] = Pair([Pod, Driven], new ServiceEvent(147, ReplacePod, 31, 0)) with

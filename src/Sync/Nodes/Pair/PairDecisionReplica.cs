@@ -19,6 +19,9 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     /// <summary>Maximum number of decisions. Those that restore the default are evicted first, oldest first.</summary>
     public const int DecisionsMax = 4_096;
 
+    /// <summary>A mark that no local state has.</summary>
+    private const string Superseded = "superseded";
+
     /// <summary>Ages are accurate to one round trip, so decisions within this interval are treated as simultaneous.</summary>
     private static readonly TimeSpan SameTime = TimeSpan.FromSeconds(10);
 
@@ -52,11 +55,13 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         else Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end, Mark = mark });
     }
 
-    /// <summary>Makes the last applied decision, or the default, the latest one. Call <see cref="RecordLocal"/> next.</summary>
-    public void Repeat(string key, Instant now)
+    /// <summary>Makes the local state the latest decision, even if unchanged. Call <see cref="RecordLocal"/> next.</summary>
+    /// <remarks>A received decision that has not been applied yet, as after a store outage, is dropped.</remarks>
+    public void OnLocalCommand(string key, Instant now)
     {
         PairDecision last = Find(key) ?? new PairDecision(key, Value: "", Own: 0, Others: 0, now) { Mark = "" };
-        if (last.Mark is not null) Set(last with { Own = last.Own + 1, At = now });
+        if (last.Mark is null) Set(last with { Mark = Superseded });
+        else Set(last with { Own = last.Own + 1, At = now });
     }
 
     /// <summary>Merges a decision of the other instance, whose counters are given from this instance's perspective.</summary>
