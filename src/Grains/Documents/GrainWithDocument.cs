@@ -55,6 +55,12 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     /// </summary>
     protected virtual (string Name, bool IsNeeded)? Reminder => null;
 
+    /// <summary>
+    /// True if the activation continues after a write that was stored but reported as failed, instead of ending at its next
+    /// write. It needs an unencrypted document with an epoch.
+    /// </summary>
+    protected virtual bool SurvivesLostResponses => false;
+
     /// <summary>Encrypts the document; null for a document without secrets.</summary>
     protected virtual SecretBox? Box => null;
 
@@ -92,10 +98,9 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
                 ? new StateBlob { Version = T.CurrentVersion + 1, Json = box.Encrypt(Name, json) }
                 : new StateBlob { Version = T.CurrentVersion, Json = json };
             next.Json = _unread.AddTo(next.Json);
-            state.State = next;
             try
             {
-                await state.WriteStateAsync();
+                await StoreAsync(next, followsFailure: before.IsFaulted);
             }
             catch (InconsistentStateException) when (!_isClosed)
             {
@@ -167,6 +172,37 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
     /// <summary>Removes a reminder that a failed write may have left behind.</summary>
     protected Task OnReminderAsync() => !IsLocked && Reminder is { IsNeeded: false } ? WriteAsync() : Task.CompletedTask;
+
+    private async Task StoreAsync(StateBlob next, bool followsFailure)
+    {
+        state.State = next;
+        try
+        {
+            await state.WriteStateAsync();
+        }
+        catch (InconsistentStateException) when (followsFailure && SurvivesLostResponses && epoch.Value > 0)
+        {
+            // Any other activation would have incremented the epoch.
+            await state.ReadStateAsync();
+            _stored = state.State;
+            if (_isClosed || !HasOwnEpoch(state.State)) throw;
+
+            state.State = next;
+            await state.WriteStateAsync();
+        }
+    }
+
+    private bool HasOwnEpoch(StateBlob stored)
+    {
+        try
+        {
+            return stored.Version == T.CurrentVersion && JsonSerializer.Deserialize(stored.Json, Json)?.Epoch == epoch.Value;
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
 
     private Task ReadAsync(CancellationToken cancellationToken)
     {

@@ -62,6 +62,9 @@ internal sealed class HealthMonitorGrain(
     private long _writeStartedAt;
     private bool _hasUnwrittenChanges;
 
+    /// <summary>A new activation would begin the grace period of every finding again.</summary>
+    protected override bool SurvivesLostResponses => true;
+
     private TimeSpan CallTimeout => _cluster.IsImpaired ? ImpairedResponseTimeout : ResponseTimeout;
 
     public override async Task OnActivateAsync(CancellationToken cancellationToken)

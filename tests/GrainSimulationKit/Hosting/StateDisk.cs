@@ -83,7 +83,7 @@ public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
     {
         private Row? _row = row;
 
-        public StateBlob State { get; set; } = new() { Version = row?.Version ?? 0, Json = row?.Json ?? [] };
+        public StateBlob State { get; set; } = ToBlob(row);
 
         public string Etag => $"{_row?.Tag}";
 
@@ -93,7 +93,14 @@ public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
 
         public Task ClearStateAsync() => ReplaceAsync(null);
 
-        public Task ReadStateAsync() => throw new NotSupportedException("A grain reads its state once.");
+        public Task ReadStateAsync()
+        {
+            _row = disk._rows.GetValueOrDefault(grain);
+            State = ToBlob(_row);
+            return Task.CompletedTask;
+        }
+
+        private static StateBlob ToBlob(Row? stored) => new() { Version = stored?.Version ?? 0, Json = stored?.Json ?? [] };
 
         private async Task ReplaceAsync(Row? next)
         {

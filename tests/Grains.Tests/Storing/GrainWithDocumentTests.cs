@@ -2,7 +2,7 @@ using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
-using OpSync.Grains.Nodes;
+using OpSync.Grains.Monitoring;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using Orleans.Storage;
@@ -14,6 +14,7 @@ namespace OpSync.Grains.Tests.Storing;
 public sealed class GrainWithDocumentTests
 {
     private readonly TaskCompletionSource _mayWrite = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private bool _losesNextResponse;
 
     [Fact]
     public async Task Deactivation_waits_for_pending_writes_of_the_grains_background_work()
@@ -63,15 +64,39 @@ public sealed class GrainWithDocumentTests
         IWriterGrain grain = old.Grains.GetGrain<IWriterGrain>("writer");
         Assert.Empty(await grain.Read());
         await using SiloWorld successor = await old.StartBesideAsync(Options());
-        successor.Service<Script>().Work = static add => add("its");
-        await successor.Grains.GetGrain<IWriterGrain>("writer").Begin();
-        await successor.Service<Script>().Done;
+        await AddAsync(successor, "its");
 
-        old.Service<Script>().Work = static add => add("mine");
-        await grain.Begin();
-        await Assert.ThrowsAsync<InconsistentStateException>(() => old.Service<Script>().Done);
+        await Assert.ThrowsAsync<InconsistentStateException>(() => AddAsync(old, "mine"));
 
         await SiloWorld.UntilAsync(async () => await grain.Read() is ["its"], "The replaced activation remains.");
+    }
+
+    [Fact]
+    public async Task Write_after_a_lost_response_succeeds_unless_another_activation_has_written()
+    {
+        _mayWrite.SetResult();
+        await using SiloWorld old = await StartAsync();
+        await AddAsync(old, "first");
+        _losesNextResponse = true;
+        await Assert.ThrowsAsync<OrleansException>(() => AddAsync(old, "lost"));
+        await AddAsync(old, "next");
+
+        _losesNextResponse = true;
+        await Assert.ThrowsAsync<OrleansException>(() => AddAsync(old, "lost again"));
+        await using SiloWorld successor = await old.StartBesideAsync(Options());
+        await AddAsync(successor, "its");
+        await Assert.ThrowsAsync<InconsistentStateException>(() => AddAsync(old, "mine"));
+
+        IWriterGrain grain = old.Grains.GetGrain<IWriterGrain>("writer");
+        await SiloWorld.UntilAsync(
+            async () => await grain.Read() is ["first", "lost", "next", "lost again", "its"], "The replaced activation remains.");
+    }
+
+    private static async Task AddAsync(SiloWorld world, string name)
+    {
+        world.Service<Script>().Work = add => add(name);
+        await world.Grains.GetGrain<IWriterGrain>("writer").Begin();
+        await world.Service<Script>().Done;
     }
 
     private Task<SiloWorld> StartAsync() => SiloWorld.StartAsync(Options());
@@ -90,7 +115,13 @@ public sealed class GrainWithDocumentTests
             async Task WriteAsync(MethodInfo method, object?[] args)
             {
                 await _mayWrite.Task;
+                IGrainState<StateBlob> state = (IGrainState<StateBlob>)args[2]!;
+                string? etag = state.ETag;
                 await (Task)method.Invoke(storage, args)!;
+                if (!Interlocked.Exchange(ref _losesNextResponse, false)) return;
+
+                state.ETag = etag;
+                throw new IOException("The connection was reset.");
             }
         },
     };
@@ -121,8 +152,10 @@ internal interface IWriterGrain : IGrainWithStringKey
 internal sealed class WriterGrain(
     [PersistentState("writer", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     TimeProvider time, GrainWithDocumentTests.Script script)
-    : GrainWithDocument<NodeRegistryDocument>(state, new FencingEpoch(time)), IWriterGrain
+    : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IWriterGrain
 {
+    protected override bool SurvivesLostResponses => true;
+
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         script.Leaving.TrySetResult();
@@ -133,11 +166,11 @@ internal sealed class WriterGrain(
     {
         script.Done = script.Work(name =>
         {
-            Document.Names.Add(name);
+            Document.Accepted.Add(name, []);
             return WriteAsync();
         });
         return Task.CompletedTask;
     }
 
-    public Task<string[]> Read() => Task.FromResult(Document.Names.ToArray());
+    public Task<string[]> Read() => Task.FromResult(Document.Accepted.Keys.ToArray());
 }
