@@ -141,15 +141,38 @@ public sealed class DriverTests
     }
 
     [Fact]
-    public void Client_whose_polls_are_always_slow_is_still_driven()
+    public void Client_whose_polls_are_always_slow_is_driven_without_repeated_polls()
     {
         EngineWorld world = Start(isAlone: true);
         world.RunUntilTip();
         world.PollDuration = TimeSpan.FromSeconds(8);
         world.RunFor(TimeSpan.FromMinutes(1));
-        world.Top += 10;
+        world.Steps.Clear();
 
-        Assert.InRange(world.RunUntil(() => world.Engine.Head.Number == world.Top).TotalSeconds, 0, 20);
+        for (int n = 0; n < 10; n++)
+        {
+            world.Freeze(TimeSpan.FromSeconds(7));   // the client's other responses are slow too
+            world.Top++;
+            world.RunUntil(() => world.Engine.Head.Number == world.Top);
+        }
+
+        Assert.Equal(10, world.Steps.OfType<NodeStep.GetHeads>().Count());
+    }
+
+    /// <summary>Version 0.4.0 sends safe and finalized heads even while both instances drive.</summary>
+    [Fact]
+    public void Instance_keeps_the_higher_finalized_head_that_the_other_set_before_it_yielded()
+    {
+        EngineWorld world = Start(isAlone: true);
+        world.Driver.SetPairRole(PairRole.Unknown, null, world.Now);
+        world.RunUntil(() => world.Driver.IsActive);
+        world.RunFor(TimeSpan.FromSeconds(1));
+        world.Engine.Choose(world.At(300), world.At(295), world.At(290));
+        world.SafeLag = 10;
+
+        for (int n = 0; n < 3; n++) Produce(world, isDriven: false);
+
+        Assert.Equal(world.At(290), world.Engine.Finalized);
     }
 
     [Fact]

@@ -58,7 +58,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private Instant? _newerAt;                                  // since when the client is missing blocks
     private Instant? _contactAt;                                // the last poll or forkchoice update
     private Instant? _pollSentAt;
-    private bool _isRepeatingPoll;
+    private bool _wasPollLate;
     private Stage? _stageBeforeIsolation;                       // null unless its silo may have been replaced
     private OtherDriver _otherDriver = InitialOtherDriver(options);
     private Evidence _evidence;
@@ -121,7 +121,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     public bool IsAlone => _otherDriver == OtherDriver.Absent;
 
     /// <summary>True if another driver may change the client's heads at any time.</summary>
-    public bool MayHaveOtherDriver => _otherDriver == OtherDriver.Seen;
+    public bool MayHaveOtherDriver => _otherDriver == OtherDriver.Seen || _pair.IsPaired;
 
     /// <summary>The latest failover, or null.</summary>
     public Failover? Latest { get; private set; } = options.IsSoleDriver ? null : options.OpenFailover;
@@ -253,11 +253,12 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     }
 
     /// <summary>A late response, as after a freeze, may predate a takeover, so it leaves the contact stale.</summary>
-    /// <remarks>The repeated poll counts even if it is late too, because a slow client must still be driven.</remarks>
+    /// <remarks>Consecutive late responses count, because they show a slow client, which must still be driven.</remarks>
     private void RecordContact(Instant now)
     {
-        _isRepeatingPoll = !_isRepeatingPoll && now - _pollSentAt > _stallThreshold;
-        _contactAt = _isRepeatingPoll ? _pollSentAt : now;
+        bool isLate = now - _pollSentAt > _stallThreshold;
+        _contactAt = isLate && !_wasPollLate ? _pollSentAt : now;
+        _wasPollLate = isLate;
     }
 
     /// <summary>True if the client advanced during a break in contact.</summary>
