@@ -165,12 +165,13 @@ public sealed class DriverTests
     {
         EngineWorld world = Start(isAlone: true);
         world.Driver.SetPairRole(PairRole.Unknown, null, world.Now);
-        world.RunUntil(() => world.Driver.IsActive);
-        world.RunFor(TimeSpan.FromSeconds(1));
+        world.RunUntilTip();
+        world.Steps.Clear();
+        world.RunUntil(() => world.Steps is [.., NodeStep.GetHeads]);
         world.Engine.Choose(world.At(300), world.At(295), world.At(290));
         world.SafeLag = 10;
 
-        for (int n = 0; n < 3; n++) Produce(world, isDriven: false);
+        world.RunFor(BlockTime);
 
         Assert.Equal(world.At(290), world.Engine.Finalized);
     }
