@@ -97,10 +97,10 @@ public sealed class LaggingClientTagTests
         {
             if (world.Steps[^1] is not NodeStep.Push push) return null;
             world.Freeze(world.Engine.ExecutionTime);
-            Produce(push.Last + 3);
+            Produce(world, tip, push.Last + 3);
             return null;
         };
-        Produce(303);
+        Produce(world, tip, 303);
         world.Steps.Clear();
 
         for (ulong head = 316; head < 450; head++)
@@ -113,18 +113,39 @@ public sealed class LaggingClientTagTests
 
         NodeStep.UpdateForkchoice[] extensions = [.. world.Choices.DistinctBy(static c => c.Head)];
         Assert.All(extensions, static c => Assert.Equal((StoreAccess.None, null, null), (c.Store, c.Safe, c.Finalized)));
+    }
 
-        void Produce(ulong top)
+    [Fact]
+    public void Client_whose_updates_take_longer_than_the_interval_of_the_tags_still_gets_blocks()
+    {
+        TipBuffer tip = new();
+        EngineWorld world = new(new EngineDriverOptions { Tip = tip, IsSoleDriver = true }, ClientKind.Reth) { Top = 300 };
+        world.RunUntilTip();
+        world.Fault = () =>
         {
-            for (ulong number = world.Top + 1; number <= top; number++)
-            {
-                BlockId block = world.At(number);
-                tip.Add(new StoredBlock(number, block.Hash, world.At(number - 1).Hash, 0, default));
-            }
+            if (world.Steps[^1] is not NodeStep.UpdateForkchoice) return null;
+            world.Freeze(TimeSpan.FromSeconds(11));
+            Produce(world, tip, world.Top + 1);
+            return null;
+        };
+        world.Engine.ExecutionTime = TimeSpan.FromSeconds(2);
+        Produce(world, tip, 303);
 
-            world.Top = top;
-            tip.SetView(new ForkChoiceView(world.At(top), world.At(top - 1).Hash, world.At(top), []));
+        world.RunFor(TimeSpan.FromMinutes(2));
+
+        Assert.InRange(world.Engine.Head.Number, 305UL, world.Top);
+    }
+
+    private static void Produce(EngineWorld world, TipBuffer tip, ulong top)
+    {
+        for (ulong number = world.Top + 1; number <= top; number++)
+        {
+            BlockId block = world.At(number);
+            tip.Add(new StoredBlock(number, block.Hash, world.At(number - 1).Hash, 0, default));
         }
+
+        world.Top = top;
+        tip.SetView(new ForkChoiceView(world.At(top), world.At(top - 1).Hash, world.At(top), []));
     }
 
     private static Func<ulong, TrustRank> Ranks(ulong finalized, ulong safe) => number =>

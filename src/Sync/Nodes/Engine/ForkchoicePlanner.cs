@@ -19,6 +19,7 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
     private BlockId? _seenSafe;
     private Instant? _takenOverAt;    // since when only this driver has had a safe head for the client
     private Instant? _tagsCheckedAt;
+    private BlockId? _tagsCheckedFor;
 
     /// <summary>Proposes a forkchoice update, or the query that must precede it. Null if the client is up to date.</summary>
     public NodeStep? Next(DriverState.Delivering state, NodeSyncTarget target, Instant now)
@@ -43,15 +44,17 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
         }
 
         _tagsCheckedAt = now;
+        _tagsCheckedFor = head;
         bool isUpToDate = isCurrent && !state.Blocks.NeedsForkchoice && tags == default;
         return isUpToDate ? null : new NodeStep.ProposeForkchoice(head, tags);
     }
 
     /// <summary>True if new blocks have kept the client so busy that <see cref="Next"/> must run between two of them.</summary>
-    public bool AreTagsOverdue(Instant now)
+    /// <remarks>That happens once per head, or a client that responds slowly would get only tags.</remarks>
+    public bool AreTagsOverdue(BlockId head, Instant now)
     {
         _tagsCheckedAt ??= now;
-        return now - _tagsCheckedAt >= TagDelayMax;
+        return head != _tagsCheckedFor && now - _tagsCheckedAt >= TagDelayMax;
     }
 
     /// <inheritdoc cref="SafeFinalizedTracker.OnConfirmed"/>

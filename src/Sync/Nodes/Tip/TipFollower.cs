@@ -41,7 +41,7 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, Forkchoi
     /// <summary>Returns the next step toward the safe and finalized heads if new blocks have delayed it too long.</summary>
     /// <remarks>A client that stays a few blocks behind always has a next block, so it is never idle.</remarks>
     public NodeStep? NextOverdueTagUpdate(DriverState.Delivering state, NodeSyncTarget target, Instant now) =>
-        planner.AreTagsOverdue(now) && IsBetweenBlocks(state) ? NextTagUpdate(state, target, now) : null;
+        planner.AreTagsOverdue(state.Blocks.Delivered, now) && IsBetweenBlocks(state) ? NextTagUpdate(state, target, now) : null;
 
     /// <summary>Returns the next step toward the safe and finalized heads, for a head that may not be stored yet.</summary>
     public NodeStep? NextTagUpdate(DriverState.Delivering state, NodeSyncTarget target, Instant now)
