@@ -22,9 +22,14 @@ public sealed partial class LogTests(SharedChains chains)
     public async Task Log_of_a_normal_start_and_stop_does_not_mention_Orleans_or_Polly()
     {
         using TempDirectory temp = new();
-        using Process up = Opsync.Start(
+        string[] arguments =
+        [
             "up", "--network", "op-mainnet", "--data-dir", temp["data"],
-            "--p2p-listen", "/ip4/127.0.0.1/tcp/0", "--http-listen", "127.0.0.1:0");
+            "--p2p-listen", "/ip4/127.0.0.1/tcp/0", "--http-listen", "127.0.0.1:0",
+        ];
+
+        // Orleans warns if the other tests starve the process. Without root, the priority stays as it is.
+        using Process up = Opsync.StartBehind(OperatingSystem.IsLinux() ? ["nice", "-n", "-20"] : [], arguments);
         Task<string> log = up.StandardError.ReadToEndAsync(Token);
         string? address = await up.StandardOutput.ReadLineAsync(Token);
         Assert.True(address is not null, address is null ? await log : "");
