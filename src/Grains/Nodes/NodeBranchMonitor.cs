@@ -48,7 +48,9 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         IsExcluded = isProven && silo.Time.GetElapsedTime(_divergence.Value.At) >= ReorgGracePeriod;
 
         // A node that extends the branch with unsigned blocks derives its own chain, for example after a missed hardfork.
-        if (_stoppedAt is null || silo.Links.GetTip(port.ChainId).Find(block) is not null) _stoppedAt = block;
+        // During the grace period, the polled head may still be from before the branch's last block.
+        bool isSigned = silo.Links.GetTip(port.ChainId).Find(block) is not null;
+        if (_stoppedAt is null || !IsExcluded || isSigned) _stoppedAt = block;
         IsReorgedOut = IsExcluded && hasExcluded == false && block.Number <= _stoppedAt.Value.Number;
     }
 

@@ -116,6 +116,14 @@ public sealed class WholeServiceTests
         ["Engine API lost by one instance"] = Pair([Driven, Driven], new ServiceEvent(60, EngineLost, 90, 0) { Instance = 1 }),
         ["reorg while one instance has lost the Engine API"] = Pair(
             [Driven, Driven], new ServiceEvent(116, EngineLost, 90) { Instance = 1 }, new ServiceEvent(116, L1Reorg, 0)),
+        ["reorg without gossip while the Engine API is lost"] = Short(
+            [new(Driver: null) { IsCached = true }, Added with { Driver = null, HasOpNode = true }],
+            new ServiceEvent(185, EngineLost, 248), new ServiceEvent(302, ServiceEventKind.Reorg, 0, Size: 772)) with
+        {
+            Seed = 110_899,
+            HasGossip = false,
+            Seconds = 360,
+        },
         ["return of the Engine API"] = Short([Driven with { HasRpc = false }, Driven], new ServiceEvent(60, EngineLost, 172)),
         ["crash in a partition"] = Pair(
             [Driven, Driven], new ServiceEvent(60, Partition, 90), new ServiceEvent(90, Crash, 30, 0)),
