@@ -47,11 +47,18 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         bool isProven = hasExcluded == true || heads.Stored != _divergence.Value.Stored;
         IsExcluded = isProven && silo.Time.GetElapsedTime(_divergence.Value.At) >= ReorgGracePeriod;
 
+        // Fork choice also excludes a reorged branch once it has finalized a block beside it, which shows no fault in its blocks.
+        bool isSuperseded = IsReorgedOut && _wrongBlock?.Number <= heads.Finalized?.Id.Number;
+        TrackBranchEnd(port.ChainId, block, isRejected: hasExcluded == true && !isSuperseded);
+    }
+
+    private void TrackBranchEnd(ulong chainId, BlockId block, bool isRejected)
+    {
         // A node that extends the branch with unsigned blocks derives its own chain, for example after a missed hardfork.
         // During the grace period, the polled head may still be from before the branch's last block.
-        bool isSigned = silo.Links.GetTip(port.ChainId).Find(block) is not null;
+        bool isSigned = silo.Links.GetTip(chainId).Find(block) is not null;
         if (_stoppedAt is null || !IsExcluded || isSigned) _stoppedAt = block;
-        IsReorgedOut = IsExcluded && hasExcluded == false && block.Number <= _stoppedAt.Value.Number;
+        IsReorgedOut = IsExcluded && !isRejected && block.Number <= _stoppedAt.Value.Number;
     }
 
     private void Clear()
