@@ -26,8 +26,9 @@ public interface IPairGrain : IGrainWithIntegerKey
     /// Call it only if <see cref="NodeReport.IsPaired"/>.
     /// </summary>
     /// <remarks>A command counts even if it changed nothing here, because the other instance may have had its opposite.</remarks>
+    /// <returns>False if a decision of the other instance may have overwritten the command, which must be repeated.</returns>
     [Alias("recordDecision")]
-    Task RecordDecision(string node, DecisionSubject subject);
+    Task<bool> TryRecordDecision(string[] nodes, DecisionSubject subject);
 }
 
 /// <summary>The part of a node that a command sets. The instances of an HA pair replicate each separately.</summary>
@@ -41,6 +42,9 @@ public enum DecisionSubject
 
     /// <summary>Whether the node is drained.</summary>
     Drain,
+
+    /// <summary>The fleet-wide pause, which all nodes share.</summary>
+    FleetPause,
 }
 
 /// <summary>Builds the reference to the HA pair grain.</summary>

@@ -137,10 +137,13 @@ internal static class FleetEndpoints
 
         if (seconds is not { } length)
             return Problem.Bad("bad-seconds", "seconds is required, because a fleet-wide pause must expire.");
-        await grains.GetFleet().PauseAll(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
+        await ApplyAsync();
+        await PairDecisions.RecordAsync(grains, DecisionSubject.FleetPause, await reports.OfNodesAsync(null), ApplyAsync);
         IReadOnlyList<NodeReport> nodes = await reports.OfNodesAsync(null);
         NodeReport[] confirmed = await Task.WhenAll(nodes.Select(n => PauseConfirmation.WaitAsync(n, grains, time)));
         return TypedResults.Ok(new PageJson<NodeReport>(confirmed, null));
+
+        Task ApplyAsync() => grains.GetFleet().PauseAll(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
     }
 
     private static async Task<IResult> ResumeAsync(
@@ -154,7 +157,8 @@ internal static class FleetEndpoints
                 : ChainEndpoints.NoChain(chain);
         }
 
-        await grains.GetFleet().ResumeAll();
+        IFleetGrain fleet = grains.GetFleet();
+        await fleet.ResumeAll();
         if (fleetOnly != true)
         {
             // Read from the grains, because a cached report may predate a pause. Other nodes are skipped to keep their drivers.
@@ -164,6 +168,7 @@ internal static class FleetEndpoints
             }));
         }
 
+        await PairDecisions.RecordAsync(grains, DecisionSubject.FleetPause, await reports.OfNodesAsync(null), fleet.ResumeAll);
         return await ListAsync(reports);
     }
 
@@ -173,11 +178,14 @@ internal static class FleetEndpoints
         DateTimeOffset? until = seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null;
         string? reason = why is null ? null : PlainText.Clean(why);
         NodeCatalog catalog = new(grains);
-        NodeReport?[] paused = await Task.WhenAll(
-            (await ReadNodesAsync(chainId, grains, reports)).Select(n => catalog.PauseAsync(n.Name, until, reason)));
+        NodeReport[] nodes = await ReadNodesAsync(chainId, grains, reports);
+        NodeReport?[] paused = await ApplyAsync();
+        await PairDecisions.RecordAsync(grains, DecisionSubject.Pause, paused, ApplyAsync);
         NodeReport[] confirmed =
             await Task.WhenAll(paused.OfType<NodeReport>().Select(n => PauseConfirmation.WaitAsync(n, grains, time)));
         return TypedResults.Ok(new PageJson<NodeReport>(confirmed, null));
+
+        Task<NodeReport?[]> ApplyAsync() => Task.WhenAll(nodes.Select(n => catalog.PauseAsync(n.Name, until, reason)));
     }
 
     private static async Task<IResult> ResumeChainAsync(ulong chainId, IGrainFactory grains, GrainReportReader reports)

@@ -100,17 +100,21 @@ internal static class NodeEndpoints
     private static async Task<NodeChangeResult> DeleteAsync(string node, IGrainFactory grains)
     {
         NodeReport? before = await FindAsync(node, grains);
-        NodeChangeResult change = await new NodeCatalog(grains).DeleteAsync(node, NodeOrigin.Command);
-        if (before is { IsPaired: true } && change.Outcome == NodeChangeOutcome.Done)
-            await grains.GetPair().RecordDecision(node, DecisionSubject.Definition);
+        NodeChangeResult change = await ApplyAsync();
+        if (change.Outcome == NodeChangeOutcome.Done)
+            await PairDecisions.RecordAsync(grains, DecisionSubject.Definition, [before], ApplyAsync);
         return change;
+
+        Task<NodeChangeResult> ApplyAsync() => new NodeCatalog(grains).DeleteAsync(node, NodeOrigin.Command);
     }
 
     private static async Task<NodeChangeResult> PutAsync(string node, Func<NodeSetup?, NodeSetup?> define, IGrainFactory grains)
     {
-        NodeChangeResult change = await new NodeCatalog(grains).PutAsync(node, NodeOrigin.Command, define);
-        if (change.Report is { IsPaired: true }) await grains.GetPair().RecordDecision(node, DecisionSubject.Definition);
+        NodeChangeResult change = await ApplyAsync();
+        await PairDecisions.RecordAsync(grains, DecisionSubject.Definition, [change.Report], ApplyAsync);
         return change;
+
+        Task<NodeChangeResult> ApplyAsync() => new NodeCatalog(grains).PutAsync(node, NodeOrigin.Command, define);
     }
 
     /// <summary>Awaits a change of the catalog, and converts its outcome to a response.</summary>
@@ -197,17 +201,22 @@ internal static class NodeEndpoints
     {
         if (FleetEndpoints.Check(seconds, why) is { } error) return error;
         DateTimeOffset? until = seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null;
-        NodeReport? paused = await new NodeCatalog(grains).PauseAsync(node, until, why is null ? null : PlainText.Clean(why));
-        if (paused is { IsPaired: true }) await grains.GetPair().RecordDecision(node, DecisionSubject.Pause);
+        NodeReport? paused = await ApplyAsync();
+        await PairDecisions.RecordAsync(grains, DecisionSubject.Pause, [paused], ApplyAsync);
         if (paused is not null) paused = await PauseConfirmation.WaitAsync(paused, grains, time);
         return await ToResultAsync(node, paused, reports);
+
+        Task<NodeReport?> ApplyAsync() =>
+            new NodeCatalog(grains).PauseAsync(node, until, why is null ? null : PlainText.Clean(why));
     }
 
     internal static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports)
     {
-        NodeReport? resumed = await new NodeCatalog(grains).ResumeAsync(node);
-        if (resumed is { IsPaired: true }) await grains.GetPair().RecordDecision(node, DecisionSubject.Pause);
+        NodeReport? resumed = await ApplyAsync();
+        await PairDecisions.RecordAsync(grains, DecisionSubject.Pause, [resumed], ApplyAsync);
         return await ToResultAsync(node, resumed, reports);
+
+        Task<NodeReport?> ApplyAsync() => new NodeCatalog(grains).ResumeAsync(node);
     }
 
     private static Task<IResult> DrainAsync(
@@ -222,10 +231,16 @@ internal static class NodeEndpoints
         string node, bool isDrained, IGrainFactory grains, NodeStatusCache statusCache, GrainReportReader reports)
     {
         if (await FindAsync(node, grains) is not { } report) return NoNode(node);
-        RollingRestartReport fleet = await grains.GetFleet().SetDrained(node, isDrained);
-        statusCache.InvalidateFleet();
-        if (report.IsPaired) await grains.GetPair().RecordDecision(node, DecisionSubject.Drain);
+        RollingRestartReport fleet = await ApplyAsync();
+        await PairDecisions.RecordAsync(grains, DecisionSubject.Drain, [report], ApplyAsync);
         return TypedResults.Ok(await reports.WithServingAsync(report, fleet));
+
+        async Task<RollingRestartReport> ApplyAsync()
+        {
+            RollingRestartReport changed = await grains.GetFleet().SetDrained(node, isDrained);
+            statusCache.InvalidateFleet();
+            return changed;
+        }
     }
 
     private static async Task<NodeReport?> FindAsync(string name, IGrainFactory grains) =>

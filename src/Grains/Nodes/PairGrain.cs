@@ -84,6 +84,12 @@ internal sealed class PairGrain(
         return Task.CompletedTask;
     }
 
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        view?.SetResumePending(false);   // the next activation may be on another silo, and could not clear it
+        return Task.CompletedTask;
+    }
+
     public async Task<PairSyncMessage?> Exchange(PairSyncMessage message)
     {
         if (link.Address is null) return null;
@@ -139,17 +145,21 @@ internal sealed class PairGrain(
         });
     }
 
-    public async Task RecordDecision(string node, DecisionSubject subject)
+    public async Task<bool> TryRecordDecision(string[] nodes, DecisionSubject subject)
     {
-        string prefix = subject switch
-        {
-            DecisionSubject.Definition => Node,
-            DecisionSubject.Pause => Pause,
-            DecisionSubject.Drain => Drain,
-        };
-        _replica.OnLocalCommand(prefix + node, Now);
+        if (!_replica.TryRecordCommand([.. nodes.Select(KeyOf).Distinct()], Now)) return false;
+
         await DetectLocalChangesAsync();
         await StoreAsync();
+        return true;
+
+        string KeyOf(string node) => subject switch
+        {
+            DecisionSubject.Definition => Node + node,
+            DecisionSubject.Pause => Pause + node,
+            DecisionSubject.Drain => Drain + node,
+            DecisionSubject.FleetPause => All,
+        };
     }
 
     private async Task OnTick()
@@ -162,6 +172,7 @@ internal sealed class PairGrain(
             await AdoptExemptionsAsync();
             await StoreAsync();
             PairEntry[] due = [.. _replica.All.Where(IsDue).Take(PairSyncMessage.DecisionsMax).Select(ToEntry)];
+            if (due.Any(IsResume)) view?.SetResumePending(true);
             _pendingSend = (link.SendAsync(await BuildMessageAsync(due, isRequest: true)), due, Now);
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
@@ -184,6 +195,7 @@ internal sealed class PairGrain(
             ? [.. PairConfigComparer.CompareChains(PairConfigComparer.ReadChains(stores.ChainIds, chains), remote)]
             : null;
         foreach (PairEntry entry in sent) _acknowledged[entry.Key] = (entry.Own, entry.Others);
+        view?.SetResumePending(false);
     }
 
     private async Task OnMessageAsync(PairSyncMessage message)
@@ -258,6 +270,7 @@ internal sealed class PairGrain(
 
     private async Task ApplyDrainAsync(PairDecision decision)
     {
+        _replica.OnApplying(decision.Key);
         await GrainFactory.GetFleet().SetDrained(NameOf(decision.Key), decision.Value == Drained);
         _replica.MarkApplied(decision.Key, decision.Value);
     }
@@ -269,6 +282,7 @@ internal sealed class PairGrain(
     private async Task ApplyDecisionAsync(string key, NodeSetup? setup)
     {
         if (_replica.Find(key) is not { } decision) return;   // evicted in favor of newer decisions
+        _replica.OnApplying(key);
         TimeSpan? remaining = decision.End - Now;
         bool isResumed = decision.Value == Resumed;
         bool isOn = decision.Value.Length > 0 && !isResumed && (remaining is null || remaining > TimeSpan.Zero);
@@ -361,6 +375,9 @@ internal sealed class PairGrain(
     };
 
     private static bool IsNode(PairDecision known) => known.Key.StartsWith(Node, StringComparison.Ordinal);
+
+    private static bool IsResume(PairEntry entry) =>
+        entry.Value is Resumed or "" && (entry.Key == All || entry.Key.StartsWith(Pause, StringComparison.Ordinal));
 
     private static bool IsDrain(string key) => key.StartsWith(Drain, StringComparison.Ordinal);
 

@@ -36,6 +36,9 @@ internal static class PairNodeMapper
         // because it may return while this one is down.
         bool isConfirmed = (other.IsStopped ? other.NodesAtStop : other.Nodes) is { } nodes && other.Age <= sinceChange
             && nodes.GetValueOrDefault(report.Name) is null or { State: NodeState.Paused };
+
+        // Its report may show an earlier pause, which that resume will end.
+        if (other.ResumePendingFor >= sinceChange) isConfirmed = false;
         report = report with { IsPauseConfirmed = isConfirmed };
         if (isConfirmed || sinceChange < ConfirmationDelay) return report;
         const string warning = "Unconfirmed: the other instance of the HA pair may still send blocks.";

@@ -20,6 +20,9 @@ public readonly record struct PairSnapshot(
     /// <summary>True if this instance is the one that yields in a tie.</summary>
     public bool IsSecond { get; init; }
 
+    /// <summary>Time since it was sent a resume that it has not acknowledged, and may still apply; or null.</summary>
+    public TimeSpan? ResumePendingFor { get; init; }
+
     /// <summary>True while a graceful stop explains why the instance does not respond.</summary>
     public bool IsStopped => StoppedFor < RestartTimeMax;
 }

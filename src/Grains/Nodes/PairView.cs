@@ -20,6 +20,7 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
     private long _requestedAt;
     private long? _polledAt;
     private long? _stoppedAt;
+    private long? _resumeSentAt;
     private long _connectedAt;
     private bool _isSecond;
 
@@ -33,11 +34,13 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
     {
         lock (_lock)
         {
+            TimeSpan? resumePendingFor = _resumeSentAt is { } sentAt ? time.GetElapsedTime(sentAt) : null;
             if (_stoppedAt is { } stoppedAt)
             {
                 return new PairSnapshot(null, time.GetElapsedTime(_requestedAt), StoppedFor: time.GetElapsedTime(stoppedAt))
                 {
                     NodesAtStop = _nodes,
+                    ResumePendingFor = resumePendingFor,
                 };
             }
 
@@ -47,6 +50,7 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
                 _nodes, time.GetElapsedTime(_requestedAt), IsConnecting: time.GetElapsedTime(_connectedAt) < ConnectTime)
             {
                 IsSecond = _isSecond,
+                ResumePendingFor = resumePendingFor,
             };
         }
     }
@@ -71,6 +75,12 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
     public void SetIsSecond(bool isSecond)
     {
         lock (_lock) _isSecond = isSecond;
+    }
+
+    /// <summary>Records that a resume was sent, or that none is unacknowledged.</summary>
+    public void SetResumePending(bool isPending)
+    {
+        lock (_lock) _resumeSentAt = isPending ? _resumeSentAt ?? time.GetTimestamp() : null;
     }
 
     public void OnOtherStopping()

@@ -107,6 +107,27 @@ public sealed class PairControlTests
         Assert.Equal((true, false), (_one.Node("a")!.IsPauseConfirmed, _one.Node("b")!.IsPauseConfirmed));
     }
 
+    [Fact]
+    public void Pause_is_unconfirmed_while_the_other_instance_may_still_apply_an_earlier_resume()
+    {
+        _one.AddNode("a");
+        _one.Pause("a", true);
+        PassAndPoll(10);
+
+        _other.Disk.Unwritable.Add("pair");
+        _other.Disk.Unwritable.Add("node");
+        _one.Pause("a", false);
+        PassAndPoll(3);
+        _one.Pause("a", true);
+        PassAndPoll(3);
+        Assert.True(_other.IsPaused("a"));
+        Assert.False(_one.Node("a")!.IsPauseConfirmed);
+
+        _other.Disk.Unwritable.Clear();
+        PassAndPoll(10);
+        Assert.True(_one.Node("a")!.IsPauseConfirmed);
+    }
+
     private void PassAndPoll(int seconds)
     {
         _one.Pass(seconds);

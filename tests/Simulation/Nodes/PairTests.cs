@@ -1,4 +1,5 @@
 using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Endpoints;
 using OpSync.GrainSimulationKit.Hosting;
 using static OpSync.Simulation.Service;
 
@@ -265,8 +266,26 @@ public sealed class PairTests
         _one.Disk.Unwritable.Clear();
 
         _one.Pause("a", pauses);
-        _one.Wait(_one.Grains.GetPair().RecordDecision("a", DecisionSubject.Pause));
+        Assert.True(_one.Wait(_one.Grains.GetPair().TryRecordDecision(["a"], DecisionSubject.Pause)));
         _one.Wait(_one.Grains.GetPair().Exchange(message));
+
+        Assert.Equal(pauses, _one.IsPaused("a"));
+    }
+
+    [Theory]
+    [InlineData(true, "on")]
+    [InlineData(false, "paused ")]
+    public void Command_wins_over_an_earlier_decision_that_is_applied_just_after_its_write(bool pauses, string earlier)
+    {
+        IsCut = true;
+        _one.AddNode("a");
+        INodeGrain node = _one.Grains.GetNode("a");
+        NodeReport report = _one.Wait(node.Pause(pauses))! with { IsPaired = true };
+        PairEntry entry = new() { Key = "pause/a", Value = earlier, Own = 1, Others = 1 };
+        _one.Wait(_one.Grains.GetPair().Exchange(new PairSyncMessage { Run = "1", Decisions = [entry] }));
+        Assert.NotEqual(pauses, _one.IsPaused("a"));
+
+        _one.Wait(PairDecisions.RecordAsync(_one.Grains, DecisionSubject.Pause, [report], () => node.Pause(pauses)));
 
         Assert.Equal(pauses, _one.IsPaused("a"));
     }

@@ -29,6 +29,7 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     private static readonly TimeSpan SameEnd = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, PairDecision> _all = known.ToDictionary(static d => d.Key);
+    private readonly HashSet<string> _overwritten = [];
 
     /// <summary>All decisions.</summary>
     public IReadOnlyCollection<PairDecision> All => _all.Values;
@@ -57,12 +58,27 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
 
     /// <summary>Makes the local state the latest decision, even if unchanged. Call <see cref="RecordLocal"/> next.</summary>
     /// <remarks>A received decision that has not been applied yet, as after a store outage, is dropped.</remarks>
-    public void OnLocalCommand(string key, Instant now)
+    /// <returns>False if one was applied since the last call, because that may have been after the command's write.</returns>
+    public bool TryRecordCommand(IReadOnlyCollection<string> keys, Instant now)
     {
-        PairDecision last = Find(key) ?? new PairDecision(key, Value: "", Own: 0, Others: 0, now) { Mark = "" };
-        if (last.Mark is null) Set(last with { Mark = Superseded });
-        else Set(last with { Own = last.Own + 1, At = now });
+        if (_overwritten.Overlaps(keys))
+        {
+            _overwritten.ExceptWith(keys);
+            return false;
+        }
+
+        foreach (string key in keys)
+        {
+            PairDecision last = Find(key) ?? new PairDecision(key, Value: "", Own: 0, Others: 0, now) { Mark = "" };
+            if (last.Mark is null) Set(last with { Mark = Superseded });
+            else Set(last with { Own = last.Own + 1, At = now });
+        }
+
+        return true;
     }
+
+    /// <summary>Records that a decision is about to overwrite the local state.</summary>
+    public void OnApplying(string key) => _overwritten.Add(key);
 
     /// <summary>Merges a decision of the other instance, whose counters are given from this instance's perspective.</summary>
     /// <returns>True if the decision must be applied locally.</returns>
@@ -120,7 +136,9 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     {
         if (_all.Count >= DecisionsMax && !_all.ContainsKey(decision.Key))
         {
-            _all.Remove(_all.Values.MinBy(static d => (d.Value.Length > 0, d.At))!.Key);
+            string evicted = _all.Values.MinBy(static d => (d.Value.Length > 0, d.At))!.Key;
+            _all.Remove(evicted);
+            _overwritten.Remove(evicted);
         }
 
         _all[decision.Key] = decision;
