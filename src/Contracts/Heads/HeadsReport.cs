@@ -122,6 +122,9 @@ public sealed record HeadsReport
     /// </summary>
     [Id(85)] public bool AreRanksConfirmed { get; init; }
 
+    /// <summary>True while fork choice cannot store its result, so the heads may be outdated; false up to 0.4.0.</summary>
+    [Id(86)] public bool HasStoreFailure { get; init; }
+
     /// <summary>Describes the condition for which the finalized head waits, and what ends the wait; or null.</summary>
     [Id(25)] public string? FinalityWait { get; init; }
 

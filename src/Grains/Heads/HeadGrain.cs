@@ -357,6 +357,10 @@ internal sealed class HeadGrain(
         if (!_isServed) return HeadsReport.Of(ChainId, 0, FollowState.Off, "This chain is not served here.");
         HeadsReport report = _publisher.BuildReport();
         if (_failedAt is null) return report with { AreRanksConfirmed = _confirmation.Covers(_publisher.View) };
-        return report with { PersistedExclusions = _publisher.View.FindPersistedExclusions(_reconciler.Record.Inputs) };
+        return report with
+        {
+            HasStoreFailure = true,
+            PersistedExclusions = _publisher.View.FindPersistedExclusions(_reconciler.Record.Inputs),
+        };
     }
 }

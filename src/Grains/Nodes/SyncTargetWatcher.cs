@@ -93,7 +93,7 @@ public sealed class SyncTargetWatcher(
             lock (_lock)
             {
                 return _target is { } stale && time.GetElapsedTime(_loadedAt) >= TargetAgeMax
-                    ? (stale with { Safe = null, Finalized = null }, _changed.Next)
+                    ? (stale with { Safe = null, Finalized = null, UnconfirmedHeight = stale.Top.Number }, _changed.Next)
                     : (_target, _changed.Next);
             }
         }
@@ -161,6 +161,13 @@ public sealed class SyncTargetWatcher(
             return report.Sequence;
         }
 
+        private static ulong? FindUnconfirmedHeight(HeadsReport heads)
+        {
+            bool isLive = heads.State == FollowState.Live && heads.Stored == heads.Unsafe?.Id;
+            bool lacksSource = heads.Source?.Problem is not null;
+            return heads.HasStoreFailure || (lacksSource && !isLive) ? heads.Stored?.Number : null;
+        }
+
         private async Task<NodeSyncTarget?> FindTargetAsync(HeadsReport now)
         {
             // A head that the trusted source reported earlier may have been reorged out. While the source is unresponsive or
@@ -172,7 +179,7 @@ public sealed class SyncTargetWatcher(
                 : links.FindTipAsync(id, now.Stored, safe, finalized, default));
             if (found is not { } tip) return null;
             if (now.AreRanksConfirmed) tip = tip with { Safe = safe, Finalized = finalized };
-            tip = tip with { IsSafeHeld = now.IsSafeHeld };
+            tip = tip with { IsSafeHeld = now.IsSafeHeld, UnconfirmedHeight = FindUnconfirmedHeight(now) };
 
             // The chain's head may not be stored yet, in which case the previous one still serves.
             _aboveGap = await ConfirmAsync(now.Unsafe?.Id)

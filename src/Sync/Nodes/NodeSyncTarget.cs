@@ -18,6 +18,12 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
     /// </summary>
     public bool IsSafeHeld { get; init; }
 
+    /// <summary>
+    /// Height of the stored chain if neither a source nor a current signed block confirms it; otherwise null. Another driver may
+    /// then know of a reorg that OpSync has missed.
+    /// </summary>
+    public ulong? UnconfirmedHeight { get; init; }
+
     /// <summary>Returns the target for a node. A gap does not hold up a node whose head is already above its start.</summary>
     public NodeSyncTarget For(BlockId? head) =>
         AboveGap is { } upper && head?.Number > Top.Number ? this with { Top = upper, AboveGap = null } : this;
@@ -39,6 +45,7 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
         return new NodeSyncTarget(block, Lower(Safe, TrustRank.Safe), Lower(Finalized, TrustRank.Finalized))
         {
             IsSafeHeld = IsSafeHeld,
+            UnconfirmedHeight = UnconfirmedHeight,
         };
 
         BlockId? Lower(BlockId? head, TrustRank rankMin)

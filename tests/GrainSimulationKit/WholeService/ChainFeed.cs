@@ -38,7 +38,7 @@ internal sealed class ChainFeed(ServiceWorld world, Instance instance, TrueChain
 
     public Task PollSourceAsync()
     {
-        bool fails = world.Has(ServiceEventKind.SourceLost, chain) && world.Plan.Sabotage != Sabotage.G9;
+        bool fails = instance.Has(ServiceEventKind.SourceLost, chain) && world.Plan.Sabotage != Sabotage.G9;
         return heads.ReportSourceHeads(
             fails ? new SourceUpdate(null, null, null, null, Problem: "connection refused") : chain.Report());
     }
@@ -46,7 +46,7 @@ internal sealed class ChainFeed(ServiceWorld world, Instance instance, TrueChain
     /// <summary>Fills the gaps of the tip buffer from the source.</summary>
     private void FetchLostBlocks()
     {
-        if (world.Has(ServiceEventKind.SourceLost, chain)) return;
+        if (instance.Has(ServiceEventKind.SourceLost, chain)) return;
 
         BlockId[] missing = [.. tip.FindMissing().Where(chain.IsCanonical)];
         foreach (BlockId block in missing) tip.Add(SimChain.ToStored(chain.Blocks.Block(block.Number)));

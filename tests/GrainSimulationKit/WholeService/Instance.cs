@@ -79,11 +79,12 @@ internal sealed class Instance
     /// <summary>The open incidents that send an alert.</summary>
     public IEnumerable<Incident> Warnings => (Gateway?.Health?.Troubles ?? []).Where(static i => i.Level > Severity.Notice);
 
-    public bool Has(ServiceEventKind kind)
+    public bool Has(ServiceEventKind kind, TrueChain? chain = null)
     {
         foreach (ServiceEvent e in _world.Plan.Events)
         {
-            if (e.Kind == kind && e.IsActiveAt(_world.Now) && e.AffectsInstance(Index)) return true;
+            bool isActive = e.Kind == kind && e.IsActiveAt(_world.Now) && e.AffectsInstance(Index);
+            if (isActive && (chain is null || _world.Chains[e.Chain] == chain)) return true;
         }
 
         return false;
@@ -199,7 +200,7 @@ internal sealed class Instance
     {
         foreach ((TrueChain chain, PeerRecord source) in _world.Chains.Zip(Host.Records))
         {
-            bool isUp = !_world.Has(ServiceEventKind.SourceLost, chain);
+            bool isUp = !Has(ServiceEventKind.SourceLost, chain);
             if (source.IsReachable != isUp)
                 Host.Disturb(isUp ? DisturbanceKind.Reconnect : DisturbanceKind.Disconnect, source.Plan.Name);
         }

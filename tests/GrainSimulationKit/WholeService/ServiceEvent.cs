@@ -33,7 +33,9 @@ internal enum ServiceEventKind
     /// <summary>One of several chains has a truncated rollup file.</summary>
     BrokenRollup,
 
+    /// <summary>The source stops, or one instance cannot reach it.</summary>
     SourceLost,
+
     StoreOutage,
 
     /// <summary>A store outage in which the reads for nodes time out instead of failing.</summary>
@@ -164,7 +166,7 @@ internal sealed record ServiceEvent(int At, ServiceEventKind Kind, int Seconds, 
 
     public bool IsReorg => Kind is >= ServiceEventKind.Reorg and <= ServiceEventKind.BranchReturn;
 
-    public bool TargetsInstance => Kind is (>= ServiceEventKind.StoreOutage and <= ServiceEventKind.Kill)
+    public bool TargetsInstance => Kind is (>= ServiceEventKind.SourceLost and <= ServiceEventKind.Kill)
         or ServiceEventKind.EngineLost or ServiceEventKind.GracefulRestart or ServiceEventKind.ObserveService;
 
     /// <summary>True if the event changes the configuration file or a node's definition.</summary>

@@ -203,7 +203,7 @@ internal sealed class ServiceWorld
             if (e.End != Now || e.Seconds == 0) continue;
 
             Timeline.Add($"{e.Kind} ends");
-            if (e is { Kind: ServiceEventKind.SourceLost, Chain: 0 }) SourceClient.Start();
+            if (e is { Kind: ServiceEventKind.SourceLost, Chain: 0, Instance: null }) SourceClient.Start();
         }
 
         foreach (Replica replica in Replicas) replica.OnSecond();
@@ -219,6 +219,6 @@ internal sealed class ServiceWorld
         if (e.Kind == ServiceEventKind.L1Reorg) Chains[e.Chain].ReorgL1();
         if (e.Kind == ServiceEventKind.DeepReorg) Chains[e.Chain].DropBatches(1 + (e.Size % 6));
         if (e.Kind == ServiceEventKind.BranchReturn) Chains[e.Chain].ReturnToReplacedBranch();
-        if (e is { Kind: ServiceEventKind.SourceLost, Chain: 0 }) SourceClient.Stop(lostBlocks: 0);
+        if (e is { Kind: ServiceEventKind.SourceLost, Chain: 0, Instance: null }) SourceClient.Stop(lostBlocks: 0);
     }
 }

@@ -85,7 +85,7 @@ public sealed class SyncTargetWatcherTests
 
         _time.Advance(TimeSpan.FromSeconds(3));
         (NodeSyncTarget? target, Task changed) = await watcher.FindAsync(Scenario.ChainId);
-        Assert.Equal((new NodeSyncTarget(Id(100)), false), (target, changed.IsCompleted));
+        Assert.Equal((new NodeSyncTarget(Id(100)) { UnconfirmedHeight = 100 }, false), (target, changed.IsCompleted));
         _tip.Add(new StoredBlock(101, Id(101).Hash, Id(100).Hash, 0, default));
         Assert.True(changed.IsCompleted);
     }

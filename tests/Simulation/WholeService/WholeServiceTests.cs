@@ -1,6 +1,7 @@
 using OpSync.Contracts.Nodes;
 using OpSync.GrainSimulationKit.WholeService;
 using OpSync.SimulationKit;
+using OpSync.SimulationKit.Nodes;
 using OpSync.TestKit;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
@@ -88,6 +89,34 @@ public sealed class WholeServiceTests
             new ServiceEvent(70, StoreOutage, 220) { Instance = 0 }, new ServiceEvent(73, Halt, 200)) with
         {
             HasGossip = false,
+        },
+        ["source lost by the driving instance"] = Pair(
+            [Driven, Driven], new ServiceEvent(10, GracefulRestart, 15) { Instance = 1 },
+            new ServiceEvent(70, SourceLost, 225) { Instance = 0 }),
+        ["store lost by the driving instance"] = Pair(
+            [Driven, Driven], new ServiceEvent(10, GracefulRestart, 15) { Instance = 0 },
+            new ServiceEvent(70, StoreOutage, 225) { Instance = 1 }),
+        ["reorg that an instance without its source cannot follow"] = Pair(
+            [Driven with { Client = ClientKind.Geth }, Driven], new ServiceEvent(149, SourceLost, 200) { Instance = 0 },
+            new ServiceEvent(207, L1Reorg, 0)) with
+        {
+            Seconds = 340,
+        },
+        ["reorg that an isolated instance cannot follow"] = Pair(
+            [Driven, Driven], new ServiceEvent(149, SourceLost, 200) { Instance = 0 }, new ServiceEvent(149, Partition, 200),
+            new ServiceEvent(207, L1Reorg, 0)) with
+        {
+            Seconds = 340,
+        },
+        ["reorg that an instance with a full disk cannot follow"] = Pair(
+            [Driven, Driven], new ServiceEvent(149, DiskFull, 200) { Instance = 0 }, new ServiceEvent(207, L1Reorg, 0)) with
+        {
+            Seconds = 340,
+        },
+        ["finality passes a reorg while the Engine API is lost"] = Short(
+            [Driven, Driven], new ServiceEvent(60, EngineLost, 235), new ServiceEvent(60, L1Reorg, 0)) with
+        {
+            Timing = ChainTiming.Devnet(2_000),
         },
         ["commands undone on an instance that could not store them"] = Pair(
             [Added, Driven], new ServiceEvent(40, StoreOutage, 81) { Instance = 1 }, new ServiceEvent(50, Pause, 60, 1),

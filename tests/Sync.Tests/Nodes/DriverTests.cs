@@ -176,6 +176,25 @@ public sealed class DriverTests
         Assert.Equal(world.At(290), world.Engine.Finalized);
     }
 
+    [Theory]
+    [InlineData(PairRole.Driving, false, true)]
+    [InlineData(PairRole.Driving, true, false)]    // no source confirms this instance's safe head
+    [InlineData(PairRole.Standby, false, false)]   // the op-node derives its own safe head
+    public void Stalled_safe_head_causes_a_takeover_only_from_the_other_instance(PairRole role, bool isSafeHeld, bool takesOver)
+    {
+        EngineWorld world = Start();
+        world.IsSafeHeld = isSafeHeld;
+        world.Engine.Choose(world.At(300), world.At(270), world.At(250));
+        world.Driver.SetPairRole(role, null, world.Now);
+        for (int n = 0; n < 14; n++) Produce(world, isDriven: true);
+        Assert.True(world.Driver.IsStandby);
+
+        Until(world, isDriven: true, () => world.Driver.IsActive);
+
+        Assert.Equal(takesOver, world.Driver.IsActive);
+        Assert.Null(world.Driver.LatestFailover);
+    }
+
     [Fact]
     public void Sole_driver_that_may_be_replaced_drives_only_while_no_other_silo_does()
     {

@@ -15,12 +15,19 @@ internal sealed class ClientLocator(EngineDriverOptions options, ClientHeads hea
     public void EndL1Check() => _isCheckedAgainstL1 = true;
 
     /// <summary>Returns the reason that delivery cannot start after a finished search; null if it can.</summary>
-    public RetryStatus? FindObstacle(CommonAncestorSearch search, NodeSyncTarget target, NodeStatus status)
+    public RetryStatus? FindObstacle(
+        CommonAncestorSearch search, NodeSyncTarget target, NodeStatus status, bool mayHaveOtherDriver)
     {
         if (search.Result is AncestorSearchResult.Pruned pruned) return DescribePruned(search, pruned.Height, status);
         if (search.Result is not AncestorSearchResult.Found { Block: var ancestor }) return DescribeFailure(search);
         if (search.IsAhead && heads.Relation != HeadRelation.Left) return DescribeAhead(ancestor.Number, status);
         _isAheadSuspected = false;
+        if (search.NeedsReorg && mayHaveOtherDriver && ancestor.Number < target.UnconfirmedHeight)
+        {
+            const string Text = "The client is on another branch. It is reorged once a source or gossip confirms the stored one.";
+            return RetryStatus.ForChain(NodeState.Waiting, Text, RetryStatus.UsualDelay);
+        }
+
         return search.NeedsReorg && !HasTrustedHeads(target) ? ProtectFinalized(ancestor) : null;
     }
 

@@ -16,6 +16,7 @@ namespace OpSync.Sync.Nodes.Engine;
 /// not enough, because an op-node that is missing blocks still updates the safe head but does not advance the client.
 /// An active driver returns to Starting if the client advanced during a break in contact, or if its silo may have been replaced.
 /// In an HA pair, a handover from the other instance leads to Active immediately, and is no failover.
+/// Neither is the takeover of a client whose safe head the other instance has let stall.
 /// </remarks>
 internal sealed class DriverFailover(EngineDriverOptions options)
 {
@@ -49,9 +50,10 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private readonly TimeSpan _stallThreshold = Max(3 * options.BlockTime, StallMin);
     private readonly PairDriverTracker _pair = new();
     private readonly SecondDriverDetector _secondDriver = new();
+    private readonly SafeHeadStallDetector _safeStall = new();
     private Stage _stage = InitialStage(options);
     private double _jitter = options.Spread;
-    private (BlockId, string?)? _seen;                          // head and sync progress at the last poll
+    private (BlockId Head, string? Progress)? _seen;            // at the last poll
     private (ulong Head, ulong Safe, ulong Finalized) _known;   // as polled, or as sent since
     private Baseline _baseline;
     private Instant _movedAt;                                   // when the head last changed
@@ -312,7 +314,26 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     public void OnUnreachable()
     {
         _seen = null;
+        _safeStall.Reset();
         _baseline = Baseline.None;
+    }
+
+    /// <summary>Compares the client's safe head with this instance's.</summary>
+    public void TrackSafeHead(NodeHeads client, NodeSyncTarget target, Instant now)
+    {
+        if (IsStandby && _pair.Role == PairRole.Driving) _safeStall.OnStandby(client, target, now);
+        else if (IsActive && !MayShareClient(now)) _safeStall.OnDriving(target);
+        else _safeStall.Reset();
+    }
+
+    /// <summary>Leaves the client to the other instance of the HA pair, and returns true, if that one drives it.</summary>
+    public bool TryYieldToPair(Instant now)
+    {
+        if (_pair.Role != PairRole.Driving) return false;
+
+        if (!IsStandby) EnterStandby(now);
+        _movedAt = now;
+        return true;
     }
 
     /// <summary>Returns whether OpSync may send payloads and forkchoice updates now.</summary>
@@ -344,14 +365,34 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             case Stage.Starting when stalledFor >= StartDelay(isFar) && MayStart(hasAll, newer):
                 _pair.OnTakeover(now);
                 return Activate(now);
-            case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
-                if (!options.IsSoleDriver && !_pair.HaveBothYielded) Latest = BeginFailover(now);
-                _probeBackoff = ProbeBackoffMin;
-                _pair.OnTakeover(now);
-                return Activate(now);
+            case Stage.Standby:
+                return TryTakeOver(top, newer, now);
             default:
                 return false;
         }
+    }
+
+    /// <param name="newer">Time for which the client has been missing blocks.</param>
+    private bool TryTakeOver(BlockId top, TimeSpan newer, Instant now)
+    {
+        TimeSpan stalledFor = now - _movedAt;
+        if (stalledFor >= FailoverDelay(now) && newer >= UsualDelay)
+        {
+            if (!options.IsSoleDriver && !_pair.HaveBothYielded) Latest = BeginFailover(now);
+            _probeBackoff = ProbeBackoffMin;
+        }
+        else if (_safeStall.IsStalled(now) && _seen?.Head == top && stalledFor < _stallThreshold)
+        {
+            // Only the other instance probes, and so yields. Its probe needs a new block for a client at the tip.
+            _probeNotBefore = now + PairDriverTracker.OverlapMax;
+        }
+        else
+        {
+            return false;
+        }
+
+        _pair.OnTakeover(now);
+        return Activate(now);
     }
 
     private static Stage InitialStage(EngineDriverOptions options)

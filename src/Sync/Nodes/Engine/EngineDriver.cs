@@ -119,6 +119,8 @@ public sealed class EngineDriver : NodeDriver
         if (SelectTarget(tip, heads.Unsafe) is not { } target) return Postpone("No blocks are stored for this node yet.", now);
 
         BlockId newest = _tip.Newest(target.Top);
+        _failover.TrackSafeHead(heads, target, now);
+        if (NeedsUnconfirmedBlocks(heads.Unsafe, target) && _failover.TryYieldToPair(now)) return Observe(heads, newest, now);
         if (!_failover.MayDrive(newest, _heads.IsReorgedOut, now)) return Observe(heads, newest, now);
         if (_heads.MayLoseTags && target.Finalized is null)
         {
@@ -129,6 +131,10 @@ public sealed class EngineDriver : NodeDriver
         NodeStep step = Drive(heads, target, now);
         return step is NodeStep.ProposeForkchoice proposal ? PassGate(proposal, now) : step;
     }
+
+    /// <summary>True if the tip path cannot advance a client, and the stored chain may have been reorged out.</summary>
+    private bool NeedsUnconfirmedBlocks(BlockId head, NodeSyncTarget target) =>
+        target.UnconfirmedHeight is { } height && head != target.Top && (head.Number < height || !_tip.MayExtend(head));
 
     private NodeStep PassGate(NodeStep.ProposeForkchoice proposal, Instant now)
     {
@@ -386,7 +392,7 @@ public sealed class EngineDriver : NodeDriver
         UnavailableInfo = search.Result is AncestorSearchResult.Pruned pruned
             ? $"The client's blocks at and below height {pruned.Height}."
             : null;
-        if (_locator.FindObstacle(search, _target, Status) is { } obstacle)
+        if (_locator.FindObstacle(search, _target, Status, _failover.MayHaveOtherDriver) is { } obstacle)
         {
             StartOver(obstacle, now);
             return;
@@ -526,6 +532,9 @@ public sealed class EngineDriver : NodeDriver
         {
             if (IsReorging) Enter(new DriverState.Following(blocks));
             OnForkchoiceAccepted(blocks);
+
+            // No block is overdue for a client that lags, and polls would slow it further.
+            if (_lag > 0) _polls.OnDelivered(now);
         }
         else if (!LacksBlock(response))
         {

@@ -8,7 +8,7 @@ internal sealed class PairDriverTracker
     public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(3);
 
     /// <summary>Probes normally make one of two driving instances yield within this time.</summary>
-    private static readonly TimeSpan OverlapMax = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan OverlapMax = TimeSpan.FromSeconds(10);
 
     /// <summary>An instance notices that it was replaced in its next poll, which a hung store or a slow client delays.</summary>
     /// <remarks>Meanwhile, neither instance sends safe and finalized heads, which must reach the client within 30 s.</remarks>

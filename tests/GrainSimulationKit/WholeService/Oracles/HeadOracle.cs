@@ -15,6 +15,9 @@ internal sealed class HeadOracle(ServiceWorld world)
     /// <summary>The documented limit for a client that has pruned its safe block, and so cannot report it.</summary>
     private const int PrunedTagSeconds = 90;
 
+    /// <summary>The documented limit for a client whose driver has lost its source or its store.</summary>
+    private const int TakeoverTagSeconds = 90;
+
     /// <summary>Seconds within which OpSync has seen a reorg, while it runs and has its store and its source.</summary>
     private const int ReorgSeconds = 60;
 
@@ -97,7 +100,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         && definition.Secret == replica.Secret && world.Operator[replica].Pause.At(instance) == false;
 
     private bool HasSourceAndStore(Instance instance, TrueChain chain) =>
-        instance.HasWorkingStore && !world.Has(SourceLost, chain) && !world.Has(ChainDataLost, chain);
+        instance.HasWorkingStore && !instance.Has(SourceLost, chain) && !world.Has(ChainDataLost, chain);
 
     /// <summary>Without its source or its store, an instance has only gossip, which fills no gap.</summary>
     private bool HasBlocks(Instance instance, Replica replica) =>
@@ -117,10 +120,10 @@ internal sealed class HeadOracle(ServiceWorld world)
         bool mayBeOnStandby = world.IsHalted(replica.Chain) && (replica.Plan.HasOpNode || drivers.Length < world.Instances.Count);
         bool isOnlyDriver = (!replica.Plan.HasOpNode || replica.Has(DeadOpNode)) && !mayBeOnStandby;
 
-        // The documented limit: an instance that still has new blocks keeps its clients, also without a source or a store.
         bool lacksInputs = _lastSenders.GetValueOrDefault(replica) is { IsListening: true } sender
             && !HasSourceAndStore(sender, replica.Chain);
         drivers = [.. drivers.Where(i => HasSourceAndStore(i, replica.Chain))];
+        if (isOnlyDriver && lacksInputs) CheckTakeover(replica, drivers);
         if (!isOnlyDriver || lacksInputs || drivers is [] || !replica.IsOnCanonicalChain)
         {
             due.Clear();
@@ -142,6 +145,18 @@ internal sealed class HeadOracle(ServiceWorld world)
         }
 
         due.Dequeue();
+    }
+
+    /// <summary>Checks a client whose driver has lost its source or its store, while the other instance has both.</summary>
+    private void CheckTakeover(Replica replica, Instance[] working)
+    {
+        // The documented limit: this takeover needs a client at a moving tip, and instances that reach each other.
+        bool isAtMovingTip = replica.IsNearTip && replica.IsOnCanonicalChain && !world.IsHalted(replica.Chain);
+        if (!isAtMovingTip || world.Has(Partition) || world.Plan.Deployment != Deployment.Pair) return;
+
+        ulong safe = replica.Model.Safe?.Number ?? 0;
+        if (working.Any(i => i.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number > safe))
+            world.Violations.FailAfter(TakeoverTagSeconds, "G2", "the safe head stalls beside a working instance", safe, replica);
     }
 
     /// <summary>OpSync's own heads must advance too, or following them would prove nothing.</summary>
