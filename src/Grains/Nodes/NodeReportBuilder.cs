@@ -146,7 +146,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         if (IsAboveGap(head, top, target, newest))
         {
             top = target;
-            if (state == FollowState.Behind) state = FollowState.Live;
+            if (state == FollowState.Behind && IsFresh(target!.Value)) state = FollowState.Live;
         }
 
         return WithTipInMemory(new ChainPosition(state, top, newest, Due: newest ?? top?.Number), head);
@@ -160,9 +160,11 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         ulong newest = Math.Max(tip.Number, stored.Newest ?? 0);
         bool isFollowing = head?.Number + spec.BlocksIn(TipLagMax, newest) >= newest;
         if (!isFollowing) return new ChainPosition(FollowState.Behind, stored.Top, newest, Due: newest);
-        bool isFresh = silo.Time.GetUtcNow() - spec.TimeOf(tip.Number + 1) < TipLagMax;
-        return new ChainPosition(isFresh ? FollowState.Live : stored.State, tip, newest, Due: newest);
+        return new ChainPosition(IsFresh(tip) ? FollowState.Live : stored.State, tip, newest, Due: newest);
     }
+
+    private bool IsFresh(BlockId tip) =>
+        silo.Time.GetUtcNow() - silo.Chains.Find(Settings.ChainId)?.Spec.TimeOf(tip.Number + 1) < TipLagMax;
 
     /// <summary>A gap below the node's head keeps the chain from being live, but does not affect the node.</summary>
     private static bool IsAboveGap(BlockId? head, BlockId? contiguousTop, BlockId? target, ulong? newest) =>

@@ -113,6 +113,13 @@ public sealed class WholeServiceTests
         {
             Seconds = 340,
         },
+        ["halt above a gap in the stored chain"] = Pair(
+            [new(Driver: null), Driven], new ServiceEvent(171, SourceLost, 295) { Instance = 1 },
+            new ServiceEvent(225, EngineLost, 123, 0) { Instance = 1 }, new ServiceEvent(248, L1Reorg, 0),
+            new ServiceEvent(301, Halt, 230), new ServiceEvent(355, Kill, 9) { Instance = 1 }) with
+        {
+            Seconds = 390,
+        },
         ["finality passes a reorg while the Engine API is lost"] = Short(
             [Driven, Driven], new ServiceEvent(60, EngineLost, 235), new ServiceEvent(60, L1Reorg, 0)) with
         {

@@ -136,6 +136,28 @@ public sealed class LaggingClientTagTests
         Assert.InRange(world.Engine.Head.Number, 305UL, world.Top);
     }
 
+    [Fact]
+    public void Slow_update_of_a_lagging_client_causes_no_poll_for_an_overdue_block()
+    {
+        TipBuffer tip = new();
+        EngineWorld world = new(new EngineDriverOptions { Tip = tip, IsSoleDriver = true }, ClientKind.Reth) { Top = 300 };
+        world.SafeLag = null;
+        world.RunUntilTip();
+        world.Fault = () =>
+        {
+            if (world.Steps[^1] is NodeStep.UpdateForkchoice) world.Freeze(TimeSpan.FromSeconds(6));
+            return null;
+        };
+        world.Engine.ExecutionTime = TimeSpan.FromSeconds(2);
+        Produce(world, tip, 340);
+        world.Steps.Clear();
+
+        world.RunUntil(() => world.Choices.Count() == 20);
+
+        // The regular poll follows every second update.
+        Assert.InRange(world.Steps.OfType<NodeStep.GetHeads>().Count(), 9, 11);
+    }
+
     private static void Produce(EngineWorld world, TipBuffer tip, ulong top)
     {
         for (ulong number = world.Top + 1; number <= top; number++)
