@@ -121,7 +121,7 @@ public sealed class WholeServiceTests
             Seconds = 390,
         },
         ["finality passes a reorg while the Engine API is lost"] = Short(
-            [Driven, Driven], new ServiceEvent(60, EngineLost, 235), new ServiceEvent(60, L1Reorg, 0)) with
+            [Driven, Driven], new ServiceEvent(94, EngineLost, 280), new ServiceEvent(94, L1Reorg, 0)) with
         {
             Timing = ChainTiming.Devnet(2_000),
         },
