@@ -159,6 +159,9 @@ internal static class FleetEndpoints
 
         IFleetGrain fleet = grains.GetFleet();
         await fleet.ResumeAll();
+
+        // This also applies pending pauses of single nodes, so it must precede their resume.
+        await PairDecisions.RecordAsync(grains, DecisionSubject.FleetPause, await reports.OfNodesAsync(null), fleet.ResumeAll);
         if (fleetOnly != true)
         {
             // Read from the grains, because a cached report may predate a pause. Other nodes are skipped to keep their drivers.
@@ -168,7 +171,6 @@ internal static class FleetEndpoints
             }));
         }
 
-        await PairDecisions.RecordAsync(grains, DecisionSubject.FleetPause, await reports.OfNodesAsync(null), fleet.ResumeAll);
         return await ListAsync(reports);
     }
 
@@ -190,6 +192,7 @@ internal static class FleetEndpoints
 
     private static async Task<IResult> ResumeChainAsync(ulong chainId, IGrainFactory grains, GrainReportReader reports)
     {
+        await PairDecisions.ApplyPendingAsync(grains, await reports.OfNodesAsync(chainId));
         NodeReport[] nodes = await ReadNodesAsync(chainId, grains, reports);
         IEnumerable<NodeReport> halted = nodes.Where(static n => n.State is NodeState.Paused or NodeState.Stopped);
         await Task.WhenAll(halted.Select(n => grains.GetNode(n.Name).Pause(false)));

@@ -7,6 +7,12 @@ internal static class PairDecisions
 {
     private const int RepeatsMax = 3;
 
+    /// <summary>Waits until the received decisions are applied, before a command that selects nodes by their state.</summary>
+    public static async Task ApplyPendingAsync(IGrainFactory grains, IEnumerable<NodeReport> nodes)
+    {
+        if (nodes.Any(static n => n.IsPaired)) await grains.GetPair().TryRecordDecision(nodes: [], DecisionSubject.Pause);
+    }
+
     /// <summary>Records a command that has just been applied. Does nothing without a pair.</summary>
     /// <param name="nodes">The nodes that the command applied to; null for one that does not exist.</param>
     /// <param name="repeat">Applies the command again, if an older decision may have overwritten it.</param>
