@@ -153,7 +153,7 @@ public sealed class EngineDriver : NodeDriver
     private NodeSyncTarget? SelectTarget(NodeSyncTarget? stored, BlockId head)
     {
         // The safe and finalized heads of a replaced silo may be older than those that its successor has sent.
-        if (stored is { } target) return MayBeReplaced ? new NodeSyncTarget(target.Top) : target;
+        if (stored is { } target) return MayBeReplaced ? new NodeSyncTarget(target.Top) : _tip.Confirm(target, head);
 
         // The tip path continues while fork choice restarts and has no target.
         bool canExtend = _state is DriverState.Unknown or DriverState.Locating ? _tip.MayExtend(head) : _tip.IsOnTipPath(_state);

@@ -128,6 +128,17 @@ public sealed class TipBuffer
         }
     }
 
+    /// <summary>True if the highest signed block extends the stored top, or is that top and supersedes a client's head.</summary>
+    public bool Confirms(BlockId top, BlockId head)
+    {
+        lock (_lock)
+        {
+            if (_order.MaxBy(static b => b.Number) is not { } highest) return false;
+            if (highest.Id == top) return NeedsReorg(head);
+            return highest.Number > top.Number && _ancestry.AreOnSameBranch(highest.Id, top) == true;
+        }
+    }
+
     /// <summary>True if the buffer has, or may soon have, the block after a height.</summary>
     public bool Covers(ulong number)
     {

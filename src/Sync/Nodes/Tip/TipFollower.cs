@@ -23,6 +23,12 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, Forkchoi
     /// <summary>Returns the higher of the stored top and the tip in memory.</summary>
     public BlockId Newest(BlockId top) => buffer?.Newest is { } newest && newest.Number > top.Number ? newest : top;
 
+    /// <summary>Clears <see cref="NodeSyncTarget.UnconfirmedHeight"/> if signed blocks confirm the target for a client.</summary>
+    public NodeSyncTarget Confirm(NodeSyncTarget target, BlockId head) =>
+        target.UnconfirmedHeight == target.Top.Number && buffer?.Confirms(target.Top, head) == true
+            ? target with { UnconfirmedHeight = null }
+            : target;
+
     /// <summary>Returns the next payload or its forkchoice update; null if there is no new block.</summary>
     /// <param name="withheld">Blocks that the client rejected recently.</param>
     public NodeStep? Next(DriverState.Delivering state, IReadOnlyList<BlockId> withheld)
