@@ -125,7 +125,10 @@ internal sealed class NodeGrain
         // While the service observes, a command cannot start to drive a node: removing the setting must not cause first writes.
         bool wasDriven = Document.Exists && (Document.OverriddenDriver is not null || !Document.ToSetup().IsReadOnly);
         if (IsServiceObserving && !wasDriven && !setup.IsReplicated) setup = setup.AsReadOnly();
-        if (_isInDoubt || !_session.IsRunning || Change(Document) != Document) await ChangeAsync(Change);
+
+        // During a database outage, a duplicate activation may be waiting to store other settings.
+        bool needsWrite = _isInDoubt || _placement.IsDatabaseDown;
+        if (needsWrite || !_session.IsRunning || Change(Document) != Document) await ChangeAsync(Change);
         return _reports.Build();
 
         NodeDocument Change(NodeDocument document) => ApplyObserveMode(document.WithSetup(setup));

@@ -14,6 +14,8 @@ internal sealed class SimPlacement(ServiceWorld world, Instance instance) : INod
 
     public bool IsIsolated => instance.Has(ServiceEventKind.SiloIsolated);
 
+    public bool IsDatabaseDown => world.Plan.Deployment == Deployment.Cluster && instance.IsStoreDown;
+
     public bool MayHaveDuplicates => !instance.IsStoreDown && world.Plan.Events.Any(e =>
         e.Kind is ServiceEventKind.LostActivation or ServiceEventKind.DuplicateActivation
         && e.At <= world.Now && world.Now < e.At + RecentSeconds);

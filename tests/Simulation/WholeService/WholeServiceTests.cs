@@ -120,6 +120,12 @@ public sealed class WholeServiceTests
         {
             Seconds = 390,
         },
+        ["observe mode reverted beside a duplicate activation in a store outage"] = Short(
+            [new(Driver: null), Driven], new ServiceEvent(73, StoreOutage, 127), new ServiceEvent(81, ObserveNode, 30, 0),
+            new ServiceEvent(120, DuplicateActivation, 0)) with
+        {
+            Deployment = Deployment.Cluster,
+        },
         ["finality passes a reorg while the Engine API is lost"] = Short(
             [Driven, Driven], new ServiceEvent(94, EngineLost, 280), new ServiceEvent(94, L1Reorg, 0)) with
         {
