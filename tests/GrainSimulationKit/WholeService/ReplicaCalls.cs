@@ -75,13 +75,14 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         if (world.Plan.Sabotage == Sabotage.G3 && world.Now % 20 < 2) safe = Target.Model.Finalized;
 
         world.Drivers.OnForkchoiceUpdate(instance, Target, update, safe);
+        BlockId? safeAtCall = Target.Model.Safe;
         TimeSpan work = Target.CountReplaced(update.Head) * SimEngineCalls.Replacing;
         Target.BusyUntil = world.Scheduler.Now + work;
         await Client.Pass(work);
         if (!Target.IsUp) return new NodeStepResult.Failed(Reset);
 
         return new NodeStepResult.ForkchoiceUpdated(
-            world.Heads.OnForkchoiceUpdate(instance, Target, finalized, Apply));
+            world.Heads.OnForkchoiceUpdate(instance, Target, finalized, safeAtCall, Apply));
 
         NodeRpcResponse Apply() => Target.Model.Choose(update.Head, safe, finalized);
     }

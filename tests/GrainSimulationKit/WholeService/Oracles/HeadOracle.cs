@@ -35,7 +35,9 @@ internal sealed class HeadOracle(ServiceWorld world)
     public ulong HighestFinalized { get; private set; }
 
     /// <summary>Checks a forkchoice update from OpSync, and its effect.</summary>
-    public NodeRpcResponse OnForkchoiceUpdate(Instance sender, Replica client, BlockId? finalized, Func<NodeRpcResponse> apply)
+    /// <param name="safeAtCall">The client's safe head when the call arrived.</param>
+    public NodeRpcResponse OnForkchoiceUpdate(
+        Instance sender, Replica client, BlockId? finalized, BlockId? safeAtCall, Func<NodeRpcResponse> apply)
     {
         _lastSenders[client] = sender;
 
@@ -45,7 +47,8 @@ internal sealed class HeadOracle(ServiceWorld world)
         if (finalized is { } block && (!chain.IsCanonical(block) || block.Number > chain.Finalized.Number))
             world.Violations.Fail("G1", "a block was finalized too early", $"{client.Name} got {block}");
 
-        BlockId? safeBefore = client.Model.Safe;
+        // The documented limit: the Engine API has no conditional update, so an op-node's change during the call is overwritten.
+        BlockId? safeBefore = client.IsOpNodeRunning ? safeAtCall : client.Model.Safe;
         BlockId? finalizedBefore = client.Model.Finalized;
         NodeRpcResponse response = apply();
         if (world.Plan.Deployment == Deployment.Unpaired) return response;
