@@ -134,7 +134,7 @@ public sealed class TipBuffer
         lock (_lock)
         {
             if (_order.MaxBy(static b => b.Number) is not { } highest) return false;
-            if (highest.Id == top) return NeedsReorg(head);
+            if (highest.Id == top) return _blocks.ContainsKey(head) && NeedsReorg(head);
             return highest.Number > top.Number && _ancestry.AreOnSameBranch(highest.Id, top) == true;
         }
     }
