@@ -32,6 +32,7 @@ public sealed class BlockTests
         await SiloWorld.UntilAsync(
             async () => (await gateway.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
             static () => "No peer can be asked.");
+        await RequestGenesisUntilAsync(gateway, static status => status == HttpStatusCode.OK);
         JsonNode genesis = await gateway.GetAsync("/v1/chains/samples/blocks/0?format=header");
         Assert.Equal(TestChain.Right.HashAt(0).ToString(), (string)genesis["hash"]!);
         Assert.Equal(0, (int)(await gateway.GetAsync("/v1/chains/samples/blocks?from=0&format=header"))["number"]!);
@@ -47,9 +48,12 @@ public sealed class BlockTests
             async () => (await gateway.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
             static () => "No peer can be asked.");
 
-        await gateway.GetAsync("/v1/chains/samples/blocks/0?format=header", HttpStatusCode.NotFound);
+        await RequestGenesisUntilAsync(gateway, status =>
+        {
+            Assert.Equal(HttpStatusCode.NotFound, status);
+            return gateway.World.ScriptedPeers.AskedOf("lacking").Any(static asked => asked.Number == 0);
+        });
 
-        Assert.Contains(gateway.World.ScriptedPeers.AskedOf("lacking"), static asked => asked.Number == 0);
         ChainReport chain = await gateway.World.Chain.GetReport();
         Assert.Equal((0, 0), (chain.RangeIds.Length, chain.EndedRangeIds.Length));
     }
@@ -57,8 +61,7 @@ public sealed class BlockTests
     [Fact]
     public async Task Block_is_served_in_every_format_by_height_and_by_hash()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
-        await gateway.FillAsync(1, 10);
+        TestGateway gateway = await SharedTestGateway.GetFilledAsync();
         foreach (string path in new[] { $"{Blocks}/7", $"{Blocks}/{TestChain.Right.HashAt(7)}" })
         {
             Assert.Equal(Ssz(7), await BytesAsync(gateway, path, BlockFormats.Ssz));
@@ -88,8 +91,7 @@ public sealed class BlockTests
     [Fact]
     public async Task Block_with_a_matching_ETag_returns_not_modified()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
-        await gateway.FillAsync(1, 10);
+        TestGateway gateway = await SharedTestGateway.GetFilledAsync();
         foreach (string path in new[] { $"{Blocks}/7", $"{Blocks}/{TestChain.Right.HashAt(7)}" })
         {
             using HttpResponseMessage first = await gateway.Client.GetAsync(path, Token);
@@ -267,6 +269,15 @@ public sealed class BlockTests
         BlockStream streams = (BlockStream)gateway.Services.GetService(typeof(BlockStream))!;
         await SiloWorld.UntilAsync(() => Task.FromResult(streams.Open == 0), () => $"{streams.Open} streams stay open.");
     }
+
+    /// <summary>A request waits only a few seconds for the fetch that it starts, so callers repeat it.</summary>
+    private static Task RequestGenesisUntilAsync(TestGateway gateway, Func<HttpStatusCode, bool> isDone) => TestTime.UntilAsync(
+        async () =>
+        {
+            using HttpResponseMessage response = await gateway.Client.GetAsync($"{Blocks}/0?format=header", Token);
+            return response.StatusCode;
+        },
+        isDone);
 
     /// <summary>Reads a following stream to its end, verifies each block and returns the block count.</summary>
     private static async Task<int> FollowAsync(HttpClient client, ulong first, ulong last, Func<int, Task> pace)

@@ -58,7 +58,7 @@ public sealed class ChainAndPeerTests
     [InlineData(ulong.MaxValue)]
     public async Task Anchor_with_an_impossible_height_is_rejected(ulong number)
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         JsonNode problem = await gateway.PostAsync(
             "/v1/chains/samples/anchors",
             $$"""{"number":{{number}},"hash":"{{TestChain.Right.HashAt(50)}}","rank":"finalized"}""", HttpStatusCode.BadRequest);
@@ -229,7 +229,7 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task OpenAPI_document_lists_the_main_routes_and_the_scope_for_posting_a_range()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         JsonNode document = await gateway.GetAsync("/openapi/v1.json");
 
         Assert.StartsWith("3.1", (string)document["openapi"]!, StringComparison.Ordinal);

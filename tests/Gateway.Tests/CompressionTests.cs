@@ -18,8 +18,7 @@ public sealed class CompressionTests
     [Fact]
     public async Task Text_responses_are_compressed_when_accepted_and_keep_their_content()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
-        await gateway.FillAsync(1, 3);
+        TestGateway gateway = await SharedTestGateway.GetFilledAsync();
         string blocks = $"/v1/chains/{TestGateway.ChainName}/blocks";
         foreach (string path in (string[])[
             "/openapi/v1.json", "/metrics", "/page/app.js", $"{blocks}/2?format=json",
@@ -43,8 +42,7 @@ public sealed class CompressionTests
     [InlineData("/blocks?from=1&to=3&format=wire")]
     public async Task Binary_blocks_are_not_compressed(string path)
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
-        await gateway.FillAsync(1, 3);
+        TestGateway gateway = await SharedTestGateway.GetFilledAsync();
         using HttpResponseMessage response = await AskAsync(
             gateway, new HttpRequestMessage(HttpMethod.Get, $"/v1/chains/{TestGateway.ChainName}{path}"));
         Assert.Equal((HttpStatusCode.OK, 0), (response.StatusCode, response.Content.Headers.ContentEncoding.Count));
@@ -55,8 +53,7 @@ public sealed class CompressionTests
     [InlineData(40)]
     public async Task Streamed_batch_response_is_complete_when_compressed(int count)
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
-        await gateway.FillAsync(1, 3);
+        TestGateway gateway = await SharedTestGateway.GetFilledAsync();
         string call = """{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x2",true]}""";
         using HttpResponseMessage response = await AskAsync(gateway, new HttpRequestMessage(HttpMethod.Post, Rpc)
         {

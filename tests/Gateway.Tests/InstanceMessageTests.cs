@@ -12,7 +12,7 @@ public sealed class InstanceMessageTests
     [Fact]
     public async Task HA_pair_or_rolling_restart_message_with_missing_or_null_JSON_fields_returns_400()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         const string rest = """ "run":"x","told":[],"verdict":"" """, turn = """ "turn":{"out":[],"alone":[]} """;
         await PostAsync("""{"run":"x"}""", HttpStatusCode.BadRequest);
         await PostAsync($$"""{ {{rest}}, "decisions":[], "turn":{} }""", HttpStatusCode.BadRequest);
@@ -26,7 +26,7 @@ public sealed class InstanceMessageTests
     [Fact]
     public async Task HA_pair_message_of_a_later_version_may_have_unknown_members()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         const string message = """
             { "later": 1, "run": "x", "told": [], "verdict": "", "turn": { "later": 1, "out": [], "alone": [] },
               "decisions": [ { "later": 1, "key": "node/a", "value": "v", "own": 1, "others": 0,

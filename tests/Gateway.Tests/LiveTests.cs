@@ -47,22 +47,27 @@ public sealed class LiveTests
         string first = await gateway.PostRangeAsync(1, 10);
         await gateway.CompleteAsync(first);
         string lastId;
+        JsonNode received;
+
+        // A feed without subscribers ends after a while, and its event IDs with it.
+        await using Subscriber staying = await Subscriber.OpenAsync(gateway, "/v1/events");
         await using (Subscriber subscriber = await Subscriber.OpenAsync(gateway, "/v1/events"))
         {
             await subscriber.UntilAsync("range", r => (string)r["id"]! == first && (string)r["state"]! == "complete");
             lastId = subscriber.LastId;
+            received = subscriber.Seen[^1].Data;
         }
 
         string second = await gateway.PostRangeAsync(11, 20);
         await gateway.CompleteAsync(second);
         await using Subscriber again = await Subscriber.OpenAsync(gateway, "/v1/events", lastId);
         await again.UntilAsync("range", r => (string)r["id"]! == second && (string)r["state"]! == "complete");
-        Assert.DoesNotContain(again.Seen, e => e.Type == "range" && (string)e.Data["id"]! == first);
+        Assert.DoesNotContain(again.Seen, e => e.Type == "reset" || JsonNode.DeepEquals(e.Data, received));
 
         // An ID from an earlier run of the service is ignored, so the full state is sent.
         await using Subscriber foreignSubscriber = await Subscriber.OpenAsync(gateway, "/v1/events", "0-5");
         await foreignSubscriber.UntilAsync("range", r => (string)r["id"]! == second);
-        Assert.Contains(foreignSubscriber.Seen, e => e.Type == "range" && (string)e.Data["id"]! == first);
+        await foreignSubscriber.UntilAsync("range", r => (string)r["id"]! == first);
     }
 
     [Theory]
@@ -105,8 +110,7 @@ public sealed class LiveTests
     [Fact]
     public async Task Chain_events_include_its_ranges_and_peers()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
-        await gateway.FillAsync(1, 10);
+        TestGateway gateway = await SharedTestGateway.GetFilledAsync();
         await using Subscriber subscriber = await Subscriber.OpenAsync(gateway, "/v1/chains/samples/events");
 
         await subscriber.UntilAsync("chain", c => (ulong)c["blocks"]! == 10);

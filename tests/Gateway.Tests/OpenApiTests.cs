@@ -24,7 +24,7 @@ public sealed class OpenApiTests
     [Fact]
     public async Task Every_response_with_a_body_lists_its_media_types()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         JsonNode paths = (await gateway.GetAsync("/openapi/v1.json"))["paths"]!;
         foreach ((string path, JsonNode? operations) in paths.AsObject())
         {
@@ -111,7 +111,7 @@ public sealed class OpenApiTests
     [Fact]
     public async Task Document_has_the_product_version_and_the_JSON_RPC_route()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         JsonNode document = await gateway.GetAsync("/openapi/v1.json");
         Assert.Equal((string?)(await gateway.GetAsync("/v1/status"))["version"], (string?)document["info"]!["version"]);
         JsonNode call = document["paths"]!["/rpc/{chain}"]!["post"]!;

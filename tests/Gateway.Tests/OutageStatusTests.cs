@@ -205,7 +205,9 @@ public sealed class OutageStatusTests
         return default;
     }
 
+    /// <summary>The stubs respond immediately or never, so the real timeouts expire only when they should.</summary>
     private Task<TestGateway> OpenAsync() => TestGateway.OpenAsync(
+        time: TimeProvider.System,
         grains: inner => StubProxy.Over(StubGrains.Over(inner), (method, args) => method.ReturnType.Name switch
         {
             nameof(INodeGrain) when args[0] is "engine-1" => StubProxy.Of<INodeGrain>((_, _) => _node),

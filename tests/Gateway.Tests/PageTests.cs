@@ -15,7 +15,7 @@ public sealed partial class PageTests
     [Fact]
     public async Task Dashboard_is_public_and_its_content_security_policy_allows_only_its_own_files()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         using HttpClient anonymous = gateway.NewClient();
 
         foreach (string path in DashboardAssets.All.Keys.Select(n => "/page/" + n).Prepend("/"))
@@ -35,7 +35,7 @@ public sealed partial class PageTests
     [Fact]
     public async Task Unchanged_file_returns_304_and_an_unknown_file_returns_404()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         using HttpResponseMessage first = await gateway.Client.GetAsync("/", Token);
         EntityTagHeaderValue tag = first.Headers.ETag!;
 

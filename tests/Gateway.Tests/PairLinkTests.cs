@@ -83,15 +83,15 @@ public sealed class PairLinkTests
 
     private static async Task<string?> SendSyncAsync(Uri url, string? token)
     {
-        using OutboundHttpHandler outlet = new(TimeProvider.System);
-        using PairLink link = new(() => new PairSettings(url, token), outlet, TimeProvider.System);
+        using OutboundHttpHandler outlet = new(PatientTime.Instance);
+        using PairLink link = new(() => new PairSettings(url, token), outlet, PatientTime.Instance);
         return (await link.SendAsync(new PairSyncMessage { Run = "1" })).Problem;
     }
 
     private Task<TestGateway> OpenAsync(BreakableProxy to) => TestGateway.OpenAsync(world: new WorldOptions
     {
         Services = services => services.AddSingleton<IPairLink>(s => new PairLink(
-            () => new PairSettings(to.Near, _token), s.GetRequiredService<OutboundHttpHandler>(), TimeProvider.System)),
+            () => new PairSettings(to.Near, _token), s.GetRequiredService<OutboundHttpHandler>(), PatientTime.Instance)),
     });
 
     private static async Task UntilAsync(TestGateway gateway, Func<string?, bool> isSo)

@@ -19,7 +19,7 @@ public sealed class QueryTests
     [Fact]
     public async Task Invalid_value_of_a_documented_query_parameter_returns_an_error_that_identifies_it()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         JsonNode document = await gateway.GetAsync("/openapi/v1.json");
         int asked = 0;
         foreach ((string template, JsonNode? operations) in document["paths"]!.AsObject())
@@ -109,8 +109,7 @@ public sealed class QueryTests
     [Fact]
     public async Task Invalid_cursor_is_an_error_instead_of_returning_the_first_page()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
-        await gateway.FillAsync(1, 3);
+        TestGateway gateway = await SharedTestGateway.GetFilledAsync();
         foreach (string path in (string[])["/v1/ranges", "/v1/peers", "/v1/blocked", "/v1/chains/samples/anchors"])
         {
             foreach (string cursor in (string[])["", "zzz", "2", "99999999999999999999999", "%20"])

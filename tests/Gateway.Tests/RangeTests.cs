@@ -266,7 +266,7 @@ public sealed class RangeTests
     [Fact]
     public async Task Problem_details_JSON_does_not_escape_apostrophes()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         using HttpResponseMessage response = await gateway.Client.GetAsync("/v1/ranges/x", Token);
         Assert.Contains("Range 'x' not found.", await response.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
     }
@@ -274,7 +274,7 @@ public sealed class RangeTests
     [Fact]
     public async Task Unknown_resource_returns_404_a_wrong_method_405_and_a_wrong_media_type_415()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         foreach (string path in new[]
         {
             "/v1/ranges/x", "/v1/ranges/7735701-0192f0c0aaaabbbbccccddddeeeeffff",

@@ -60,7 +60,8 @@ public sealed partial class RefusalTests
         // counters are process-wide, and this gateway has normal timeouts
         await using TestGateway counting = await TestGateway.OpenAsync();
         await using TestGateway gateway = await TestGateway.OpenAsync(
-            new GatewayLimits { HeaderTimeout = soon, BodyTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 });
+            new GatewayLimits { HeaderTimeout = soon, BodyTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 },
+            time: TimeProvider.System);
         string head = $"Host: localhost\r\nAuthorization: Bearer {TestGateway.Admin.Token}\r\nContent-Type: application/json\r\n";
         CallerBudget room = (CallerBudget)gateway.Services.GetService(typeof(CallerBudget))!;
         // A share small enough that callers can exhaust the budget.

@@ -58,7 +58,8 @@ public sealed class RpcFairnessTests
     {
         TimeSpan timeout = TimeSpan.FromSeconds(1);
         await using TestGateway gateway = await TestGateway.OpenAsync(
-            new GatewayLimits { BodyTimeout = timeout }, rpc: new RpcLimits { BodyTimeout = timeout });
+            new GatewayLimits { BodyTimeout = timeout }, rpc: new RpcLimits { BodyTimeout = timeout },
+            time: TimeProvider.System);
         TcpClient[] slow = [.. Enumerable.Range(0, 200).Select(_ => new TcpClient())];
 
         // A large initial chunk satisfies the server's minimum data rate for a while.
@@ -87,8 +88,7 @@ public sealed class RpcFairnessTests
     [Fact]
     public async Task Large_batch_is_streamed_and_a_single_response_has_a_content_length()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
-        await gateway.FillAsync(1, 3);
+        TestGateway gateway = await SharedTestGateway.GetFilledAsync();
         string block = """{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x2",true]}""";
         using HttpResponseMessage batch = await SendAsync(gateway.Client, $"[{string.Join(',', Enumerable.Repeat(block, 40))}]");
         Assert.True(batch.Headers.TransferEncodingChunked);

@@ -141,9 +141,14 @@ public sealed class SocketTests
             static () => TestGateway.OpenAsync(openRead: true, cors: ["https://app.example"]));
         Task<SocketClient> opening = SocketClient.OpenAsync(gateway, token: null, origin: origin);
         if (isTaken)
-            Assert.NotNull((await (await opening).CallAsync("""{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"""))["result"]);
+        {
+            using SocketClient client = await opening;
+            Assert.NotNull((await client.CallAsync("""{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"""))["result"]);
+        }
         else
+        {
             Assert.Equal(HttpStatusCode.Forbidden, await RefusalAsync(opening));
+        }
     }
 
     [Fact]

@@ -69,7 +69,7 @@ public sealed class TokenTests
     [Fact]
     public async Task Read_route_requires_a_token_unless_reads_are_open()
     {
-        await using TestGateway closed = await TestGateway.OpenAsync();
+        TestGateway closed = await SharedTestGateway.GetAsync();
         using HttpClient anonymous = closed.NewClient();
         foreach ((string method, string path, Endpoint endpoint) in Routes(closed))
         {
@@ -214,7 +214,7 @@ public sealed class TokenTests
     [Fact]
     public async Task Success_and_error_responses_have_security_headers_and_no_CORS_header_by_default()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         foreach (string path in new[] { "/v1/status", "/nothing", "/v1/chains/7", "/healthz" })
         {
             using HttpRequestMessage request = new(HttpMethod.Get, path);

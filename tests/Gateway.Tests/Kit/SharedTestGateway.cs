@@ -15,6 +15,14 @@ public sealed class SharedTestGateway : IAsyncDisposable
     /// <summary>Returns the gateway with default settings.</summary>
     internal static Task<TestGateway> GetAsync() => GetAsync(static () => TestGateway.OpenAsync(), "");
 
+    /// <summary>Returns the gateway that has synced blocks 1 to 10 from the peer "honest".</summary>
+    internal static Task<TestGateway> GetFilledAsync() => GetAsync(static async () =>
+    {
+        TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 10);
+        return gateway;
+    });
+
     /// <summary>Returns a gateway shared by all cases of a test.</summary>
     internal static Task<TestGateway> GetAsync(Func<Task<TestGateway>> open, [CallerMemberName] string test = "") =>
         Doors.GetOrAdd(test, _ => new Lazy<Task<TestGateway>>(() => ShareAsync(open))).Value;

@@ -3,6 +3,7 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
@@ -62,12 +63,13 @@ internal sealed class TestGateway : IAsyncDisposable
 
     /// <summary>
     /// Starts a gateway with tokens of every kind, or without any if <paramref name="tokens"/> is false. The gateway calls grains
-    /// through <paramref name="grains"/>, and serves <paramref name="others"/> in addition to the silo's chain.
+    /// through <paramref name="grains"/>, and serves <paramref name="others"/> in addition to the silo's chain. Its
+    /// timeouts are extended, so a test that needs one to expire passes the gateway's clock as <paramref name="time"/>.
     /// </summary>
     public static async Task<TestGateway> OpenAsync(
         GatewayLimits? limits = null, bool tokens = true, bool openRead = false,
         WorldOptions? world = null, RpcLimits? rpc = null, string[]? hosts = null, string[]? cors = null,
-        Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null)
+        Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null, TimeProvider? time = null)
     {
         SiloWorld silo = await SiloWorld.StartAsync(world);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -75,6 +77,7 @@ internal sealed class TestGateway : IAsyncDisposable
         builder.Logging.AddProvider(mistakes);
         IGrainFactory lasting = silo.Silos.LastingGrains;
         builder.Services.AddSingleton(grains?.Invoke(lasting) ?? lasting);
+        builder.Services.AddSingleton(time ?? PatientTime.ForAllWaits);
         builder.AddOpSyncGateway(new GatewaySettings
         {
             Chains = [new GatewayChain(ChainName, TestChain.Right.Spec), .. others ?? []],
@@ -91,10 +94,11 @@ internal sealed class TestGateway : IAsyncDisposable
             OpenRead = openRead,
             Hosts = hosts ?? [],
             CorsOrigins = cors ?? [],
-            // On a busy machine, the first request for the OpenAPI document can exceed the default timeout.
-            Limits = limits ?? new GatewayLimits { RequestTimeout = TestTime.Max },
-            RpcLimits = rpc ?? new RpcLimits(),
+            // On a fast machine, tests would exceed the default rate for callers without a token.
+            Limits = PatientLimits.Of(limits ?? new GatewayLimits { AnonymousRate = new GatewayLimits().TokenRate }),
+            RpcLimits = PatientLimits.Of(rpc ?? new RpcLimits()),
         });
+        if (time is null) builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Limits.MinRequestBodyDataRate = null);
         WebApplication app = builder.Build().UseOpSyncGateway();
         await app.StartAsync(Token);
         return new TestGateway(silo, app, mistakes);

@@ -12,7 +12,7 @@ internal sealed class SocketWriter(WebSocket socket, TimeSpan sendTimeout, TimeP
     public static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
 
     private readonly SemaphoreSlim _sendLock = new(1, 1);
-    private readonly CancellationTokenSource _end = new();
+    private readonly CancellationTokenSource _end = new(Timeout.InfiniteTimeSpan, time);
 
     /// <summary>Canceled when the connection ends.</summary>
     public CancellationToken Ended => _end.Token;
