@@ -6,6 +6,7 @@ using OpSync.Silo.Chains;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Peers;
 using OpSync.Sync.Fetching;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.SiloKit;
@@ -21,7 +22,7 @@ internal static class DeafLinks
         holder.Set(swarm);
         ChainRegistry chains = new([chain]);
         LinkContext context = new(
-            null!, new PeerEpochs(), _ => { }, new PeerLinkOptions(), TimeProvider.System, NullLogger.Instance,
+            null!, new PeerEpochs(), _ => { }, new PeerLinkOptions(), PatientTime.Instance, NullLogger.Instance,
             CancellationToken.None);
         PeerLink link = new(new PeerKey($"{peer}"), peer, holder, chains, new ClusterPeerIds(), context);
         return link.QueryAsync(

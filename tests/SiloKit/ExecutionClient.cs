@@ -8,6 +8,7 @@ using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
 using OpSync.Devp2p.Rlpx;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.SiloKit;
@@ -37,7 +38,7 @@ internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
         Assert.True(ForkList.TryCreate(chain, out ForkList? forks));
         EthNodeOptions options = speaksFirst ? new() { StatusGracePeriod = TimeSpan.Zero } : new();
         _node = new EthNode(
-            options, _key, new EthChain(chain.ChainId, forks), this, null, NullLogger.Instance, TimeProvider.System);
+            options, _key, new EthChain(chain.ChainId, forks), this, null, NullLogger.Instance, PatientTime.Instance);
         _listener.Start();
         int port = ((IPEndPoint)_listener.LocalEndpoint).Port;
         Url = new EnodeUrl(_key.PublicKey, "127.0.0.1", port, port).ToString();

@@ -11,6 +11,7 @@ using OpSync.Libp2p.Identity;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Hosting;
+using OpSync.Silo.Nodes;
 using OpSync.Silo.StateSync;
 using OpSync.Silo.Storing;
 using OpSync.Storage;
@@ -32,7 +33,7 @@ namespace OpSync.SiloKit;
 internal sealed class SiloWorld : IAsyncDisposable
 {
     /// <summary>Long enough that a late response on a busy machine causes no retry in tests that count requests.</summary>
-    private static readonly TimeSpan GrainCallTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan GrainCallTimeout = TimeSpan.FromSeconds(25);
 
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(10);
 
@@ -282,6 +283,10 @@ internal sealed class SiloWorld : IAsyncDisposable
         builder.Services.AddSingleton(s => new ScriptedPeerLinks(
             ScriptedPeers, s.GetRequiredService<IGrainFactory>(), s.GetRequiredService<PeerRequestSender>(),
             s.GetRequiredService<FetchReporter>(), s.GetRequiredService<TimeProvider>()));
+
+        // Tests count the reads of a lost block, and a timeout would repeat one.
+        builder.Services.AddSingleton(static s => ActivatorUtilities.CreateInstance<LostBlockFetcher>(
+            s, new PatientTime(s.GetRequiredService<TimeProvider>(), extendsAllWaits: false)));
         builder.Services.AddSingleton<IPeerLinks>(s => s.GetRequiredService<ScriptedPeerLinks>());
         builder.Services.AddSingleton<IPeerRequestSender>(s => s.GetRequiredService<ScriptedPeerLinks>());
     }

@@ -11,6 +11,12 @@ internal sealed class TestChain
     /// <summary>The highest block number of each chain.</summary>
     public const ulong Last = 700;
 
+    // Most test projects use only some of the chains.
+    private static readonly Lazy<TestChain> LazyRight = new(static () => new(Options()));
+    private static readonly Lazy<TestChain> LazyWrong = new(static () => new(Options(splitAt: 1, splitSeed: 11)));
+    private static readonly Lazy<TestChain> LazyOtherWrong = new(static () => new(Options(splitAt: 1, splitSeed: 12)));
+    private static readonly Lazy<TestChain> LazyFork = new(static () => new(Options(splitAt: 300, splitSeed: 13)));
+
     private readonly SampleBlock[] _blocks;
     private readonly byte[][] _wires;
 
@@ -23,16 +29,16 @@ internal sealed class TestChain
     }
 
     /// <summary>The main chain.</summary>
-    public static TestChain Right { get; } = new(Options());
+    public static TestChain Right => LazyRight.Value;
 
     /// <summary>Well-formed blocks of a conflicting chain.</summary>
-    public static TestChain Wrong { get; } = new(Options(splitAt: 1, splitSeed: 11));
+    public static TestChain Wrong => LazyWrong.Value;
 
     /// <summary>A second conflicting chain, different from all others.</summary>
-    public static TestChain OtherWrong { get; } = new(Options(splitAt: 1, splitSeed: 12));
+    public static TestChain OtherWrong => LazyOtherWrong.Value;
 
     /// <summary>A branch that matches the main chain up to block 299.</summary>
-    public static TestChain Fork { get; } = new(Options(splitAt: 300, splitSeed: 13));
+    public static TestChain Fork => LazyFork.Value;
 
     public static ulong Id => SampleChainOptions.DefaultChainId;
 

@@ -77,6 +77,7 @@ internal sealed class TestSilos
     {
         InProcessTestClusterBuilder builder = new((short)_options.Silos);
         builder.Options.InitializeClientOnDeploy = false;
+        builder.Options.ConfigureFileLogging = false;
         builder.ConfigureSiloHost((_, host) =>
         {
             if (_options.Time is { } time)
@@ -95,8 +96,9 @@ internal sealed class TestSilos
         });
         builder.ConfigureSilo(static (_, silo) => silo.Configure<ClusterMembershipOptions>(static o =>
         {
-            o.ProbeTimeout = TimeSpan.FromSeconds(2);   // a busy machine must not cause a silo to be declared dead
-            o.NumMissedProbesLimit = 2;
+            // A busy machine must not cause a silo to be declared dead. A killed silo records its own death.
+            o.ProbeTimeout = TimeSpan.FromSeconds(2);
+            o.NumMissedProbesLimit = 30;
             o.NumVotesForDeathDeclaration = 1;
             o.TableRefreshTimeout = TimeSpan.FromSeconds(2);
         }));

@@ -84,6 +84,9 @@ public sealed class ScriptedEngine : IAsyncDisposable
     /// <summary>True once a call hangs because of <see cref="IsStuck"/>.</summary>
     public bool HasStuckCall { get; private set; }
 
+    /// <summary>Runs before each read of the latest block, so another driver is never late, however slow the machine.</summary>
+    public Action<ClientModel>? OtherDriver { get; set; }
+
     /// <summary>
     /// True while it has all blocks but still indexes transactions (op-geth) or downloads history (Nethermind).
     /// </summary>
@@ -255,6 +258,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
 
     private string Block(string which, bool isFull)
     {
+        if (which == "latest") OtherDriver?.Invoke(Model);
         BlockId? block = Find(which);
         bool isTag = !which.StartsWith("0x", StringComparison.Ordinal);
         ulong? number = isTag || Hash32.TryParse(which, out _) ? block?.Number : Convert.ToUInt64(which, 16);

@@ -165,6 +165,7 @@ internal sealed class FleetCluster : IAsyncDisposable
             Writer = new() { QueueMax = 2 },   // a short outage overflows the queue and leaves a gap
             Sources = new() { SignerDoubtPeriod = TimeSpan.FromSeconds(1) },
         };
+        FastSiloStart.AddTo(host.Services);
         host.AddOpSyncSilo(settings, static (h, s) => SiloOrleans.Add(h, s, silo => SiloOrleans.AddReminders(silo, s)));
         faults.AddTo(host.Services);
         ConfigureServices?.Invoke(host.Services);

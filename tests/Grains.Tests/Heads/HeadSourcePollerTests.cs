@@ -21,7 +21,7 @@ public sealed class HeadSourcePollerTests : IDisposable
     private readonly ScriptedSourceHandler _endpoint = new();
     private readonly JsonRpcClient _client;
 
-    public HeadSourcePollerTests() => _client = new JsonRpcClient(TimeProvider.System, handler: _endpoint);
+    public HeadSourcePollerTests() => _client = new JsonRpcClient(PatientTime.Instance, handler: _endpoint);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -93,7 +93,7 @@ public sealed class HeadSourcePollerTests : IDisposable
         ServedChain chain = new(Networks.OpMainnet, null!) { Options = new() { Following = before } };
         using HeadSourcePoller poller = new(
             _client, new ChainRegistry([chain]), null!, StubProxy.Of<IGrainFactory>((_, _) => heads),
-            new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(10) }, TimeProvider.System,
+            new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(10) }, PatientTime.Instance,
             new FakeLogger<HeadSourcePoller>());
         poller.KeepPolling(10, []);
         await polled.Task.WaitAsync(Token);
@@ -124,7 +124,7 @@ public sealed class HeadSourcePollerTests : IDisposable
         using HeadSourcePoller poller = new(
             _client,
             new ChainRegistry([new ServedChain(Networks.OpMainnet, null!) { Options = new() { Following = following } }]), null!,
-            StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(), TimeProvider.System,
+            StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(), PatientTime.Instance,
             new FakeLogger<HeadSourcePoller>());
         poller.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);
         Assert.Equal(nameof(IHeadGrain.ReportSourceHeads), await firstCall.Task.WaitAsync(Token));

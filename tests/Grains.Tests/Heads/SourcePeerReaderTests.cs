@@ -31,9 +31,9 @@ public sealed class SourcePeerReaderTests
         {
             ["peers"] = new JsonObject { ["1"] = PeerOf(NewPeerId(), "opsync/0.4.0"), ["2"] = PeerOf(other, "optimism") },
         };
-        using JsonRpcClient client = new(TimeProvider.System, handler: endpoint);
+        using JsonRpcClient client = new(PatientTime.Instance, handler: endpoint);
         SourceEndpoint source = new(new Uri("http://source.example:9545"), null, []);
-        SourcePeerReader reader = new(client, TimeProvider.System);
+        SourcePeerReader reader = new(client, PatientTime.Instance);
         IHeadSourcePoller poller = StubProxy.Of<IHeadSourcePoller>((_, _) => reader.Find(Spec.ChainId, [source]));
 
         HealthFinding[] found = await TestTime.UntilAsync(

@@ -21,7 +21,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     private readonly JsonRpcClient _client;
     private readonly FakeTime _time = new();
 
-    public TrustedSourceClientTests() => _client = new JsonRpcClient(TimeProvider.System, handler: _endpoint);
+    public TrustedSourceClientTests() => _client = new JsonRpcClient(PatientTime.Instance, handler: _endpoint);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

@@ -1,5 +1,6 @@
 using OpSync.Silo.Hosting;
 using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Hosting;
@@ -10,7 +11,7 @@ public sealed class ClockTests
     [Fact]
     public async Task Grains_are_activated_after_a_clock_that_was_ahead_is_corrected()
     {
-        ShiftedTime time = new();
+        ShiftedTime time = new(PatientTime.ForAllWaits);
         time.SkipWall(TimeSpan.FromHours(1));
         await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Time = time });
         await world.AddAsync(ScriptedPeer.Honest("honest"));

@@ -40,7 +40,7 @@ public sealed class SwarmStopTests
         });
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
         await holder.Value.ListenAsync(listen, Token);
-        await using Swarm client = new(new SwarmOptions(), other, NullLogger.Instance, TimeProvider.System);
+        await using Swarm client = new(new SwarmOptions(), other, NullLogger.Instance, PatientTime.Instance);
         await client.DialAsync(identity.Id, holder.Value.ListenAddresses, Token);
         OpenResult opened = await client.OpenStreamAsync(identity.Id, [Protocol], Token);
         Assert.True(opened.IsOpened);

@@ -25,6 +25,7 @@ public sealed class HealthMonitorGrainTests
         Notifier outlet = new();
         await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
         {
+            Time = PatientTime.ForAllWaits,
             Services = s => s.AddSingleton<IIncidentNotifier>(outlet),
         });
 
@@ -58,7 +59,7 @@ public sealed class HealthMonitorGrainTests
                 "/etc/*** does not exist."),
             ("/etc/replica-1-engine-jwt.hex does not exist.", "/etc/replica-1-engine-jwt.hex does not exist."),
         ];
-        await using SiloWorld world = await SiloWorld.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Time = PatientTime.ForAllWaits });
         GrainId monitor = world.Grains.GetHealthMonitor().GetGrainId();
         IGrainStorage storage = world.Silos.Services.First().GetRequiredKeyedService<IGrainStorage>(GrainStorageNames.OpSync);
         await world.Grains.GetHealthMonitor().Evaluate();
@@ -190,7 +191,7 @@ public sealed class HealthMonitorGrainTests
     [Fact]
     public async Task Undelivered_resolution_is_published_after_a_restart_until_it_is_delivered()
     {
-        ShiftedTime time = new();
+        ShiftedTime time = new(PatientTime.ForAllWaits);
         Notifier notifier = new() { IsDown = true };
         await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Time = time, Services = s => s.AddSingleton<IIncidentNotifier>(notifier) });

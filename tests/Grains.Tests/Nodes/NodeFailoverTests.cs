@@ -42,25 +42,12 @@ public sealed class NodeFailoverTests
         // Replace the stopped op-node by one that stays at the tip.
         await world.Grains.GetNode("rollup").Remove();
         opNodes.Set("healthy", TestChain.Id, "127.0.0.1", 300);
+        engine.OtherDriver = Advance;
         INodeGrain node = await FeedAsync(world, engine, "http", isSoleDriver: isSoleDriverInPair);
+        await TestTime.UntilAsync(node.GetReport, static report => report!.State == NodeState.Standby);
 
-        // Act as the other driver: one more block whenever OpSync has seen the previous one.
-        ulong stalledAt = 0;
-        await SiloWorld.UntilAsync(
-            async () =>
-            {
-                NodeReport report = (await node.GetReport())!;
-                if (report.State == NodeState.Standby) return true;
-                if (report.Head?.Number != stalledAt) return false;
-                BlockId parent = TestChain.Right.IdAt(stalledAt), next = TestChain.Right.IdAt(++stalledAt);
-                engine.Do(model =>
-                {
-                    model.NewPayload(next, parent.Hash);
-                    model.Choose(next, null, null);
-                });
-                return false;
-            },
-            () => $"{engine.Model.Head}");
+        engine.Do(_ => engine.OtherDriver = null);
+        ulong stalledAt = engine.Head;
 
         await SiloWorld.UntilAsync(async () => (await node.GetReport())!.Failover is not null, () => $"{engine.Model.Head}");
         Assert.Null((await node.GetReport())!.Failover!.Driver);
@@ -112,13 +99,6 @@ public sealed class NodeFailoverTests
         Assert.True(await world.Grains.GetGrain<IPairHandoverGrain>(0).Accept());
 
         await TestTime.UntilAsync(node.GetReport, static r => r is { DrivenBy: PairDriver.ThisInstance, Failover: null });
-
-        static void Advance(ClientModel model)
-        {
-            BlockId next = TestChain.Right.IdAt(model.Head.Number + 1);
-            model.NewPayload(next, model.Head.Hash);
-            model.Choose(next, null, null);
-        }
     }
 
     /// <summary>The node's status reflects its own driver's progress, and its shutdown.</summary>
@@ -209,6 +189,13 @@ public sealed class NodeFailoverTests
 
         static Task UntilAtTipAsync(INodeGrain node) => SiloWorld.UntilAsync(
             async () => HasAll(await node.GetReport()), "The node is not at the tip.");
+    }
+
+    private static void Advance(ClientModel model)
+    {
+        BlockId next = TestChain.Right.IdAt(model.Head.Number + 1);
+        model.NewPayload(next, model.Head.Hash);
+        model.Choose(next, null, null);
     }
 
     private sealed class UnreachablePair : IPairLink

@@ -107,7 +107,7 @@ public sealed class EpochTests
     [Fact]
     public async Task Range_follows_its_chain_again_after_a_duplicate_activation_of_the_chain_has_ended()
     {
-        ShiftedTime time = new();
+        FakeTime time = new();
         await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Time = time });
         string range = await world.PostAsync(1, 20);
         await world.Range(range).SetContext(new RangeContext(Sequence: 2L << 32, Peers: [], Withheld: []));
@@ -115,9 +115,15 @@ public sealed class EpochTests
         await world.Chain.Poke();
         Assert.Empty(world.ScriptedPeers.Log);
 
-        time.Skip(TimeSpan.FromSeconds(10));
+        time.Advance(TimeSpan.FromSeconds(10));
 
-        Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
+        await SiloWorld.UntilAsync(
+            async () =>
+            {
+                time.Advance(TimeSpan.FromMilliseconds(100));
+                return (await world.Range(range).GetReport()).State == RangeState.Complete;
+            },
+            "The range does not complete.");
     }
 
     [Fact]

@@ -187,7 +187,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         await using ExecutionClient client = new(second, _truth, speaksFirst);
         await using ExecutionNetwork nodes = new(
             new ChainRegistry([new(TestChain.Right.Spec, _right.Blocks), new(second, _right.Blocks)]), _identity,
-            TimeProvider.System, NullLogger.Instance);
+            new FakeTime(), NullLogger.Instance);
         Assert.True(EnodeUrl.TryParse(client.Url, out EnodeUrl? url));
         IPEndPoint address = new(IPAddress.Loopback, url.TcpPort);
 
@@ -295,6 +295,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
     {
         HostApplicationBuilderSettings settings = new() { DisableDefaults = true };
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(settings);
+        FastSiloStart.AddTo(builder.Services);
         builder.AddOpSyncSilo(silo);
         return builder.Build();
     }

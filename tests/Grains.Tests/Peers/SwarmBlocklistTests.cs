@@ -130,15 +130,15 @@ public sealed class SwarmBlocklistTests
     public async Task Banned_peer_is_disconnected_and_cannot_reconnect()
     {
         using PeerIdentity ours = PeerIdentity.Create(KeyType.Ed25519), theirs = PeerIdentity.Create(KeyType.Ed25519);
-        AccessList access = new(TimeProvider.System);
+        AccessList access = new(PatientTime.Instance);
         SwarmHolder holder = new();
         PeerLinks links = new(
             holder, new ChainRegistry([]), null!, null!, new SwarmBlocklist(access),
             new PeerEpochs(), new ClusterPeerIds(), null!, null!,
-            Options.Create(new PeerLinkOptions()), TimeProvider.System,
+            Options.Create(new PeerLinkOptions()), PatientTime.Instance,
             NullLogger<PeerLinks>.Instance);
-        await using Swarm swarm = new(new SwarmOptions(), ours, NullLogger.Instance, TimeProvider.System, links, access);
-        await using Swarm malicious = new(new SwarmOptions(), theirs, NullLogger.Instance, TimeProvider.System);
+        await using Swarm swarm = new(new SwarmOptions(), ours, NullLogger.Instance, PatientTime.Instance, links, access);
+        await using Swarm malicious = new(new SwarmOptions(), theirs, NullLogger.Instance, PatientTime.Instance);
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? anyPort));
         await swarm.ListenAsync(anyPort, TestContext.Current.CancellationToken);
         holder.Set(swarm);

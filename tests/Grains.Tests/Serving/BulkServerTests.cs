@@ -258,12 +258,12 @@ public sealed class BulkServerTests : IAsyncLifetime
         });
         protocol = new ServeProtocol(
             new ChainRegistry([new ServedChain(TestChain.Right.Spec, store)]),
-            new ServeOptions(), TimeProvider.System);
-        await using Swarm server = new(new SwarmOptions(), _serverIdentity, NullLogger.Instance, TimeProvider.System);
+            new ServeOptions(), PatientTime.Instance);
+        await using Swarm server = new(new SwarmOptions(), _serverIdentity, NullLogger.Instance, PatientTime.Instance);
         protocol.Register(server);
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
         await server.ListenAsync(listen, Token);
-        _client = new Swarm(new SwarmOptions(), _clientIdentity, NullLogger.Instance, TimeProvider.System);
+        _client = new Swarm(new SwarmOptions(), _clientIdentity, NullLogger.Instance, PatientTime.Instance);
         Assert.True((await _client.DialAsync(_serverIdentity.Id, server.ListenAddresses, Token)).IsConnected);
 
         PayloadsRequest request = new(100, 130, int.MaxValue);
@@ -316,7 +316,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     /// <summary>Requests blocks 395 to 410.</summary>
     private IAsyncEnumerable<SpanPart> Span(ulong chain, int accounted)
     {
-        ReadReservation room = new(new ByteBudget(64 << 20), false, 0, new PeerLinkOptions(), TimeProvider.System)
+        ReadReservation room = new(new ByteBudget(64 << 20), false, 0, new PeerLinkOptions(), PatientTime.Instance)
         {
             ForNext = accounted,
         };
@@ -385,8 +385,8 @@ public sealed class BulkServerTests : IAsyncLifetime
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
         ChainRegistry chains = new([new ServedChain(TestChain.Right.Spec, _directory.Blocks) { IsOnlyLinked = isOnlyLinked }]);
         _server = await ServeNode.StartAsync(
-            chains, _serverIdentity, [listen], options, new SwarmOptions(), TimeProvider.System, NullLogger.Instance, Token);
-        _client = new Swarm(new SwarmOptions(), _clientIdentity, NullLogger.Instance, TimeProvider.System);
+            chains, _serverIdentity, [listen], options, new SwarmOptions(), PatientTime.Instance, NullLogger.Instance, Token);
+        _client = new Swarm(new SwarmOptions(), _clientIdentity, NullLogger.Instance, PatientTime.Instance);
         Assert.True((await _client.DialAsync(_serverIdentity.Id, _server.Addresses, Token)).IsConnected);
     }
 }

@@ -16,6 +16,7 @@ using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Serving;
@@ -51,28 +52,28 @@ public sealed class OnDemandBlockFetcherTests
         };
         SwarmHolder holder = new();
         using PeerIdentity own = PeerIdentity.Create(KeyType.Ed25519);
-        await using Swarm swarm = new(new SwarmOptions(), own, NullLogger.Instance, TimeProvider.System);
+        await using Swarm swarm = new(new SwarmOptions(), own, NullLogger.Instance, PatientTime.Instance);
         holder.Set(swarm);
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
         await swarm.ListenAsync(listen, Token);
         PeerLinks links = new(
             holder, new ChainRegistry([chain]), [], grains,
-            new SwarmBlocklist(new AccessList(TimeProvider.System)), new PeerEpochs(),
-            new ClusterPeerIds(), sender: null!, reports: null!, Options.Create(new PeerLinkOptions()), TimeProvider.System,
+            new SwarmBlocklist(new AccessList(PatientTime.Instance)), new PeerEpochs(),
+            new ClusterPeerIds(), sender: null!, reports: null!, Options.Create(new PeerLinkOptions()), PatientTime.Instance,
             NullLogger<PeerLinks>.Instance);
         using PeerIdentity first = PeerIdentity.Create(KeyType.Ed25519), second = PeerIdentity.Create(KeyType.Ed25519);
         await using Swarm one = await JoinAsync(first), other = await JoinAsync(second);
 
-        SourceFailoverClient inquiries = new(grains, TimeProvider.System, NullLogger<SourceFailoverClient>.Instance);
+        SourceFailoverClient inquiries = new(grains, PatientTime.Instance, NullLogger<SourceFailoverClient>.Instance);
         OnDemandBlockFetcher missing = new(
-            links, new SignerDirectory(), inquiries, grains, TimeProvider.System, NullLogger<OnDemandBlockFetcher>.Instance);
+            links, new SignerDirectory(), inquiries, grains, PatientTime.Instance, NullLogger<OnDemandBlockFetcher>.Instance);
         Assert.Equal(wire, await missing.FindAsync(chain, Number, own.Id, Token));
         Assert.Equal(2, calls);
         links.Stop();
 
         async Task<Swarm> JoinAsync(PeerIdentity identity)
         {
-            Swarm joined = new(new SwarmOptions(), identity, NullLogger.Instance, TimeProvider.System);
+            Swarm joined = new(new SwarmOptions(), identity, NullLogger.Instance, PatientTime.Instance);
             Assert.True((await joined.DialAsync(own.Id, swarm.ListenAddresses, Token)).IsConnected);
 
             // The dialer completes the handshake before the listener does.

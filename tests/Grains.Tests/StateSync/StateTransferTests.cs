@@ -64,6 +64,8 @@ public sealed class StateTransferTests
             liarId, Quick);
 
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<TimeProvider>(PatientTime.Instance);
+        FastSiloStart.AddTo(builder.Services);
         builder.AddOpSyncSilo(new SiloSettings { Chains = [taking.Chain], State = taking.Directory.State, Identity = ownId });
         using IHost host = builder.Build();
         await host.StartAsync(Token);
@@ -105,7 +107,7 @@ public sealed class StateTransferTests
         await using ServeNode node = await ServeAsync(giving.Chain, giver, Quick);
 
         // No observer receives the peer's identify message.
-        await using Swarm client = new(new SwarmOptions(), taker, NullLogger.Instance, TimeProvider.System);
+        await using Swarm client = new(new SwarmOptions(), taker, NullLogger.Instance, PatientTime.Instance);
         Assert.True((await client.DialAsync(giver.Id, node.Addresses, Token)).IsConnected);
         GetStateItemsRequest question = new([new StateItemKey(state.Root, IsCode: false)]);
         PeerResponse answer = await DeafLinks.AskAsync(client, giver.Id, giving.Chain, question);
@@ -117,7 +119,7 @@ public sealed class StateTransferTests
     {
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
         return await ServeNode.StartAsync(
-            new ChainRegistry([chain]), identity, [listen], options, new SwarmOptions(), TimeProvider.System,
+            new ChainRegistry([chain]), identity, [listen], options, new SwarmOptions(), PatientTime.Instance,
             NullLogger.Instance, Token);
     }
 }
