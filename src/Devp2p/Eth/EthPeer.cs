@@ -24,7 +24,6 @@ public sealed class EthPeer
     private readonly TimeProvider _time;
     private readonly ResponseQueue _responses;
     private readonly OpenRequests _requests = new();
-    private readonly CancellationTokenSource _ended = new();
     private readonly Lock _rangeGate = new();
     private readonly RangeUpdateSchedule _rangeUpdates;
     private EthRange _range;
@@ -38,7 +37,7 @@ public sealed class EthPeer
         _firstId = firstId;
         _blocks = blocks;
         _time = time;
-        _responses = new ResponseQueue(connection, firstId, new EthServer(blocks, time), budget, logger);
+        _responses = new ResponseQueue(connection, firstId, new EthServer(blocks, time), budget, logger, time);
         _rangeUpdates = new RangeUpdateSchedule(announced.Range, time.GetTimestamp());
         _range = status.Range;
         _usedAt = time.GetTimestamp();
@@ -107,7 +106,7 @@ public sealed class EthPeer
     /// <summary>Reads and serves until the connection ends, then disposes it.</summary>
     internal async Task RunAsync()
     {
-        Task serving = _responses.RunAsync(_ended.Token);
+        Task serving = _responses.RunAsync();
         Task announcing = SendRangeUpdatesAsync();
         while (true)
         {
@@ -117,11 +116,9 @@ public sealed class EthPeer
         }
 
         _requests.EndAll();
-        await _ended.CancelAsync();
         await serving;
         await announcing;
         await _connection.DisposeAsync();
-        _ended.Dispose();
     }
 
     private async ValueTask<EthReply> RequestAsync(
@@ -157,12 +154,12 @@ public sealed class EthPeer
         using PeriodicTimer timer = new(RangeCheckInterval, _time);
         try
         {
-            while (await timer.WaitForNextTickAsync(_ended.Token))
+            while (await timer.WaitForNextTickAsync(_connection.Ended))
             {
                 EthRange served = _blocks.Served.Range;
                 if (!_rangeUpdates.ShouldSend(served, _time.GetElapsedTime(_rangeUpdates.SentAt))) continue;
                 _rangeUpdates.MarkSent(served, _time.GetTimestamp());
-                await SendAsync(EthMessageId.BlockRangeUpdate, served.ToRlp(), _ended.Token);
+                await SendAsync(EthMessageId.BlockRangeUpdate, served.ToRlp(), _connection.Ended);
             }
         }
         catch (OperationCanceledException)

@@ -39,6 +39,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly SemaphoreSlim _writeGate = new(1, 1);
     private readonly SemaphoreSlim _wake = new(0);
+    private readonly CancellationTokenSource _ended = new();
     private readonly ITimer _timer;
     private readonly Task _controlLoop;
     private ConnectionEnd? _end;
@@ -70,6 +71,9 @@ internal sealed class RlpxConnection : IAsyncDisposable
 
     /// <summary>How the connection ended; null while it has not.</summary>
     public ConnectionEnd? End => Volatile.Read(ref _end);
+
+    /// <summary>Canceled when <see cref="End"/> is set, also while the reader is not reading.</summary>
+    public CancellationToken Ended => _ended.Token;
 
     /// <summary>Maximum uncompressed size of a received message. A change takes effect at the next message.</summary>
     public int ReceivedSizeMax
@@ -177,6 +181,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
         _timer.Change(_options.CloseTimeout, Timeout.InfiniteTimeSpan);
         _isClosing = true;
         _wake.Release();
+        SignalEnd();
     }
 
     /// <summary>Closes the connection without sending Disconnect. Keeps an end cause that is already set.</summary>
@@ -185,6 +190,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
         Interlocked.CompareExchange(ref _end, end, null);
         _isAborted = true;
         _transport.Dispose();
+        SignalEnd();
     }
 
     /// <summary>Releases all resources. The reader must have stopped.</summary>
@@ -199,6 +205,9 @@ internal sealed class RlpxConnection : IAsyncDisposable
         _codec.Dispose();
         _writeGate.Release();
     }
+
+    /// <summary>Runs the callbacks on the thread pool, because the caller may hold a lock.</summary>
+    private void SignalEnd() => _ = _ended.CancelAsync();
 
     /// <summary>Ends the connection after a protocol violation or a remote close.</summary>
     private void Fail(EndCause cause)
