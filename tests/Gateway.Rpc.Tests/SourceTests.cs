@@ -39,7 +39,7 @@ public sealed class SourceTests
         JsonObject reported = Status(safe: 4, finalized: 2, unsafeHead: 5);
         ReportHeads(heads, reported, safe: 4, finalized: 2);
         JsonNode status = (await host.ResultAsync(Chain, "optimism_syncStatus"))!;
-        Assert.True(JsonNode.DeepEquals(reported, status), status.ToJsonString());
+        Assert.True(JsonNode.DeepEquals(WithoutDerivation(reported), status), status.ToJsonString());
 
         for (ulong number = 1; number <= 7; number++)
             await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
@@ -60,12 +60,14 @@ public sealed class SourceTests
     public async Task Status_of_an_older_op_node_is_completed_with_the_missing_heads()
     {
         JsonObject status = Status(safe: 4, finalized: 2, unsafeHead: 5);
-        foreach (string key in (string[])["cross_unsafe_l2", "local_safe_l2", "current_l1_finalized"]) status.Remove(key);
+        foreach (string key in (string[])["pending_safe_l2", "cross_unsafe_l2", "local_safe_l2", "current_l1_finalized"])
+            status.Remove(key);
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
         ReportHeads(heads, status, safe: 4, finalized: 2);
         JsonNode answer = (await host.ResultAsync(Chain, "optimism_syncStatus"))!;
-        Assert.True(JsonNode.DeepEquals(Status(safe: 4, finalized: 2, unsafeHead: 5), answer), answer.ToJsonString());
+        JsonObject expected = WithoutDerivation(Status(safe: 4, finalized: 2, unsafeHead: 5));
+        Assert.True(JsonNode.DeepEquals(expected, answer), answer.ToJsonString());
     }
 
     [Fact]
@@ -251,6 +253,22 @@ public sealed class SourceTests
         ["cross_unsafe_l2"] = L2(unsafeHead, wrong),
         ["local_safe_l2"] = L2(safe, wrong),
     };
+
+    /// <summary>Sets the pending safe head to zero, as a light op-node reports it.</summary>
+    private static JsonObject WithoutDerivation(JsonObject status)
+    {
+        string zero = default(Hash32).ToString();
+        status["pending_safe_l2"] = new JsonObject
+        {
+            ["hash"] = zero,
+            ["number"] = 0,
+            ["parentHash"] = zero,
+            ["timestamp"] = 0,
+            ["l1origin"] = new JsonObject { ["hash"] = zero, ["number"] = 0 },
+            ["sequenceNumber"] = 0,
+        };
+        return status;
+    }
 
     private static JsonObject L1(ulong number) => new()
     {

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using OpSync.Codec.Json;
 using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
@@ -29,5 +31,16 @@ public readonly record struct L2BlockRef(BlockId Id, Hash32 ParentHash, ulong Ti
 
         reference = new L2BlockRef(id, payload.ParentHash, payload.Timestamp, origin, sequenceNumber);
         return id.Number != chain.Genesis.Number || id == chain.Genesis;
+    }
+
+    /// <summary>Reads a result of <c>eth_getBlockByNumber</c>, which has no L1 origin.</summary>
+    /// <param name="chain">Supplies a missing timestamp. Zero would make the block look older than any finalized one.</param>
+    /// <returns>Null if the number or the hash is missing.</returns>
+    public static L2BlockRef? FromRpcBlock(JsonElement block, ChainSpec chain)
+    {
+        if (!HexJson.TryReadBlockId(block, out BlockId id)) return null;
+        Hash32 parentHash = Hash32.TryParse(block.Member("parentHash").Text(), out Hash32 parent) ? parent : default;
+        ulong timestamp = block.Member("timestamp").Number() ?? chain.TimestampOf(id.Number);
+        return new L2BlockRef(id, parentHash, timestamp, null, 0);
     }
 }

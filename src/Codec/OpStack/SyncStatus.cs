@@ -39,7 +39,7 @@ public sealed record SyncStatus
     /// <summary>Derived from finalized L1 blocks.</summary>
     public required L2BlockRef FinalizedL2 { get; init; }
 
-    /// <summary>Within a span batch that is not complete.</summary>
+    /// <summary>The last block that the node itself has derived, also within a span batch. Zero if it reports none.</summary>
     public required L2BlockRef PendingSafeL2 { get; init; }
 
     /// <summary>Highest L2 block that depends on no unverified message.</summary>
@@ -69,8 +69,10 @@ public sealed record SyncStatus
             SafeL2 = safeL2,
             FinalizedL2 = reader.L2("finalized_l2"),
 
-            // Older releases lack these. Without interop each equals the head that it refines.
-            PendingSafeL2 = reader.Has("pending_safe_l2") ? reader.L2("pending_safe_l2") : safeL2,
+            // This is evidence of finality, so it has no substitute. kona-node and base-consensus omit it.
+            PendingSafeL2 = reader.Has("pending_safe_l2") ? reader.L2("pending_safe_l2") : default,
+
+            // Older releases lack these. Without interop each equals the head that it refines. Fork choice reads neither.
             CrossUnsafeL2 = reader.Has("cross_unsafe_l2") ? reader.L2("cross_unsafe_l2") : unsafeL2,
             LocalSafeL2 = reader.Has("local_safe_l2") ? reader.L2("local_safe_l2") : safeL2,
         };
@@ -96,14 +98,14 @@ public sealed record SyncStatus
     }
 
     /// <summary>
-    /// Returns a copy with the given safe and finalized heads and all other L2 heads set to the safe one, so that the caller sees
-    /// no other blocks.
+    /// Returns a copy with the given safe and finalized heads and no other blocks. It has no pending safe head, because the node
+    /// may not have derived these.
     /// </summary>
     public SyncStatus With(L2BlockRef safe, L2BlockRef finalized) => this with
     {
         SafeL2 = safe,
         LocalSafeL2 = safe,
-        PendingSafeL2 = safe,
+        PendingSafeL2 = default,
         FinalizedL2 = finalized,
         UnsafeL2 = safe,
         CrossUnsafeL2 = safe,

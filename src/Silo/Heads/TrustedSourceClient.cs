@@ -4,7 +4,6 @@ using System.Text.Json;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
-using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Silo.Http;
 using OpSync.Sync.Heads;
@@ -200,13 +199,10 @@ internal sealed class TrustedSourceClient(
         (JsonElement result, CallProblem? problem) = await client.CallAsync(
             _target, BlockMethod, $"[\"{tag}\",false]", JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
         if (problem is not null) return (default, Explain(problem, BlockMethod, "an op-node", "opNode"));
-        if (!HexJson.TryReadBlockId(result, out BlockId id))
+        if (L2BlockRef.FromRpcBlock(result, spec.CurrentValue) is not { } block)
             return (default, new CallProblem($"its {tag} block has no number or no hash"));
-        if (id.Hash == default) return (default, new CallProblem($"it does not know its {tag} block yet"));
-        return (
-            new L2BlockRef(
-                id, Hash32.TryParse(result.Member("parentHash").Text(), out Hash32 parent) ? parent : default,
-                result.Member("timestamp").Number() ?? 0, null, 0), null);
+        if (!SyncStatus.IsKnown(block)) return (default, new CallProblem($"it does not know its {tag} block yet"));
+        return (block, null);
     }
 
     /// <summary>A source that does not support the method is of the other kind.</summary>

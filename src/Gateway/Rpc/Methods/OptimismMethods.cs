@@ -29,8 +29,8 @@ internal sealed class OptimismMethods(HeadsReportCache heads, BlockResolver bloc
     }
 
     /// <summary>
-    /// Writes the trusted source's sync status. Only the unsafe head is replaced by a newer local one; other fields are not known
-    /// locally.
+    /// Writes the trusted source's sync status, with the local unsafe head if that is newer. OpSync derives nothing, so the
+    /// pending safe head is zero, as with a light op-node.
     /// </summary>
     private async Task WriteStatusAsync(RpcCall call)
     {
@@ -47,6 +47,7 @@ internal sealed class OptimismMethods(HeadsReportCache heads, BlockResolver bloc
             throw RpcException.Server($"the sync status is unavailable: {fault}");
         if (await blocks.ReadHeadAsync(call) is { L1Origin: not null } head && head.Id.Number > status!.UnsafeL2.Id.Number)
             status = status with { UnsafeL2 = head };
-        status!.Write(call.Result);
+        status = status! with { PendingSafeL2 = default };
+        status.Write(call.Result);
     }
 }

@@ -71,7 +71,7 @@ internal sealed class DerivationScenario
     public static ChainProfile? ProfileOf(int seed) => Profiles[seed % Profiles.Length];
 
     /// <param name="hasSlowNodes">
-    /// True to add light op-nodes, heads that change one at a time, and slow restarts. That changes the meaning of a seed.
+    /// True to add light nodes, heads that change one at a time, and slow restarts. That changes the meaning of a seed.
     /// </param>
     /// <returns>The violated check, or null.</returns>
     public static string? Run(int seed, ChainProfile? profile, bool hasSlowNodes)
@@ -127,7 +127,7 @@ internal sealed class DerivationScenario
             IsElSyncMode = Roll(0.4),
             ChecksOverlap = isSupernode || Roll(0.5),
             IsOutdated = Roll(0.4),
-            IsLight = _hasSlowNodes && !isKona && Roll(0.4),
+            IsLight = _hasSlowNodes && Roll(0.4),
             StartDelay = _hasSlowNodes ? Pick(0, 0, 3) : 0,
             L1Speed = _hasSlowNodes ? Pick(4, int.MaxValue) : int.MaxValue,
         });

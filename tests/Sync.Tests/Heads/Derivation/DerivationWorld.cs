@@ -1,3 +1,4 @@
+using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit;
@@ -16,6 +17,7 @@ internal sealed class DerivationWorld
     private static readonly bool IsTracing = Environment.GetEnvironmentVariable("OPSYNC_TRACE") == "1";
 
     private readonly Random _random;
+    private readonly SourceResponses _responses;
     private readonly List<string> _trace = [];
     private RollupBlock _finalized;
     private int _startsAt = 1;
@@ -25,6 +27,7 @@ internal sealed class DerivationWorld
     {
         _random = random;
         Rollup = new Rollup(plan, random);
+        _responses = new SourceResponses(Rollup);
         Follower = new Follower(Rollup.Tree, Serve);
         Rollup.OnBuilt = block => Follower.SetContent(block.Ref.Id.Hash, block.Transactions.Content);
         _finalized = Rollup.Tip;
@@ -161,36 +164,47 @@ internal sealed class DerivationWorld
             + $"waits for {heads.ForkChoice?.FinalityWait}, rejected {Names([.. heads.Rejected])}");
     }
 
-    /// <summary>Applies the checks of the production client to the response of a node.</summary>
+    /// <summary>Applies the parser and the checks of the production client to the response of a node.</summary>
     private SourceHeads? Poll(DerivingSource source)
     {
         DerivingNode[] nodes = Array.FindAll(source.Nodes, n => Rollup.Slot >= n.DownUntil);
         if (nodes.Length == 0 || SkipsPolls) return null;
-        DerivingNode node = Pick();
-        RollupBlock finalized = source.IsExecutionClient ? Pick().ReportedFinalized : node.ReportedFinalized;
-        if (finalized.Number > node.Safe.Number) return null;
-        int finalizedL1 = Math.Max(0, (source.IsExecutionClient ? Rollup.FinalizedL1 : node.FinalizedL1) - FinalizedL1Lag);
-        ulong finalizedL1Time = Rollup.Chain.TimestampOf((ulong)finalizedL1);
-        if (source.IsExecutionClient)
-            return SourceHeads.FromExecution(Pick().Executed.Ref, node.Safe.Ref, finalized.Ref, finalizedL1Time, Rollup.Chain);
-        FinalityCheck check = FinalityCheck.Of(finalized.Ref, finalized.Origin.Number <= finalizedL1, Rollup.Chain);
-        return new SourceHeads(node.Unsafe.Ref, check.Derived(node.Safe.Ref), check.Final(finalized.Ref))
+        return source.IsExecutionClient ? PollExecutionClient(nodes) : PollConsensusClient(source, nodes);
+    }
+
+    private SourceHeads? PollConsensusClient(DerivingSource source, DerivingNode[] nodes)
+    {
+        DerivingNode node = Pick(nodes);
+        using JsonDocument response = _responses.SyncStatus(node, Math.Max(0, node.FinalizedL1 - FinalizedL1Lag));
+        if (SyncStatus.Read(response.RootElement, out SyncStatus? status) is not null) return null;
+        return SourceHeads.From(status!, Rollup.Chain) with
         {
-            EarlyFinalized = check.Claimed is null ? null : finalized.Ref,
-            L1 = (ulong)node.HeadL1,
-            L1Time = Rollup.Chain.TimestampOf((ulong)Math.Max(node.HeadL1, node.CurrentL1.Number)),
-            L1DerivedTime = node.IsStarting ? 0 : Rollup.Chain.TimestampOf((ulong)node.CurrentL1.Number),
-            HasDerivedSafe = node.ReportsDerivation,
-            L1FinalizedTime = finalizedL1Time,
             TrustedBefore = node.IsOutdated && source.ServesConfig ? Rollup.Chain.TimestampOf((ulong)Rollup.Plan.Hardfork) : null,
             IsSupernode = node.IsSupernode,
             SkipsParentCheck = node.SkipsParentCheck,
             HasUnknownImplementation = !source.ServesConfig,
             HasInterop = Rollup.Plan.HasInterop,
         };
-
-        DerivingNode Pick() => nodes[_isRepaired ? Rollup.Slot % nodes.Length : _random.Next(nodes.Length)];
     }
+
+    private SourceHeads? PollExecutionClient(DerivingNode[] nodes)
+    {
+        L2BlockRef safe = ReadBlock(Pick(nodes).Safe);
+        L2BlockRef finalized = ReadBlock(Pick(nodes).ReportedFinalized);
+        if (finalized.Id.Number > safe.Id.Number) return null;
+        ulong finalizedL1Time = Rollup.Chain.TimestampOf((ulong)Math.Max(0, Rollup.FinalizedL1 - FinalizedL1Lag));
+        return SourceHeads.FromExecution(ReadBlock(Pick(nodes).Executed), safe, finalized, finalizedL1Time, Rollup.Chain);
+    }
+
+    private L2BlockRef ReadBlock(RollupBlock block)
+    {
+        using JsonDocument response = _responses.Block(block);
+        return L2BlockRef.FromRpcBlock(response.RootElement, Rollup.Chain)!.Value;
+    }
+
+    /// <summary>Returns the node to which a load balancer sends the next request.</summary>
+    private DerivingNode Pick(DerivingNode[] nodes) =>
+        nodes[_isRepaired ? Rollup.Slot % nodes.Length : _random.Next(nodes.Length)];
 
     private void FeedClients()
     {

@@ -23,7 +23,7 @@ internal sealed class DerivingNode(Rollup rollup)
     /// <summary>True for kona-node, which ignores the parent hash of singular batches.</summary>
     public bool SkipsParentCheck { get; set; }
 
-    /// <summary>True for a light op-node together with the node that it follows, which does the derivation.</summary>
+    /// <summary>True for a light node together with the node that it follows, which does the derivation.</summary>
     public bool IsLight { get; init; }
 
     /// <summary>Polls that see the mark of execution-layer sync as safe, but not yet as finalized.</summary>
@@ -74,8 +74,8 @@ internal sealed class DerivingNode(Rollup rollup)
 
     public RollupBlock ReportedFinalized => IsMarking ? _finalizedBeforeMark!.Value.Block : Finalized;
 
-    /// <summary>True if it reports a pending safe head at or above its safe head.</summary>
-    public bool ReportsDerivation => !IsLight && !SkipsParentCheck && !IsMarking;
+    /// <summary>The last block of its own derivation pipeline; null if that has none.</summary>
+    public RollupBlock? PendingSafe => IsLight || IsMarking ? null : Safe;
 
     public bool IsStarting => rollup.Slot < _idleUntil;
 

@@ -89,6 +89,19 @@ public sealed class ElSyncMarkTests
         _world.Recover();
     }
 
+    /// <summary>kona-node omits the pending safe head, which a light op-node reports as zero.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(60)]
+    public void Mark_that_a_light_kona_node_reports_as_safe_first_is_not_finalized_without_a_batch(int delay)
+    {
+        _world.Rollup.BatcherDownUntil = Rollup.Never;
+        RollupBlock mark = SyncLightSource(isExecution: false, delay, isKona: true).Finalized;
+        _world.RunUntil(200);
+        Assert.True(mark.Diverges(_world.Rollup.Reference.Finalized));
+        _world.Recover();
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -134,9 +147,9 @@ public sealed class ElSyncMarkTests
         AssertLossIsSurvived(mark);
     }
 
-    private DerivingNode SyncLightSource(bool isExecution, int delay)
+    private DerivingNode SyncLightSource(bool isExecution, int delay, bool isKona = false)
     {
-        DerivingNode light = new(_world.Rollup) { HasP2P = true, IsLight = true, MarkDelay = delay };
+        DerivingNode light = new(_world.Rollup) { HasP2P = true, IsLight = true, MarkDelay = delay, SkipsParentCheck = isKona };
         _world.Sources.Add(new DerivingSource("a", [light], isExecution, ServesConfig: true));
         _world.RunUntil(35);
         light.CompleteElSync(_world.Rollup.Tip);

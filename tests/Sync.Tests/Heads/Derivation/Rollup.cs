@@ -15,6 +15,7 @@ internal sealed class Rollup
     private readonly Dictionary<(RollupBlock, L1Block, Transactions, bool), RollupBlock> _built = [];
     private RollupBlock _batched;
     private RollupBlock? _previousStart;
+    private int _reorgs;
 
     public Rollup(RollupPlan plan, Random random)
     {
@@ -29,7 +30,7 @@ internal sealed class Rollup
         };
         Tree = new BlockTree(Chain);
         Tip = new RollupBlock(
-            new L2BlockRef(Chain.Genesis, default, Chain.GenesisTime, null, 0), null, L1[0], Transactions.Deposits);
+            new L2BlockRef(Chain.Genesis, default, Chain.GenesisTime, L1[0].Id, 0), null, L1[0], Transactions.Deposits);
         Blocks[Chain.Genesis.Hash] = Tip;
         _batched = Tip;
         Reference = new DerivingNode(this) { IsSupernode = true, Speed = Never };
@@ -82,7 +83,8 @@ internal sealed class Rollup
         L1Block origin = L1[Math.Max(0, parent.Number + 1 - Plan.OriginLag)];
         bool missesHardfork = isOutdated && parent.Number + 1 == Plan.Hardfork;
         if (_built.TryGetValue((parent, origin, transactions, missesHardfork), out RollupBlock? block)) return block;
-        block = new RollupBlock(Tree.Extend(parent.Ref.Id), parent, origin, transactions);
+        block = new RollupBlock(Tree.Extend(parent.Ref.Id) with { L1Origin = origin.Id }, parent, origin, transactions);
+        Tree.Add(block.Ref);
         _built[(parent, origin, transactions, missesHardfork)] = block;
         Blocks[block.Ref.Id.Hash] = block;
         if (transactions.IsInvalid) Invalid.Add(block);
@@ -100,7 +102,9 @@ internal sealed class Rollup
 
     public void ReorgL1(int depth)
     {
-        for (int number = Math.Max(FinalizedL1, Slot - depth) + 1; number <= Slot; number++) L1[number] = new L1Block(number, []);
+        _reorgs++;
+        for (int number = Math.Max(FinalizedL1, Slot - depth) + 1; number <= Slot; number++)
+            L1[number] = new L1Block(number, [], _reorgs);
         Tip = TrimToL1(Tip);
     }
 

@@ -1,5 +1,7 @@
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Sync.Tests.Ranges;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 
@@ -45,8 +47,11 @@ internal sealed class RollupBlock
 }
 
 /// <summary>An L1 block. Of each batch, a node sees only the transactions, the origins and the first parent hash.</summary>
-internal sealed class L1Block(int number, RollupBlock[][] batches)
+/// <param name="reorg">Distinguishes the blocks of one height.</param>
+internal sealed class L1Block(int number, RollupBlock[][] batches, int reorg = 0)
 {
+    public BlockId Id { get; } = new((ulong)number, TestChain.Hash((ulong)number, fork: 1 + (ulong)reorg));
+
     public int Number => number;
 
     public RollupBlock[][] Batches => batches;

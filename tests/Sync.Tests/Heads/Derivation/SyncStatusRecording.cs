@@ -17,13 +17,10 @@ internal sealed class SyncStatusRecording
     /// <param name="reference">The node whose last block defines the canonical chain.</param>
     public SyncStatusRecording(string name, ulong window, string reference = "sequencer")
     {
-        string path = RepositoryRoot.Combine("tests", "Vectors", "sync-status", $"{name}.jsonl.gz");
-        using StreamReader reader = new(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
-        while (reader.ReadLine() is { } text)
+        foreach (JsonElement line in ReadLines(name))
         {
-            using JsonDocument document = JsonDocument.Parse(text);
-            if (document.RootElement.TryGetProperty("block", out JsonElement block)) AddBlock(block);
-            else AddPoll(document.RootElement);
+            if (line.TryGetProperty("block", out JsonElement block)) AddBlock(block);
+            else AddPoll(line);
         }
 
         L2BlockRef genesis = Blocks.Keys.Single(static b => b.Id.Number == 0);
@@ -43,6 +40,13 @@ internal sealed class SyncStatusRecording
     public Dictionary<L2BlockRef, BlockContent> Blocks { get; } = [];
 
     public List<(long Time, string Node, SyncStatus Status)> Polls { get; } = [];
+
+    public static IEnumerable<JsonElement> ReadLines(string name)
+    {
+        string path = RepositoryRoot.Combine("tests", "Vectors", "sync-status", $"{name}.jsonl.gz");
+        using StreamReader reader = new(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
+        while (reader.ReadLine() is { } text) yield return JsonElement.Parse(text);
+    }
 
     public bool IsCanonical(BlockId block) => Tree.Ancestor(_canonicalTip, block.Number).Id == block;
 

@@ -1,0 +1,85 @@
+using System.Buffers;
+using System.Text.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Tests.Heads.Derivation;
+
+/// <summary>Writes the JSON of the real programs. <see cref="SourceResponseTests"/> compares it with their recordings.</summary>
+internal sealed class SourceResponses(Rollup rollup)
+{
+    private readonly ArrayBufferWriter<byte> _buffer = new();
+
+    /// <summary>Returns the result of <c>optimism_syncStatus</c>. It is valid until the next call.</summary>
+    /// <param name="finalizedL1">The height of the finalized L1 block in the response.</param>
+    public JsonDocument SyncStatus(DerivingNode node, int finalizedL1) => Write(json =>
+    {
+        bool isKona = node.SkipsParentCheck;
+        L1Block position = isKona ? rollup.L1[node.HeadL1] : node.CurrentL1;
+        WriteL1(json, "current_l1", node.IsStarting ? null : position);
+        WriteL1(json, "current_l1_finalized", rollup.L1[finalizedL1]);
+        WriteL1(json, "head_l1", rollup.L1[node.HeadL1]);
+        WriteL1(json, "safe_l1", rollup.L1[finalizedL1]);
+        WriteL1(json, "finalized_l1", rollup.L1[finalizedL1]);
+        WriteL2(json, "unsafe_l2", node.Unsafe);
+        WriteL2(json, "safe_l2", node.Safe);
+        WriteL2(json, "finalized_l2", node.ReportedFinalized);
+        if (!isKona) WriteL2(json, "pending_safe_l2", node.PendingSafe);
+        WriteL2(json, "cross_unsafe_l2", node.Unsafe);
+        WriteL2(json, "local_safe_l2", node.Safe);
+    });
+
+    /// <summary>Returns the members of <c>eth_getBlockByNumber</c> that OpSync reads. It is valid until the next call.</summary>
+    public JsonDocument Block(RollupBlock block) => Write(json =>
+    {
+        json.WriteString("number", $"0x{block.Number:x}");
+        json.WriteString("hash", block.Ref.Id.Hash.ToString());
+        json.WriteString("parentHash", block.Ref.ParentHash.ToString());
+        json.WriteString("timestamp", $"0x{block.Ref.Timestamp:x}");
+    });
+
+    private JsonDocument Write(Action<Utf8JsonWriter> writeMembers)
+    {
+        _buffer.ResetWrittenCount();
+        using (Utf8JsonWriter json = new(_buffer))
+        {
+            json.WriteStartObject();
+            writeMembers(json);
+            json.WriteEndObject();
+        }
+
+        return JsonDocument.Parse(_buffer.WrittenMemory);
+    }
+
+    /// <param name="block">Null for an unknown block, which is all zero.</param>
+    private void WriteL1(Utf8JsonWriter json, string name, L1Block? block)
+    {
+        json.WriteStartObject(name);
+        WriteId(json, block?.Id ?? default);
+        Hash32 parent = block is { Number: > 0 } ? rollup.L1[block.Number - 1].Id.Hash : default;
+        json.WriteString("parentHash", parent.ToString());
+        json.WriteNumber("timestamp", block is null ? 0 : rollup.Chain.TimestampOf(block.Id.Number));
+        json.WriteEndObject();
+    }
+
+    /// <param name="block">Null for an unknown block, which is all zero.</param>
+    private static void WriteL2(Utf8JsonWriter json, string name, RollupBlock? block)
+    {
+        L2BlockRef reference = block?.Ref ?? default;
+        json.WriteStartObject(name);
+        WriteId(json, reference.Id);
+        json.WriteString("parentHash", reference.ParentHash.ToString());
+        json.WriteNumber("timestamp", reference.Timestamp);
+        json.WriteStartObject("l1origin");
+        WriteId(json, reference.L1Origin ?? default);
+        json.WriteEndObject();
+        json.WriteNumber("sequenceNumber", reference.SequenceNumber);
+        json.WriteEndObject();
+    }
+
+    private static void WriteId(Utf8JsonWriter json, BlockId id)
+    {
+        json.WriteString("hash", id.Hash.ToString());
+        json.WriteNumber("number", id.Number);
+    }
+}
