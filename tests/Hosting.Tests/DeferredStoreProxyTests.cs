@@ -126,6 +126,21 @@ public sealed class DeferredStoreProxyTests : IDisposable
         });
     }
 
+    [Fact]
+    public async Task Stop_during_startup_does_not_wait_for_a_hung_directory()
+    {
+        Skip.UnlessLinux();
+        string pipe = Path.Combine(Directory.CreateDirectory(_temp["late"]).FullName, "chain.json");
+        using (Process making = Process.Start("mkfifo", [pipe])) await making.WaitForExitAsync(Token);
+        ServiceConfig config = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", _temp["late"]));
+        using CancellationTokenSource stop = new();
+        Task opening = ServerStores.OpenAsync(config with { Chains = [config.Chains[1]] }, stop.Token);
+
+        await stop.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => opening.WaitAsync(TestTime.Max, CancellationToken.None));
+    }
+
     /// <param name="source">The device mounted at "my disk", or null.</param>
     /// <param name="listed">The fstab entry, with DISK as a placeholder for that mount point.</param>
     private MountCheck Mount(string? source, string listed = "")

@@ -22,7 +22,7 @@ internal sealed class BlockThreads(Func<int> count) : TaskScheduler, IDisposable
 
     public async Task<T> RunAsync<T>(Func<T> work)
     {
-        await _slots.WaitAsync();
+        await _slots.WaitAsync(CancellationToken.None);   // the slots are held only by computations, which always end
         try
         {
             return await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.DenyChildAttach, this);

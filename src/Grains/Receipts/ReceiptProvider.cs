@@ -19,7 +19,7 @@ namespace OpSync.Grains.Receipts;
 /// </code>
 /// Thread-safe; one instance serves all chains of a silo.
 /// </remarks>
-public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILogger<ReceiptProvider> log) : IDisposable
+public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILogger<ReceiptProvider> log)
 {
     /// <summary>Maximum bytes of receipts per response. Callers request the rest separately.</summary>
     public const long PageBytes = 8 << 20;
@@ -83,11 +83,6 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
         }
 
         return null;
-    }
-
-    public void Dispose()
-    {
-        foreach (SemaphoreSlim refs in _slots.Values) refs.Dispose();
     }
 
     /// <summary>Returns the cached or stored lists: null if absent, and empty if the list did not fit in the page.</summary>

@@ -64,7 +64,9 @@ internal sealed class ConfigReloader(
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {
         SetFailedChains(started.FailedChains);
-        return Loop.RunPeriodicAsync(PeriodMin, time, ReconcileAsync, LogFailure, stoppingToken);
+
+        // A step's grain calls hang during a database outage, and would use up the time for the shutdown.
+        return Loop.RunPeriodicAsync(PeriodMin, time, stop => ReconcileAsync(stop).WaitAsync(stop), LogFailure, stoppingToken);
     }
 
     /// <summary>Queues the steps that lead to a valid configuration.</summary>
@@ -144,6 +146,7 @@ internal sealed class ConfigReloader(
     /// </summary>
     private async Task TryAsync(ConfigChange step, CancellationToken stop)
     {
+        stop.ThrowIfCancellationRequested();
         try
         {
             if (step.AppliesAfterClientRestart && !await RenewAsync(step)) return;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -9,7 +10,8 @@ namespace OpSync.Hosting.Reload;
 /// <summary>Runs DNS discovery for each node group. Groups can be added and removed at run time.</summary>
 internal sealed class NodeFinders(ServiceConfig config, IServiceProvider services) : INodeFinders, IHostedService
 {
-    private readonly Dictionary<string, DnsNodeDiscovery> _finders = [];
+    // A reload step may still be running at shutdown.
+    private readonly ConcurrentDictionary<string, DnsNodeDiscovery> _finders = [];
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -21,13 +23,13 @@ internal sealed class NodeFinders(ServiceConfig config, IServiceProvider service
         await EndAsync(group.Name);
         DnsNodeDiscovery finder = ActivatorUtilities.CreateInstance<DnsNodeDiscovery>(
             services, group, (Func<string, CancellationToken, Task<IPAddress[]>>)DnsNodeDiscovery.ResolveAsync);
-        _finders.Add(group.Name, finder);
+        _finders[group.Name] = finder;
         await finder.StartAsync(CancellationToken.None);
     }
 
     public async Task EndAsync(string name)
     {
-        if (!_finders.Remove(name, out DnsNodeDiscovery? finder)) return;
+        if (!_finders.TryRemove(name, out DnsNodeDiscovery? finder)) return;
         await finder.StopAsync(CancellationToken.None);
         finder.Dispose();
     }

@@ -50,8 +50,9 @@ internal sealed class ServerStores : IAsyncDisposable
         ServerStores stores = new();
         try
         {
+            TimeSpan grace = gracePeriod ?? OpenGracePeriod;
             if (config.Postgres is { } postgres) await stores.OpenDatabaseAsync(config, postgres, cancellationToken);
-            else await stores.OpenDirectoriesAsync(config, disks ?? new MountCheck(), gracePeriod ?? OpenGracePeriod);
+            else await stores.OpenDirectoriesAsync(config, disks ?? new MountCheck(), grace, cancellationToken);
             return stores;
         }
         catch
@@ -79,7 +80,8 @@ internal sealed class ServerStores : IAsyncDisposable
         if (_log is { } log) LogWarningsTo(log);
     }
 
-    private async Task OpenDirectoriesAsync(ServiceConfig config, MountCheck disks, TimeSpan gracePeriod)
+    private async Task OpenDirectoriesAsync(
+        ServiceConfig config, MountCheck disks, TimeSpan gracePeriod, CancellationToken cancellationToken)
     {
         DiskBallast.ReleaseIfDiskFull(config.DataDir);
         StateDirectory state = Own(StateDirectory.Open(config.DataDir));
@@ -92,7 +94,8 @@ internal sealed class ServerStores : IAsyncDisposable
             config, config.Chains,
             config.Chains.Count > 1 ? gracePeriod : Timeout.InfiniteTimeSpan, chain => Task.Factory.StartNew(
                 () => OpenDirectory(chain, config.Paths, disks), CancellationToken.None, TaskCreationOptions.LongRunning,
-                TaskScheduler.Default));
+                TaskScheduler.Default),
+            cancellationToken);
         Own(new DiskBallast(config.DataDir));
     }
 
@@ -134,7 +137,7 @@ internal sealed class ServerStores : IAsyncDisposable
             {
                 PostgresBlockStore blocks = await database.OpenBlocksAsync(identity, cancellationToken);
                 return new ChainStore(blocks, StateTries.In(database, identity), blocks);
-            });
+            }, cancellationToken);
         }
     }
 
@@ -142,10 +145,12 @@ internal sealed class ServerStores : IAsyncDisposable
     /// Opens the chains' stores in parallel. If one fails or is slow, the others are served while it is retried.
     /// </summary>
     private async Task AddAsync(
-        ServiceConfig config, IReadOnlyList<ChainConfig> chains, TimeSpan gracePeriod, Func<ChainConfig, Task<ChainStore>> open)
+        ServiceConfig config, IReadOnlyList<ChainConfig> chains, TimeSpan gracePeriod, Func<ChainConfig, Task<ChainStore>> open,
+        CancellationToken cancellationToken)
     {
         Task<ChainStore>[] openings = [.. chains.Select(open)];
-        await ((Task)Task.WhenAll(openings)).WaitAsync(gracePeriod).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)Task.WhenAll(openings)).WaitAsync(gracePeriod, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Task? refused = null;   // thrown after the other stores are registered for disposal
         foreach ((ChainConfig chain, Task<ChainStore> opening) in chains.Zip(openings))
         {
@@ -162,6 +167,7 @@ internal sealed class ServerStores : IAsyncDisposable
         }
 
         if (refused is not null) await refused;
+        cancellationToken.ThrowIfCancellationRequested();
 
         bool CanStartWithout(ChainConfig chain, Exception fault) => fault switch
         {

@@ -23,7 +23,9 @@ internal sealed class SwarmEvents
         _pump = observer is null ? Task.CompletedTask : PumpAsync(observer, logger);
     }
 
-    public ValueTask PostAsync(Action<ISwarmObserver> notify) => _observer is null ? default : _pending.Writer.WriteAsync(notify);
+    /// <summary>Queues an event. The wait needs no cancellation, because the pump runs until the queue is completed.</summary>
+    public ValueTask PostAsync(Action<ISwarmObserver> notify) =>
+        _observer is null ? default : _pending.Writer.WriteAsync(notify, CancellationToken.None);
 
     /// <summary>Delivers the queued events, then stops.</summary>
     public async ValueTask CompleteAsync()
@@ -34,7 +36,7 @@ internal sealed class SwarmEvents
 
     private async Task PumpAsync(ISwarmObserver observer, ILogger logger)
     {
-        await foreach (Action<ISwarmObserver> notify in _pending.Reader.ReadAllAsync())
+        await foreach (Action<ISwarmObserver> notify in _pending.Reader.ReadAllAsync(CancellationToken.None))
         {
             try
             {

@@ -24,7 +24,11 @@ internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient c
         ServedChain chain, CancellationToken cancellationToken)
     {
         ulong chainId = chain.Spec.ChainId;
-        ulong known = (await chain.Store.GetHeadAsync(TrustRank.Signed, cancellationToken).ConfigureAwait(false))?.Number ?? 0;
+
+        // A store cannot cancel a read that has started, and the silo's shutdown waits for this method.
+        BlockId? head = await chain.Store.GetHeadAsync(TrustRank.Signed, cancellationToken).AsTask()
+            .WaitAsync(cancellationToken).ConfigureAwait(false);
+        ulong known = head?.Number ?? 0;
         await foreach ((PeerKey peer, PeerResponse response) in client.SendAsync(
             chainId, new GetHighestBlockRequest(), Retry, links.Holding(chainId), cancellationToken).ConfigureAwait(false))
         {

@@ -14,7 +14,7 @@ namespace OpSync.Silo.Serving;
 /// Serves stored blocks to execution clients as headers and bodies. Serves only canonical blocks whose trust rank is at least
 /// signed.
 /// </summary>
-internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, CancellationToken stopping) : IEthBlocks, IDisposable
+internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, CancellationToken stopping) : IEthBlocks
 {
     /// <summary>Interval for refreshing the latest block, as long as it is being queried.</summary>
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(100);
@@ -111,12 +111,6 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
 
     public async ValueTask<ulong?> FindNumberAsync(Hash32 hash, CancellationToken cancellationToken) =>
         (await FindAsync(hash, cancellationToken).ConfigureAwait(false))?.Number;
-
-    public void Dispose()
-    {
-        _headerSlots.Dispose();
-        _bodySlots.Dispose();
-    }
 
     private static ServedBlockRange GenesisOf(ChainSpec spec) =>
         new(spec.Genesis.Number, spec.Genesis.Number, spec.Genesis.Hash, spec.GenesisTime);

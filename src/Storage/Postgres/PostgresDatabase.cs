@@ -136,16 +136,15 @@ public sealed class PostgresDatabase : IAsyncDisposable
 
     /// <summary>Returns the server's wall-clock time.</summary>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
-    public async Task<DateTimeOffset> GetTimeAsync(CancellationToken cancellationToken) => new((DateTime)(await RunAsync(
-        StateGate, static c => c.ScalarAsync("SELECT clock_timestamp()"), cancellationToken).ConfigureAwait(false))!);
-
-    /// <summary>Closes the connections. The stores must not be in use any more.</summary>
-    public async ValueTask DisposeAsync()
+    public async Task<DateTimeOffset> GetTimeAsync(CancellationToken cancellationToken)
     {
-        await Source.DisposeAsync().ConfigureAwait(false);
-        ReadGate.Dispose();
-        StateGate.Dispose();
+        // A statement that was sent cannot be canceled, and the silo's shutdown waits for this method.
+        Task<object?> query = RunAsync(StateGate, static c => c.ScalarAsync("SELECT clock_timestamp()"), cancellationToken);
+        return new DateTimeOffset((DateTime)(await query.WaitAsync(cancellationToken).ConfigureAwait(false))!);
     }
+
+    /// <summary>Closes the connections. Calls that still wait for one fail.</summary>
+    public ValueTask DisposeAsync() => Source.DisposeAsync();
 
     /// <summary>
     /// Runs work on a connection. After a transient fault, retries from the start until <see cref="PostgresOptions.RetryTime"/>

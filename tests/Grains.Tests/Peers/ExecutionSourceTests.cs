@@ -50,8 +50,6 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        _truth.Dispose();
-        _untruth.Dispose();
         foreach (DataDirectory directory in new[] { _right, _wrong, _filled }) await directory.DisposeAsync();
         _identity.Dispose();
         Directory.Delete(_path, recursive: true);

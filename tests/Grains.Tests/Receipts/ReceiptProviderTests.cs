@@ -45,7 +45,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         await StoreAsync(TestChain.Right, 1, 5);
         TaskCompletionSource answer = new();
         _answer = answer.Task;
-        using ReceiptProvider desk = Open(RetentionPolicy.Day);
+        ReceiptProvider desk = Open(RetentionPolicy.Day);
         Task<ReceiptsPage>[] reading = [.. Enumerable.Range(0, 3).Select(i => ReadAsync(desk, 3, (ulong)(4 + (i % 2))))];
         answer.SetResult();
         foreach (ReceiptsPage page in await Task.WhenAll(reading)) Assert.All(page.Lists, Assert.NotNull);
@@ -54,7 +54,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         await TestTime.UntilAsync(
             async () => await _directory.Blocks.Receipts.ReadAsync(blocks, long.MaxValue, Token), static l => !l.Contains(null));
 
-        using ReceiptProvider next = Open(RetentionPolicy.Day);
+        ReceiptProvider next = Open(RetentionPolicy.Day);
         Assert.Equal([ListOf(3), ListOf(4), ListOf(5)], (await ReadAsync(next, 3, 4, 5)).Lists);
         Assert.Equal(3, _asked.Sum(static a => a.Length));
         Assert.Equal(TestChain.Right.HashAt(4), await next.LocateAsync(TestChain.Id, TransactionOf(4)));
@@ -65,7 +65,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     public async Task Unavailable_receipts_are_retried_and_none_are_stored_when_retention_is_off()
     {
         await StoreAsync(TestChain.Right, 1, 5);
-        using ReceiptProvider desk = Open(RetentionPolicy.Nothing);
+        ReceiptProvider desk = Open(RetentionPolicy.Nothing);
         _lacking.Add(4);
         ReceiptsPage page = await ReadAsync(desk, 3, 4);
         Assert.Equal([ListOf(3), null], page.Lists);
@@ -80,7 +80,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     public async Task Prefetch_continues_past_blocks_with_unavailable_receipts_and_retries_only_those()
     {
         await StoreAsync(TestChain.Right, 200, 310);
-        using ReceiptProvider desk = Open(RetentionPolicy.Day);
+        ReceiptProvider desk = Open(RetentionPolicy.Day);
         ReceiptPrefetcher follower = new(_directory.Blocks, places => desk.ReadAsync(TestChain.Id, places, SearchAsync));
         _lacking.UnionWith([210, 231]);
         Assert.False(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
@@ -93,7 +93,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     public async Task Prefetch_retries_missing_receipts_and_fetches_those_of_the_new_branch_after_a_reorg()
     {
         await StoreAsync(TestChain.Right, 290, 310);
-        using ReceiptProvider desk = Open(RetentionPolicy.Day);
+        ReceiptProvider desk = Open(RetentionPolicy.Day);
         ReceiptPrefetcher follower = new(_directory.Blocks, places => desk.ReadAsync(TestChain.Id, places, SearchAsync));
         _lacking.UnionWith([309, 310]);
         Assert.False(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));

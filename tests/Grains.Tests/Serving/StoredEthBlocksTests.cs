@@ -20,7 +20,6 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     private readonly string _path = Directory.CreateTempSubdirectory("opsync-eth-").FullName;
     private readonly FakeTime _time = new();
     private DataDirectory? _directory;
-    private StoredEthBlocks? _blocks;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -28,7 +27,6 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _blocks?.Dispose();
         if (_directory is not null) await _directory.DisposeAsync();
         Directory.Delete(_path, recursive: true);
     }
@@ -229,7 +227,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     private StoredEthBlocks Open(ChainSpec chain, Func<IBlockStore, IBlockStore>? change = null)
     {
         _directory = DataDirectory.OpenWriter(_path, new ChainIdentity(chain.ChainId, chain.Genesis.Hash));
-        return _blocks = new StoredEthBlocks(new ServedChain(chain, change?.Invoke(Store) ?? Store), _time, Token);
+        return new StoredEthBlocks(new ServedChain(chain, change?.Invoke(Store) ?? Store), _time, Token);
     }
 
     private Task AddAsync(

@@ -20,7 +20,7 @@ public sealed class SharedPostgres : IAsyncDisposable
         if (string.IsNullOrEmpty(server))
         {
             Assert.SkipWhen(PostgresServer.Obstacle is not null, PostgresServer.Obstacle ?? "");
-            await Gate.WaitAsync();
+            await Gate.WaitAsync(TestContext.Current.CancellationToken);
             try
             {
                 s_server ??= await PostgresServer.StartAsync();

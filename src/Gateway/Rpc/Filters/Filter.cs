@@ -10,7 +10,7 @@ namespace OpSync.Gateway.Rpc.Filters;
 /// <param name="logs">The logs of new blocks; null for a block filter.</param>
 /// <param name="query">The caller's filter criteria.</param>
 internal sealed class Filter(
-    ulong chainId, Caller caller, HeadFeed feed, LogTail? logs, JsonElement query, TimeProvider time) : IDisposable
+    ulong chainId, Caller caller, HeadFeed feed, LogTail? logs, JsonElement query, TimeProvider time)
 {
     /// <summary>Maximum response size. The rest is returned by the next call.</summary>
     private const int ResponseBytesMax = 8 << 20;
@@ -75,8 +75,6 @@ internal sealed class Filter(
             _mutex.Release();
         }
     }
-
-    public void Dispose() => _mutex.Dispose();
 
     /// <returns>The number of bytes queued.</returns>
     private long Add(IReadOnlyList<byte[]> items)

@@ -62,11 +62,7 @@ internal sealed class SocketWriter(WebSocket socket, TimeSpan sendTimeout, TimeP
     public static bool IsEnd(Exception e) =>
         e is OperationCanceledException or WebSocketException or IOException or ObjectDisposedException;
 
-    public void Dispose()
-    {
-        _end.Dispose();
-        _sendLock.Dispose();
-    }
+    public void Dispose() => _end.Dispose();
 
     private sealed class Releaser(SemaphoreSlim sendLock) : IDisposable
     {
