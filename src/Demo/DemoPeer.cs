@@ -31,7 +31,10 @@ public static class DemoPeer
             chain, new DemoStore(store.Blocks, role, chain), role != DemoRole.OpNode, gossip: null, cancellationToken);
         await Console.Out.WriteLineAsync(node.Addresses[0].ToString());
         await Console.Out.FlushAsync(CancellationToken.None);
-        await ((Task)Console.In.ReadToEndAsync(cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // Reading the console blocks its thread, and cannot be canceled.
+        Task input = Task.Run(Console.In.ReadToEnd, cancellationToken);
+        await input.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     internal static async Task<ServeNode> ServeAsync(

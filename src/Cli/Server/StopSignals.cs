@@ -6,10 +6,20 @@ namespace OpSync.Cli.Server;
 /// <summary>
 /// Handles Ctrl+C, SIGTERM and SIGHUP. Registered first thing at startup, because an unhandled signal kills the process.
 /// </summary>
-internal sealed class StopSignals : IDisposable
+/// <remarks>
+/// The process ends within 10 s of the first signal, whatever hangs:
+/// <code>
+/// 0 s                        9.5 s                            9.8 s
+/// the command is canceled    Main returns without it          the process exits without any cleanup
+/// </code>
+/// </remarks>
+internal sealed partial class StopSignals : IDisposable
 {
     /// <summary>Time that a command has to stop after a signal.</summary>
-    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(9.5);
+
+    /// <summary>Further time for a regular exit, which a blocked main thread or exit handler would prevent.</summary>
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromMilliseconds(300);
 
     private readonly CancellationTokenSource _stopRequested = new();
     private readonly TaskCompletionSource<int> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -75,7 +85,7 @@ internal sealed class StopSignals : IDisposable
             PosixSignal.SIGHUP => hangUp,
             _ => terminate,
         };
-        _ = Task.Delay(ShutdownTimeout).ContinueWith(_ => _ended.TrySetResult(code), TaskScheduler.Default);
+        new Thread(() => EnforceDeadline(code)) { IsBackground = true, Name = "opsync shutdown" }.Start();
         try
         {
             _stopRequested.Cancel();
@@ -85,4 +95,19 @@ internal sealed class StopSignals : IDisposable
             // The command has already finished.
         }
     }
+
+    /// <summary>Runs on its own thread, because a hung disk or output pipe can block all threads of the pool.</summary>
+    private void EnforceDeadline(int exitCode)
+    {
+#pragma warning disable RS0030 // Timers need the thread pool.
+        Thread.Sleep(ShutdownTimeout);
+        _ended.TrySetResult(exitCode);
+        Thread.Sleep(ExitTimeout);
+#pragma warning restore RS0030
+        if (OperatingSystem.IsWindows()) Environment.Exit(exitCode);
+        else ExitImmediately(exitCode);
+    }
+
+    [LibraryImport("libc", EntryPoint = "_exit")]
+    private static partial void ExitImmediately(int exitCode);
 }
