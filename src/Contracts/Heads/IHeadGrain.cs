@@ -92,6 +92,9 @@ public sealed record GossipedBlocks(
 
     /// <summary>Blocks that the silo will write unless another silo has stored them. Null up to 0.4.0.</summary>
     [Id(7)] public BlockId[]? Deferred { get; init; }
+
+    /// <summary>The new signer of a rotation, once the silo has accepted one of its blocks. Null up to 0.5.0.</summary>
+    [Id(8)] public string? ConfirmedSigner { get; init; }
 }
 
 /// <summary>A signed block and the result of storing it.</summary>

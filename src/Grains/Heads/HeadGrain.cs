@@ -145,6 +145,7 @@ internal sealed class HeadGrain(
     {
         if (!_isServed || !_signers.IsFollowed) return Task.FromResult(new SignerSet(null));
         _silos.Apply(gossip);
+        _hasNewSigner |= _signers.Confirm(gossip.ConfirmedSigner);
         if (gossip.Blocks.Length > 0) poller.OnGossip(ChainId);
         if (gossip.Blocks.Length > 0) _source.OnChainAdvanced();
         foreach (GossipedBlock block in gossip.Blocks)

@@ -72,6 +72,10 @@ internal sealed class HeadSigners
         return _rotation.Set(signer, ReadAt.Value) ? update.Signer : null;
     }
 
+    /// <summary>Applies a silo's report that a signer has signed a valid block.</summary>
+    /// <returns>True if that retires the previous signer.</returns>
+    public bool Confirm(string? signer) => Parse(signer) is { } address && _rotation.Confirm(address);
+
     /// <summary>Writes the signers to the document.</summary>
     public void Save(HeadDocument document)
     {

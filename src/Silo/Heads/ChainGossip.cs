@@ -116,6 +116,7 @@ internal sealed class ChainGossip(
 
             if (rule == GossipRule.None)
             {
+                signers.Confirm(ChainId, signer);
                 stored = Accept(block, reader);
             }
             else if (rule.ProvesMisbehavior())
@@ -201,6 +202,7 @@ internal sealed class ChainGossip(
                 _clock.Ahead, HasUnknownSigner: _unknownSigners.Any)
             {
                 Deferred = deferred,
+                ConfirmedSigner = signers.GetConfirmed(ChainId)?.ToString(),
             };
         }
     }
@@ -237,7 +239,7 @@ internal sealed class ChainGossip(
         IReadOnlyList<PeerId> offenders;
         lock (_lock)
         {
-            offenders = _unknownSigners.TakeOffenders(block.Timestamp, signers.Get(ChainId));
+            offenders = _unknownSigners.TakeOffenders(block.Timestamp, signers.GetWithRetired(ChainId));
             _clock.OnAccepted();
         }
 

@@ -38,7 +38,7 @@ internal sealed class UnknownSignerTracker
     /// Processes a block from the known signer. Peers that sent an unknown signer's block clearly before its timestamp have
     /// misbehaved.
     /// </summary>
-    /// <param name="signers">The currently valid signers.</param>
+    /// <param name="signers">The signers whose blocks an honest peer may relay.</param>
     /// <returns>The misbehaving peers, which are no longer tracked.</returns>
     public IReadOnlyList<PeerId> TakeOffenders(ulong timestamp, BlockSigners signers)
     {

@@ -4,8 +4,8 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Sync.Heads;
 
 /// <summary>
-/// Tracks the accepted signers. After a rotation the previous one is accepted for 3 hours, because nodes learn of the change at
-/// different times.
+/// Tracks the accepted signers. After a rotation the previous one is accepted until the new one signs a block, and for at most
+/// 3 hours, because the sequencer switches keys some time after the change on L1.
 /// </summary>
 public sealed class SignerRotation
 {
@@ -42,6 +42,15 @@ public sealed class SignerRotation
         _previous = _current;
         _current = signer;
         _changedAt = now;
+        return true;
+    }
+
+    /// <summary>Records a valid block of a signer. If that is the current one, the previous one is no longer accepted.</summary>
+    /// <returns>True if the previous signer was removed.</returns>
+    public bool Confirm(Address signer)
+    {
+        if (_current != signer || _previous is null) return false;
+        _previous = null;
         return true;
     }
 }

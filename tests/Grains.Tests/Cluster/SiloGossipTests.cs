@@ -63,9 +63,12 @@ public sealed class SiloGossipTests
         l1.Signer = fleet.Signer.Address;
 
         await UntilAsync(() => AllAccept(fleet.Signer.Address), "A silo rejects the new signer.");
-        Assert.True(AllAccept(previous.Address));
+        await UntilAsync(() => !fleet.Silos.Any(s => Accepts(s, previous.Address)), "A silo still accepts the previous signer.");
 
-        bool AllAccept(Address signer) => fleet.Silos.All(s => Get<SignerDirectory>(s).Get(TestChain.Id).Contains(signer));
+        bool AllAccept(Address signer) => fleet.Silos.All(s => Accepts(s, signer));
+
+        static bool Accepts(InProcessSiloHandle silo, Address signer) =>
+            Get<SignerDirectory>(silo).Get(TestChain.Id).Contains(signer);
     }
 
     private sealed class SystemConfigHandler : HttpMessageHandler

@@ -41,5 +41,19 @@ public sealed class HeadSignersTests
     public void Configured_signer_applies_once_L1_is_removed() =>
         Assert.Equal($"{Retired}", new HeadSigners(_options with { L1 = null }, _document, _time).Set.Current);
 
+    [Fact]
+    public void Block_of_the_new_signer_retires_the_previous_one_also_after_a_restart()
+    {
+        HeadSigners signers = new(_options, _document, _time);
+        signers.Apply(new SignerUpdate($"{AddressOf(3)}"));
+        Assert.False(signers.Confirm($"{OnL1}"));
+        Assert.Equal($"{OnL1}", signers.Set.Previous);
+
+        Assert.True(signers.Confirm($"{AddressOf(3)}"));
+        signers.Save(_document);
+
+        Assert.Equal(new SignerSet($"{AddressOf(3)}"), new HeadSigners(_options, _document, _time).Set);
+    }
+
     private static Address AddressOf(byte value) => new(Enumerable.Repeat(value, Address.Size).ToArray());
 }

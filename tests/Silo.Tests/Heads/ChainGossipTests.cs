@@ -108,6 +108,44 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
+    public void Previous_signer_is_accepted_only_until_the_first_valid_block_of_the_new_one()
+    {
+        SignerSet rotated = new(_otherSigner.Address.ToString(), _sequencer.Address.ToString());
+        _signers.Set(SampleChainOptions.DefaultChainId, rotated);
+        Assert.Equal(GossipRule.TooEarly, Validate(_otherSigner.ToMessage(Blocks[15])));
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[8])));
+        Assert.Null(_gossip.DrainReceived(1, "silo").ConfirmedSigner);
+
+        Assert.Equal(GossipRule.None, Validate(_otherSigner.ToMessage(Blocks[9])));
+
+        Assert.Equal(GossipRule.WrongSigner, Validate(_sequencer.ToMessage(Blocks[10])));
+        Assert.Equal(rotated.Current, _gossip.DrainReceived(1, "silo").ConfirmedSigner);
+
+        // Neither a head grain nor an L1 endpoint that lags makes it valid again.
+        _signers.Set(SampleChainOptions.DefaultChainId, rotated);
+        _signers.SetFromL1(SampleChainOptions.DefaultChainId, _sequencer.Address, _time.GetUtcNow());
+        Assert.Equal(GossipRule.WrongSigner, Validate(_sequencer.ToMessage(Blocks[11])));
+
+        // The peer may not have seen the new signer's block yet.
+        At(Blocks[16]);
+        Assert.Equal(GossipRule.None, Validate(_otherSigner.ToMessage(Blocks[16])));
+        Assert.Empty(_blamed);
+    }
+
+    [Fact]
+    public void Each_rotation_has_its_own_grace_period()
+    {
+        SignerSet rotated = new(_otherSigner.Address.ToString(), _sequencer.Address.ToString());
+        _signers.Set(SampleChainOptions.DefaultChainId, rotated);
+        Assert.Equal(GossipRule.None, Validate(_otherSigner.ToMessage(Blocks[8])));
+
+        _signers.Set(SampleChainOptions.DefaultChainId, new SignerSet(rotated.Previous, rotated.Current));
+        _signers.Set(SampleChainOptions.DefaultChainId, rotated);
+
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[9])));
+    }
+
+    [Fact]
     public void Unknown_signer_relayed_by_several_peers_is_reported_without_penalties()
     {
         for (int i = 0; i < 3; i++) Assert.Equal(GossipRule.WrongSigner, Validate(_otherSigner.ToMessage(Blocks[10]), i));
