@@ -15,8 +15,7 @@ public static class NodeErrorMessages
         return response.Status switch
         {
             NodeStatusCode.Unreachable => (NodeState.Unreachable, DescribeUnreachable(response.Text)),
-            NodeStatusCode.Timeout => (NodeState.Unreachable,
-                $"Node timed out on {block}. Check whether its host is overloaded or its disk is full."),
+            NodeStatusCode.Timeout => (NodeState.Unreachable, $"Node timed out on {block}. {AdviseOnTimeout(kind)}"),
             NodeStatusCode.Forbidden when response.Text.Contains("missing", StringComparison.OrdinalIgnoreCase) => (
                 NodeState.Refusing, "Node requires a JWT secret. Specify its file with --jwt-secret or nodes[].jwtSecret."),
             NodeStatusCode.Forbidden => (NodeState.Refusing,
@@ -42,7 +41,7 @@ public static class NodeErrorMessages
                 $"Hardfork mismatch at {block}. Upgrade the node, or correct the hardfork times in its genesis.{detail}"),
             NodeStatusCode.BadHeads => (NodeState.Refusing,
                 $"Node rejects the safe and finalized heads of the trusted source. It may be on another branch.{detail}"),
-            _ => (NodeState.Refusing, $"Node failed on {block}. Check its log and its free disk space.{detail}"),
+            _ => (NodeState.Refusing, $"Node failed on {block}. {AdviseOnFailure(kind)}{detail}"),
         };
     }
 
@@ -55,6 +54,16 @@ public static class NodeErrorMessages
             $"Node rejects the host name {response.Text}. Start it with --http.vhosts={response.Text}, or use its IP address."),
         _ => Explain(NodeKind.Engine, response, null),
     };
+
+    /// <summary>An op-node stores no blocks, so its disk is an unlikely cause.</summary>
+    private static string AdviseOnTimeout(NodeKind kind) => kind == NodeKind.OpNode
+        ? "Start the op-node if it has stopped, or else check whether its host is overloaded."
+        : "Check whether its host is overloaded or its disk is full.";
+
+    /// <summary>A stopped op-node behind a proxy causes an HTTP error instead of a refused connection.</summary>
+    private static string AdviseOnFailure(NodeKind kind) => kind == NodeKind.OpNode
+        ? "Start the op-node if it has stopped, or else check its log."
+        : "Check its log and its free disk space.";
 
     private static string DescribeUnreachable(string cause)
     {

@@ -9,6 +9,9 @@ namespace OpSync.Sync.Nodes.Engine;
 /// </remarks>
 internal sealed class DatabaseFaultDetector
 {
+    /// <summary>reth's errors for pruned state, in older and in current versions, and for pruned blocks.</summary>
+    private static readonly string[] PrunedPhrases = ["is pruned", "insufficient changesets", "history has expired"];
+
     private (ulong Height, string Text)? _cached;
 
     /// <summary>Returns the cause and the advice; null if the response is not a fault of the database.</summary>
@@ -44,7 +47,7 @@ internal sealed class DatabaseFaultDetector
     {
         if (response.Status is not (NodeStatusCode.Invalid or NodeStatusCode.Failed or NodeStatusCode.Pruned)) return null;
         string cause = response.Text.TrimEnd('.');
-        if (Mentions(response, "is pruned") || Mentions(response, "history has expired"))
+        if (PrunedPhrases.Any(phrase => Mentions(response, phrase)))
         {
             return $"The client has pruned data that it needs to follow the chain: {cause}. Restore it from a snapshot.";
         }
