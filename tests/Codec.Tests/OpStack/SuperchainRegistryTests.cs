@@ -54,6 +54,13 @@ public class SuperchainRegistryTests
         Assert.Equal(lagoon, chain.Forks[Fork.Lagoon]);
     }
 
+    [Fact]
+    public void Bob_activates_Karst_at_the_time_in_its_node_guide()
+    {
+        Assert.True(SuperchainRegistry.TryGet("bob-mainnet", out ChainSpec? chain, out _));
+        Assert.Equal((Fork.Jovian, Fork.Karst), (chain.ForkAt(1_790_179_200), chain.ForkAt(1_790_179_201)));
+    }
+
     /// <summary>A chain with a known signer can be followed immediately.</summary>
     [Theory]
     [MemberData(nameof(Names))]

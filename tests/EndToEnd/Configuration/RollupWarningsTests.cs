@@ -98,7 +98,7 @@ public sealed class RollupWarningsTests
     }
 
     [Theory]
-    [InlineData("bob-mainnet", "bob-mainnet has no built-in time for Karst. ", "")]
+    [InlineData("celo-mainnet", "celo-mainnet has no built-in time for Karst. ", "")]
     [InlineData(
         "fraxtal-mainnet", "fraxtal-mainnet has no built-in time for Jovian, Karst. ",
         " Otherwise new blocks received by gossip are rejected.")]
