@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using OpSync.Cli.Demo;
 using OpSync.Hosting.Configuration;
 using OpSync.TestKit;
 using Xunit;
@@ -31,6 +32,15 @@ public sealed partial class DocumentationExampleTests
     [Fact]
     public void Inline_commands_use_existing_subcommands_and_flags() => AssertAll(
         FindInProse(InlineCommand()), minimum: 80, static command => FindCommandErrors(command, isComplete: false));
+
+    [Fact]
+    public void Demo_suggests_a_valid_start_in_observe_mode()
+    {
+        string init = DemoCommand.NextSteps.Split('\'')[1]["opsync ".Length..];
+
+        Assert.Empty(FindCommandErrors(init, isComplete: true));
+        Assert.True(Program.CreateRoot().Parse(init).GetValue<bool>("--observe"));
+    }
 
     [Fact]
     public void Inline_setting_names_exist() => AssertAll(FindInProse(InlineSetting()), minimum: 100, FindSettingErrors);

@@ -23,6 +23,10 @@ namespace OpSync.Cli.Demo;
 /// <summary><c>opsync demo</c>: syncs a range from peers in separate processes, then runs <see cref="FleetDemo"/>.</summary>
 internal static class DemoCommand
 {
+    /// <summary>Suggests observe mode, in which OpSync cannot change a newcomer's nodes.</summary>
+    internal const string NextSteps =
+        "Next: 'opsync init --observe http://YOUR-OP-NODE:9545' configures OpSync for your nodes, and 'opsync up' starts it.";
+
     /// <summary>Maximum number of blocks that the downstream peer fetches from the synced store.</summary>
     private const int NextPeerBlocksMax = 200;
 
@@ -291,9 +295,7 @@ internal static class DemoCommand
             _ => DemoRole.Honest,
         };
 
-    private static void PrintNextSteps(string also) => WriteMessage(
-        "\nNext: 'opsync init http://YOUR-OP-NODE:9545' configures OpSync for your nodes, and 'opsync up' starts it."
-            + (also.Length > 0 ? " " + also : ""));
+    private static void PrintNextSteps(string also) => WriteMessage($"\n{NextSteps} {also}".TrimEnd());
 
     private static void WriteMessage(string text) => Terminal.WriteError(text);
 }
