@@ -112,6 +112,27 @@ public sealed class ChainDirectoryTests : IDisposable
         Assert.NotNull(await state.State.ReadAsync(other, CancellationToken.None));
     }
 
+    [Theory]
+    [InlineData("devnet", "devnet")]
+    [InlineData(null, "chain-7735701")]
+    public async Task Configured_chain_is_deleted_by_its_name(string? configured, string name)
+    {
+        await MakeServiceAsync();
+        JsonObject own = new() { ["rollup"] = Rollup, ["name"] = configured };
+        JsonObject config = new()
+        {
+            ["dataDir"] = _temp["data"],
+            ["chains"] = new JsonArray(new JsonObject { ["network"] = "op-mainnet" }, own),
+        };
+        await File.WriteAllTextAsync(_temp["opsync.json"], config.ToJsonString(), TestContext.Current.CancellationToken);
+        string[] delete = ["chains", "delete", "--config", _temp["opsync.json"], "--yes"];
+        (await Opsync.RunAsync([.. delete, "other"])).ExpectExit(2);
+
+        (await Opsync.RunAsync([.. delete, name])).ExpectExit(0);
+
+        Assert.Equal((false, true), (Path.Exists(_temp[$"data/{Own}"]), DataDirectory.HasBlocks(_temp["data/10"])));
+    }
+
     /// <summary>Creates the data directory of a service with two chains.</summary>
     private async Task MakeServiceAsync()
     {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
+using OpSync.Codec.OpStack;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
@@ -16,7 +17,7 @@ internal static class ChainsCommand
 {
     public static Command Create()
     {
-        Argument<string> chain = new("CHAIN") { Description = "Chain ID, or the name of a known network" };
+        Argument<string> chain = new("CHAIN") { Description = "Chain ID, or the name of a known network or a configured chain" };
         Option<string?> dataDir = CommonOptions.ServiceDir();
         Option<string?> postgres = CommonOptions.Postgres();
         Option<string?> config = Flag.Of<string?>("--config", "FILE", "Configuration file (default: the local opsync.json)");
@@ -27,7 +28,7 @@ internal static class ChainsCommand
         };
         delete.SetAction(async (parsed, cancellationToken) =>
         {
-            ulong chainId = ParseChain(parsed.GetValue(chain)!);
+            ulong chainId = ParseChain(parsed.GetValue(chain)!, parsed.GetValue(config));
             (string directory, string? database) = (parsed.GetValue(dataDir), parsed.GetValue(postgres)) switch
             {
                 (null, null) => AmbientConfig.Stores(parsed.GetValue(config)),
@@ -43,10 +44,29 @@ internal static class ChainsCommand
         return new Command("chains", "Manage the stored data of whole chains.") { delete };
     }
 
-    private static ulong ParseChain(string text) =>
-        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong id)
-            ? id
-            : ValueParser.Chain(text, rollup: null).ChainId;
+    /// <summary>A known network has priority, so that a configuration cannot change what an existing script deletes.</summary>
+    private static ulong ParseChain(string text, string? configFile)
+    {
+        if (ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong id)) return id;
+        if (SuperchainRegistry.TryGet(SuperchainRegistry.FullName(text), out ChainSpec? known, out _)) return known.ChainId;
+        return FindConfigured(text, configFile) ?? throw new UsageException(
+            $"Chain '{text}' is neither a known network nor a configured chain. Specify its ID, or the file with --config.");
+    }
+
+    private static ulong? FindConfigured(string name, string? configFile)
+    {
+        SettingValues values = AmbientConfig.Read(configFile);
+        if (values.HasUnreadFile) throw new UsageException(string.Join('\n', values.FormatErrors()));
+        foreach (int index in values.Entries(Settings.Chains))
+        {
+            if (!name.Equals(values.Get(Settings.ChainName[index]), StringComparison.OrdinalIgnoreCase)) continue;
+            return ValueParser.Chain(values.Get(Settings.ChainNetwork[index]), values.Get(Settings.ChainRollup[index])).ChainId;
+        }
+
+        // A chain without a name is called chain-ID.
+        return name.Split('-') is ["chain", var id]
+            && ulong.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : null;
+    }
 
     private static async Task DeleteInDatabaseAsync(
         PostgresOptions options, ulong chainId, bool isConfirmed, CancellationToken cancellationToken)
