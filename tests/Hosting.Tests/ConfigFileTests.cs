@@ -78,6 +78,8 @@ public sealed class ConfigFileTests : IDisposable
     [InlineData("""{ "chains": [ { "source": "VALUE" } ] }""", "http://${UNSET}@127.0.0.1")]
     [InlineData("""{ "postgres": "VALUE" }""", "${UNSET}")]
     [InlineData("""{ "postgres": "VALUE" }""", "Host=db-${UNSET};Password=word")]
+    [InlineData("""{ "postgres": "VALUE" }""", "host=127.0.0.1 password=${UNSET} dbname=opsync")]
+    [InlineData("""{ "postgres": "VALUE" }""", "password=word host=db-${UNSET}")]
     [InlineData("""{ "postgres": "VALUE" }""", "Password= ${UNSET} ;Host=127.0.0.1")]
     [InlineData("""{ "postgres": "VALUE" }""", "Password='${UNSET}';Host=127.0.0.1")]
     [InlineData("""{ "cluster": { "secret": "VALUE" } }""", "${UNSET}")]

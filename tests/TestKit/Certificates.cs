@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -31,13 +32,14 @@ internal sealed class Certificates : IDisposable
     /// <summary>The certificate currently in the files, with its key.</summary>
     public X509Certificate2 Current { get; private set; } = null!;
 
+    /// <summary>The file with the authority's certificate.</summary>
+    public string Authority => Path.Combine(_directory, "ca.crt");
+
     private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
 
     private string Certificate => Path.Combine(_directory, "tls.crt");
 
     private string Key => Path.Combine(_directory, "tls.key");
-
-    private string Authority => Path.Combine(_directory, "ca.crt");
 
     /// <summary>Writes a new certificate and key to the files.</summary>
     public void Renew()
@@ -47,11 +49,19 @@ internal sealed class Certificates : IDisposable
     }
 
     /// <summary>Writes a new certificate and its key to a directory.</summary>
-    public X509Certificate2 Renew(string directory, TimeSpan validFor)
+    /// <param name="address">An address that the certificate names; null for none.</param>
+    public X509Certificate2 Renew(string directory, TimeSpan validFor, IPAddress? address = null)
     {
         Directory.CreateDirectory(directory);
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = new("CN=member", key, HashAlgorithmName.SHA256);
+        if (address is not null)
+        {
+            SubjectAlternativeNameBuilder names = new();
+            names.AddIpAddress(address);
+            request.CertificateExtensions.Add(names.Build());
+        }
+
         byte[] serial = RandomNumberGenerator.GetBytes(8);
         using X509Certificate2 signed = request.Create(_authority, Now.AddHours(-1), Now + validFor, serial);
         File.WriteAllText(Path.Combine(directory, "tls.key"), key.ExportPkcs8PrivateKeyPem());

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Net;
 
 namespace OpSync.TestKit;
 
@@ -14,6 +15,8 @@ public sealed class PostgresServer : IAsyncDisposable
     /// schemas.
     /// </summary>
     public const string Variable = "OPSYNC_TEST_POSTGRES";
+
+    private const int DefaultPort = 5432;
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(4);
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(20);
@@ -32,8 +35,15 @@ public sealed class PostgresServer : IAsyncDisposable
     /// <summary>The server's directory.</summary>
     public string Directory { get; }
 
+    /// <summary>The server's port, which is also part of its socket's name.</summary>
+    public int Port { get; private init; } = DefaultPort;
+
     /// <summary>Connection string of its superuser.</summary>
-    public string ConnectionString => $"Host={Directory};Username=postgres;Database=postgres";
+    public string ConnectionString => $"{Endpoint};Username=postgres;Database=postgres";
+
+    private string Endpoint => Port == DefaultPort ? $"Host={Directory}" : $"Host={Directory};Port={Port}";
+
+    private string[] ClientArguments => ["-h", Directory, "-p", $"{Port}", "-U", "postgres"];
 
     /// <summary>Why no server can be started here, or null.</summary>
     public static string? Obstacle =>
@@ -52,13 +62,30 @@ public sealed class PostgresServer : IAsyncDisposable
         string[] durability = isDurable ? [] : ["-c", "fsync=off", "-c", "full_page_writes=off"];
         string[] settings = ["-c", $"listen_addresses={address}", "-c", "max_connections=150", .. durability, .. libraries];
         PostgresServer server = new(FindBinaries()!, await MakeDirectoryAsync(), settings);
-        await RunAsync(AsServerUser(
-            [
-                Path.Combine(server._binaries, "initdb"), "-D", server._data, "-U",
-                "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"
-            ]));
+        await server.InitializeAsync();
         if (address is not null)
             await File.AppendAllTextAsync(Path.Combine(server._data, "pg_hba.conf"), $"host all all {address}/24 trust\n");
+        await server.StartAgainAsync();
+        return server;
+    }
+
+    /// <summary>
+    /// Creates and starts a database cluster that also listens on a free port of localhost. There it requires TLS and a password.
+    /// Its certificate names 127.0.0.1, but not localhost.
+    /// </summary>
+    internal static async Task<PostgresServer> StartWithTlsAsync(Certificates authority)
+    {
+        string[] settings =
+            ["-c", "listen_addresses=localhost", "-c", "fsync=off", "-c", "ssl=on", "-c", "ssl_cert_file=tls.crt", "-c",
+                "ssl_key_file=tls.key"];
+        PostgresServer server = new(FindBinaries()!, await MakeDirectoryAsync(), settings) { Port = FreePort.Find() };
+        await server.InitializeAsync();
+        authority.Renew(server._data, TimeSpan.FromHours(12), IPAddress.Loopback).Dispose();
+        string key = Path.Combine(server._data, "tls.key");
+        await RunAsync("chmod", "600", key);
+        if (Environment.UserName == "root") await RunAsync("chown", "postgres", key, Path.Combine(server._data, "tls.crt"));
+        await File.WriteAllTextAsync(
+            Path.Combine(server._data, "pg_hba.conf"), "local all all trust\nhostssl all all all scram-sha-256\n");
         await server.StartAgainAsync();
         return server;
     }
@@ -67,7 +94,7 @@ public sealed class PostgresServer : IAsyncDisposable
     public async Task<PostgresServer> StartStandbyAsync()
     {
         PostgresServer standby = new(_binaries, await MakeDirectoryAsync(), _settings);
-        string[] from = ["-h", Directory, "-U", "postgres", "-R", "-c", "fast", "--no-sync"];
+        string[] from = [.. ClientArguments, "-R", "-c", "fast", "--no-sync"];
         await RunAsync(AsServerUser([Path.Combine(_binaries, "pg_basebackup"), "-D", standby._data, .. from]));
         await standby.StartAgainAsync();
         return standby;
@@ -81,13 +108,14 @@ public sealed class PostgresServer : IAsyncDisposable
     {
         // The shell stops the server when its input closes, so the server cannot outlive this process.
         const string script = "\"$@\" & pid=$!; read -r signal; kill -\"${signal:-QUIT}\" $pid; wait $pid";
-        string[] command = AsServerUser([Path.Combine(_binaries, "postgres"), "-D", _data, "-k", Directory, .. _settings]);
+        string[] command =
+            AsServerUser([Path.Combine(_binaries, "postgres"), "-D", _data, "-k", Directory, "-p", $"{Port}", .. _settings]);
         ProcessStartInfo start =
             new("sh", ["-c", script, "sh", .. command]) { RedirectStandardInput = true, RedirectStandardError = true };
         _guard = Process.Start(start)!;
         _ = _guard.StandardError.ReadToEndAsync();
         long started = TimeProvider.System.GetTimestamp();
-        while (!await SucceedsAsync(Path.Combine(_binaries, "pg_isready"), "-q", "-h", Directory))
+        while (!await SucceedsAsync(Path.Combine(_binaries, "pg_isready"), "-q", "-h", Directory, "-p", $"{Port}"))
         {
             if (_guard.HasExited || TimeProvider.System.GetElapsedTime(started) > WaitTimeout)
                 throw new InvalidOperationException("PostgreSQL did not start.");
@@ -125,8 +153,8 @@ public sealed class PostgresServer : IAsyncDisposable
     public async Task<string> CreateDatabaseAsync()
     {
         string name = $"t{Interlocked.Increment(ref _databases)}";
-        await RunAsync(Path.Combine(_binaries, "createdb"), "-h", Directory, "-U", "postgres", name);
-        return $"Host={Directory};Username=postgres;Database={name}";
+        await RunAsync([Path.Combine(_binaries, "createdb"), .. ClientArguments, name]);
+        return $"{Endpoint};Username=postgres;Database={name}";
     }
 
     /// <summary>Writes a database into a file, as <c>pg_dump</c> does.</summary>
@@ -149,7 +177,11 @@ public sealed class PostgresServer : IAsyncDisposable
 
     /// <param name="database">A connection string from <see cref="CreateDatabaseAsync"/>.</param>
     private string[] Client(string program, string database) =>
-        [Path.Combine(_binaries, program), "-h", Directory, "-U", "postgres", "-d", database.Split('=')[^1]];
+        [Path.Combine(_binaries, program), .. ClientArguments, "-d", database.Split('=')[^1]];
+
+    private Task InitializeAsync() => RunAsync(AsServerUser(
+        [Path.Combine(_binaries, "initdb"), "-D", _data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C",
+            "--no-sync"]));
 
     private static async Task<string> MakeDirectoryAsync()
     {

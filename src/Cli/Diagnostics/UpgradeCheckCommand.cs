@@ -2,9 +2,9 @@ using System.CommandLine;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Hosting;
-using OpSync.Hosting.Configuration;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
+using OpSync.Storage.Postgres.ConnectionStrings;
 
 namespace OpSync.Cli.Diagnostics;
 
@@ -33,7 +33,7 @@ internal static class UpgradeCheckCommand
                 var (named, connection) => (named ?? "", connection),
             };
             List<CheckResult> checks = [];
-            if (database is not null) checks.Add(await CheckDatabaseAsync(ValueParser.Database(database), cancellationToken));
+            if (database is not null) checks.AddRange(await CheckDatabaseAsync(database, cancellationToken));
             if (directory.Length > 0 && (database is null || Directory.Exists(directory)))
                 checks.AddRange(CheckDirectory(directory, isAll: database is null));
             return CheckPrinter.Print(checks, parsed.GetValue(json), "This version supports the format of the stored data.");
@@ -62,7 +62,39 @@ internal static class UpgradeCheckCommand
         file.Name, file.Newest - file.Schema, $"schema {file.Schema} becomes {file.Newest}", file.Blocks,
         "Create a backup first: 'opsync backup DIR'.");
 
-    private static async Task<CheckResult> CheckDatabaseAsync(PostgresOptions options, CancellationToken cancellationToken)
+    private static async Task<CheckResult[]> CheckDatabaseAsync(string connection, CancellationToken cancellationToken)
+    {
+        const string about = "PostgreSQL TLS";
+        bool hasStricterTls;
+        try
+        {
+            hasStricterTls = PostgresConnectionString.Parse(connection).HasStricterTls;
+        }
+        catch (DatabaseRefusedException e) when (e.Reason == DatabaseRefusal.TlsConflict)
+        {
+            return [new CheckResult(about, Severity.Critical, $"{e.Message} OpSync 0.5.0 ignored 'sslrootcert=system'.")];
+        }
+        catch (DatabaseRefusedException e)
+        {
+            throw new UsageException(e.Message);
+        }
+
+        PostgresOptions options = new() { ConnectionString = connection };
+        if (!hasStricterTls) return [await CheckSchemaAsync(options, cancellationToken)];
+        const string change = "This version applies 'sslrootcert' and PGSSLMODE as psql does. With this connection string, "
+            + "OpSync 0.5.0 did not verify the server.";
+        try
+        {
+            CheckResult schema = await CheckSchemaAsync(options, cancellationToken);
+            return [new CheckResult(about, Severity.Notice, $"{change} The connection still succeeds."), schema];
+        }
+        catch (IOException e)
+        {
+            return [new CheckResult(about, Severity.Critical, $"{change} The connection fails.", e.Message)];
+        }
+    }
+
+    private static async Task<CheckResult> CheckSchemaAsync(PostgresOptions options, CancellationToken cancellationToken)
     {
         const string about = "PostgreSQL";
         try

@@ -62,7 +62,9 @@ internal static partial class Expansion
     [GeneratedRegex("(?<password>.+)")]
     private static partial Regex WholeValue();
 
-    [GeneratedRegex("""(?:password|pwd|psw)\s*=\s*(?:"(?<password>[^"]*)|'(?<password>[^']*)|(?<password>[^;]*))""",
+    /// <summary>A password without quotes ends at a semicolon, or at the next parameter of libpq's keyword form.</summary>
+    [GeneratedRegex(
+        """(?:password|pwd|psw)\s*=\s*(?:"(?<password>[^"]*)|'(?<password>[^']*)|(?<password>[^;]*?)(?=;|\s[a-z_]+\s*=|\z))""",
         RegexOptions.IgnoreCase)]
     private static partial Regex ConnectionPassword();
 

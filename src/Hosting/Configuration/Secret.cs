@@ -1,7 +1,6 @@
-using System.Data.Common;
 using System.Text.RegularExpressions;
 using OpSync.Codec.Primitives;
-using OpSync.Storage.Postgres;
+using OpSync.Storage.Postgres.ConnectionStrings;
 
 namespace OpSync.Hosting.Configuration;
 
@@ -24,7 +23,7 @@ internal sealed partial class Secret(string value)
     {
         Secrecy.Value => [text],
         Secrecy.Url when !Uri.TryCreate(text, UriKind.Absolute, out Uri? url) || url.Host.Length == 0 => [text],
-        Secrecy.ConnectionString => PasswordsOf(text),
+        Secrecy.ConnectionString => PostgresConnectionString.SecretsOf(text),
         _ => [],
     }).Where(static part => part.Length > 0).Distinct().Select(static part => new Secret(part));
 
@@ -57,25 +56,4 @@ internal sealed partial class Secret(string value)
 
     [GeneratedRegex(@"^\s*opsync_[\w-]{16,}\s*$|^\s*(?=.*[0-9])[A-Za-z0-9_+=-]{16,}\s*$|^[\w-]{2,}:|^Bearer |-----BEGIN|\n")]
     private static partial Regex Pasted();
-
-    private static string[] PasswordsOf(string connection)
-    {
-        try
-        {
-            bool isUrl = PostgresUrl.IsUrl(connection);
-            DbConnectionStringBuilder parsed =
-                new() { ConnectionString = isUrl ? PostgresUrl.ToConnectionString(connection) : connection };
-            return
-            [
-                .. isUrl ? [connection] : Array.Empty<string>(),
-                .. parsed.Keys.Cast<string>()
-                    .Where(static k => k is "pwd" or "psw" || k.EndsWith("password", StringComparison.Ordinal))
-                    .Select(k => $"{parsed[k]}"),
-            ];
-        }
-        catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException or OverflowException)
-        {
-            return [connection];
-        }
-    }
 }

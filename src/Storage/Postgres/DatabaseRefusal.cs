@@ -25,4 +25,7 @@ public enum DatabaseRefusal
 
     /// <summary>The cluster has live silos with different TLS or failover settings.</summary>
     SettingsMismatch = 8,
+
+    /// <summary>The connection string's TLS parameters conflict. OpSync 0.5.0 ignored such conflicts.</summary>
+    TlsConflict = 9,
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Npgsql;
 using OpSync.Codec.Primitives;
+using OpSync.Storage.Postgres.ConnectionStrings;
 
 namespace OpSync.Storage.Postgres;
 
@@ -280,9 +281,22 @@ public sealed class PostgresDatabase : IAsyncDisposable
         builder.UsePhysicalConnectionInitializer(
             c => Initialize(c, settings, standby), c => InitializeAsync(c, settings, standby));
         string server = $"PostgreSQL at {text.Host}:{text.Port}/{text.Database ?? text.Username}";
-        NpgsqlDataSource source = builder.Build();
+        NpgsqlDataSource source = Build(builder);
         standby.Source = source;
         return new PostgresDatabase(source, standby, options, text.MaxPoolSize, server, time ?? TimeProvider.System);
+    }
+
+    private static NpgsqlDataSource Build(NpgsqlDataSourceBuilder builder)
+    {
+        try
+        {
+            return builder.Build();
+        }
+        catch (Exception e) when (e is ArgumentException or NotSupportedException)
+        {
+            // Npgsql names the settings that conflict, such as the pool sizes, and quotes only numbers.
+            throw ConnectionStringError.Invalid(e.Message);
+        }
     }
 
     /// <summary>

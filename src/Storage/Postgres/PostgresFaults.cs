@@ -1,3 +1,4 @@
+using System.Security.Authentication;
 using Npgsql;
 using OpSync.Sync.Storing;
 
@@ -66,6 +67,13 @@ internal static class PostgresFaults
         {
             const string limit = "Raise max_connections there, or lower 'Maximum Pool Size' in the connection string.";
             return new StoreUnavailableException($"{server} has no free connection: {Text(e)}. {limit}", e);
+        }
+
+        if (e.InnerException is AuthenticationException)
+        {
+            const string certificate = "Check that 'sslrootcert' has the authority of the server's certificate, and for "
+                + "'sslmode=verify-full' that the certificate names the host.";
+            return new IOException($"TLS handshake with {server} failed: {Text(e)}. {certificate}", e);
         }
 
         return IsTransient(e)

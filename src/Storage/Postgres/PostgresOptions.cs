@@ -1,4 +1,5 @@
 using Npgsql;
+using OpSync.Storage.Postgres.ConnectionStrings;
 
 namespace OpSync.Storage.Postgres;
 
@@ -9,7 +10,7 @@ public sealed record PostgresOptions
     public const int SiloConnectionsMax = 12;
 
     /// <summary>
-    /// Npgsql connection string or <see cref="PostgresUrl"/>. Its pool size and timeouts override the values here. Its
+    /// The text of a <see cref="PostgresConnectionString"/>. Its pool size and timeouts override the values here. Its
     /// <c>Search Path</c> selects the schema; each deployment needs its own schema.
     /// </summary>
     public required string ConnectionString { get; init; }
@@ -57,8 +58,8 @@ public sealed record PostgresOptions
     }
 
     /// <summary>Validates the connection string without connecting.</summary>
-    /// <exception cref="DatabaseRefusedException">It is invalid. The message includes no part of it.</exception>
-    public void CheckConnectionString() => Parse();
+    /// <exception cref="DatabaseRefusedException">It is invalid. The message includes none of its values.</exception>
+    public void CheckConnectionString() => PostgresConnectionString.Parse(ConnectionString);
 
     /// <summary>Omits the connection string, which may contain a password.</summary>
     public override string ToString() => $"PostgreSQL with {ConnectionsMax} connections";
@@ -76,7 +77,7 @@ public sealed record PostgresOptions
 
     internal NpgsqlConnectionStringBuilder Complete()
     {
-        NpgsqlConnectionStringBuilder text = Parse();
+        NpgsqlConnectionStringBuilder text = PostgresConnectionString.Parse(ConnectionString).Settings;
         if (!IsGiven(text, "Maximum Pool Size")) text.MaxPoolSize = ConnectionsMax;
         if (!IsGiven(text, "Command Timeout")) text.CommandTimeout = (int)CommandTimeout.TotalSeconds;
         bool hasSeveralHosts = text.Host!.Contains(',', StringComparison.Ordinal);
@@ -105,25 +106,6 @@ public sealed record PostgresOptions
         return text;
     }
 
-    internal NpgsqlConnectionStringBuilder Parse()
-    {
-        NpgsqlConnectionStringBuilder text;
-        try
-        {
-            text = new NpgsqlConnectionStringBuilder(
-                PostgresUrl.IsUrl(ConnectionString) ? PostgresUrl.ToConnectionString(ConnectionString) : ConnectionString);
-        }
-        catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException or OverflowException)
-        {
-            throw new DatabaseRefusedException(
-                DatabaseRefusal.BadConnectionString, "The PostgreSQL connection string is invalid. " + Example);
-        }
-        return !string.IsNullOrEmpty(text.Host)
-            ? text
-            : throw new DatabaseRefusedException(
-                DatabaseRefusal.BadConnectionString, "The PostgreSQL connection string has no host. " + Example);
-    }
-
     /// <summary>
     /// Connection lifetime for a client with its own pool. After a failover, an old connection may still lead to the previous
     /// primary.
@@ -141,10 +123,6 @@ public sealed record PostgresOptions
     /// <see cref="StandbySessionEvictor"/> clears that cache.
     /// </summary>
     private const int HostRecheckSeconds = 60;
-
-    private const string Example =
-        "Example: 'Host=db.example;Database=opsync;Username=opsync;Passfile=/run/secrets/pgpass', "
-        + "or a postgresql URL with a percent-encoded password.";
 
     /// <summary>Whether the operator chose a value. The builder "contains" every keyword it knows; its keys are those with a
     /// value.</summary>

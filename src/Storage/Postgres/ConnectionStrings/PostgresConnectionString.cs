@@ -1,0 +1,135 @@
+using System.Net;
+using Npgsql;
+
+namespace OpSync.Storage.Postgres.ConnectionStrings;
+
+/// <summary>A validated connection string in one of three forms. The first two mean what they mean to psql.</summary>
+/// <remarks>
+/// <code>
+/// postgresql://opsync@db/opsync?sslmode=require               UrlForm
+/// host=db dbname=opsync user=opsync sslmode=require           KeywordForm
+/// Host=db;Database=opsync;Username=opsync;SSL Mode=Require    SemicolonForm
+/// </code>
+/// </remarks>
+public sealed class PostgresConnectionString
+{
+    private PostgresConnectionString(NpgsqlConnectionStringBuilder settings, bool hasStricterTls)
+    {
+        ValidateCombinations(settings);
+
+        // Npgsql rejects a preference among hosts if there is only one.
+        if (!HasSeveralHosts(settings)) settings.TargetSessionAttributes = null;
+        Settings = settings;
+        HasStricterTls = hasStricterTls;
+    }
+
+    /// <summary>True if libpq's rules require TLS or verify the server, and OpSync 0.5.0 connected without that.</summary>
+    public bool HasStricterTls { get; }
+
+    /// <summary>The same settings in Npgsql's terms.</summary>
+    internal NpgsqlConnectionStringBuilder Settings { get; }
+
+    /// <exception cref="DatabaseRefusedException">The text is invalid. The message includes none of its values.</exception>
+    public static PostgresConnectionString Parse(string text) => Parse(text, Environment.GetEnvironmentVariable);
+
+    /// <summary>Returns the parts of a connection string that must not be shown. For an invalid one, that is all of it.</summary>
+    public static IEnumerable<string> SecretsOf(string text)
+    {
+        try
+        {
+            NpgsqlConnectionStringBuilder settings = Parse(text).Settings;
+
+            // A URL has its password in another spelling.
+            string?[] secrets = [UrlForm.Matches(text) ? text : null, settings.Password, settings.SslPassword];
+            return secrets.OfType<string>();
+        }
+        catch (DatabaseRefusedException)
+        {
+            return [text];
+        }
+    }
+
+    /// <param name="environment">Returns the value of an environment variable, or null.</param>
+    internal static PostgresConnectionString Parse(string text, Func<string, string?> environment)
+    {
+        if (UrlForm.Matches(text)) return WithLibpqTls(ParseLibpqForm(UrlForm.Split(text)), environment, isReleasedForm: true);
+
+        // Some strings fit two forms, such as "options=-c a=b;host=db". The semicolon form is older, so it takes precedence.
+        bool isKeywordForm = KeywordForm.Matches(text);
+        NpgsqlConnectionStringBuilder settings;
+        try
+        {
+            settings = ParseSemicolonForm(text);
+        }
+        catch (DatabaseRefusedException) when (isKeywordForm)
+        {
+            return WithLibpqTls(ParseKeywordForm(text), environment, isReleasedForm: false);
+        }
+
+        // "host=db" alone has the same parameters in both forms.
+        return isKeywordForm && !text.Contains(';', StringComparison.Ordinal)
+            ? WithLibpqTls(settings, environment, isReleasedForm: true)
+            : new PostgresConnectionString(settings, hasStricterTls: false);
+    }
+
+    /// <param name="isReleasedForm">True if OpSync 0.5.0 accepted this form.</param>
+    private static PostgresConnectionString WithLibpqTls(
+        NpgsqlConnectionStringBuilder settings, Func<string, string?> environment, bool isReleasedForm)
+    {
+        SslMode written = settings.SslMode;
+        LibpqTls.Apply(settings, environment);
+        bool isStricter = settings.SslMode >= SslMode.Require && settings.SslMode != written;
+        return new PostgresConnectionString(settings, isReleasedForm && isStricter);
+    }
+
+    private static NpgsqlConnectionStringBuilder ParseLibpqForm(List<ConnectionParameter> parameters)
+    {
+        NpgsqlConnectionStringBuilder settings = LibpqTranslator.Translate(parameters);
+        ValidateHosts(settings);
+        return settings;
+    }
+
+    private static NpgsqlConnectionStringBuilder ParseKeywordForm(string text)
+    {
+        NpgsqlConnectionStringBuilder settings = ParseLibpqForm(KeywordForm.Split(text));
+
+        // To libpq, an empty entry is its default socket. It usually comes from a comma between parameters.
+        if (HostList.HasEmptyEntry(settings.Host!))
+            throw ConnectionStringError.Malformed("'host' has an empty entry. Separate parameters with spaces only.");
+        return settings;
+    }
+
+    private static NpgsqlConnectionStringBuilder ParseSemicolonForm(string text)
+    {
+        NpgsqlConnectionStringBuilder settings = [];
+        foreach ((string name, string value) in ParameterValidator.Validate(SemicolonForm.Split(text), settings.ContainsKey))
+            ParameterValidator.Set(settings, name, name, value.Length > 0 ? value : null);
+        ValidateHosts(settings);
+        return settings;
+    }
+
+    private static void ValidateHosts(NpgsqlConnectionStringBuilder settings)
+    {
+        if (string.IsNullOrWhiteSpace(settings.Host)) throw ConnectionStringError.NoHost();
+        if (!HostList.IsValid(settings.Host))
+            throw ConnectionStringError.Malformed("The value of 'host' is not a host or a list of hosts. Check the separators.");
+        if (settings.Port > IPEndPoint.MaxPort) throw ConnectionStringError.InvalidValue("port");
+    }
+
+    /// <summary>Rejects the combinations that Npgsql would reject only when it connects.</summary>
+    private static void ValidateCombinations(NpgsqlConnectionStringBuilder settings)
+    {
+        if (settings is { SslNegotiation: SslNegotiation.Direct, SslMode: < SslMode.Require })
+            throw ConnectionStringError.Invalid("'sslnegotiation=direct' requires 'sslmode=require' or a stricter mode.");
+        bool isRequirement = settings.TargetSessionAttributes is not (null or "any" or "prefer-primary" or "prefer-standby");
+        if (isRequirement && !HasSeveralHosts(settings))
+        {
+            throw ConnectionStringError.Invalid(
+                "'target_session_attrs' (Target Session Attributes) is supported only with several hosts. Remove it: "
+                    + "OpSync reconnects automatically while its one host is read-only.");
+        }
+    }
+
+    private static bool HasSeveralHosts(NpgsqlConnectionStringBuilder settings) =>
+        settings.Host!.Contains(',', StringComparison.Ordinal);
+}

@@ -1,0 +1,60 @@
+using System.Text.Json.Nodes;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+public sealed class ConnectionStringCommandTests : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+
+    public void Dispose() => _temp.Dispose();
+
+    [Fact]
+    public async Task Config_check_and_migrate_reject_a_misplaced_password_without_printing_it()
+    {
+        string connection = $"Host={_temp.Path},Username=u,Password=hunter2";
+        JsonObject config = JsonNode.Parse("""{ "chains": [ { "network": "op-mainnet" } ] }""")!.AsObject();
+        config["postgres"] = connection;
+        await File.WriteAllTextAsync(_temp["opsync.json"], config.ToJsonString(), TestContext.Current.CancellationToken);
+
+        Opsync.Result[] results =
+        [
+            await Opsync.RunAsync("migrate", "--postgres", connection),
+            await Opsync.RunAsync("config", "check", "--config", _temp["opsync.json"]),
+        ];
+
+        Assert.All(results, static result =>
+        {
+            Assert.NotEqual(0, result.ExitCode);
+            Assert.Contains("'host' contains a password", result.Output + result.Error, StringComparison.Ordinal);
+            Assert.DoesNotContain("hunter2", result.Output + result.Error, StringComparison.Ordinal);
+        });
+    }
+
+    [Fact]
+    public async Task Upgrade_check_reports_a_url_whose_server_the_previous_release_did_not_verify()
+    {
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
+        using Certificates right = new(_temp["right"]);
+        using Certificates wrong = new(_temp["wrong"]);
+        await using PostgresServer server = await PostgresServer.StartWithTlsAsync(right);
+        await File.WriteAllTextAsync(
+            _temp["role.sql"], "ALTER ROLE postgres PASSWORD 'p'", TestContext.Current.CancellationToken);
+        await server.RestoreAsync(server.ConnectionString, _temp["role.sql"]);
+
+        Assert.Null(await TlsLevelAsync($"sslmode=verify-full&sslrootcert={right.Authority}", exitCode: 0));
+        Assert.Equal("notice", await TlsLevelAsync($"sslmode=require&sslrootcert={right.Authority}", exitCode: 0));
+        Assert.Equal("critical", await TlsLevelAsync($"sslmode=require&sslrootcert={wrong.Authority}", exitCode: 1));
+        Assert.Equal("critical", await TlsLevelAsync("sslmode=require&sslrootcert=system", exitCode: 1));
+
+        async Task<string?> TlsLevelAsync(string query, int exitCode)
+        {
+            string url = $"postgresql://postgres:p@127.0.0.1:{server.Port}/postgres?{query}";
+            Opsync.Result result = await Opsync.RunAsync("upgrade-check", "--postgres", url, "--json");
+            JsonArray checks = result.ExpectExit(exitCode).Json["trials"]!.AsArray();
+            return (string?)checks.SingleOrDefault(static c => (string?)c!["about"] == "PostgreSQL TLS")?["level"];
+        }
+    }
+}

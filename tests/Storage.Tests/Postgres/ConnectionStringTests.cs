@@ -1,0 +1,168 @@
+using Npgsql;
+using OpSync.Storage.Postgres;
+using OpSync.Storage.Postgres.ConnectionStrings;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Storage.Tests.Postgres;
+
+public sealed class ConnectionStringTests : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+    private readonly Dictionary<string, string> _environment = [];
+
+    public void Dispose() => _temp.Dispose();
+
+    [Theory]
+    [InlineData("postgres://db.example", "Host=db.example")]
+    [InlineData(
+        "postgresql://app:p%40ss;w@db.example:6432/app",
+        "Host=db.example;Port=6432;Database=app;Username=app;Password='p@ss;w'")]
+    [InlineData("postgresql://app:p@ss@[::1]:6432/app", "Host=::1;Port=6432;Database=app;Username=app;Password=p@ss")]
+    [InlineData(
+        "postgresql://a:1,b:2/app?target_session_attrs=read-write",
+        "Host=a:1,b:2;Database=app;Target Session Attributes=read-write")]
+    [InlineData("postgresql://%2Frun%2Fpostgresql/app", "Host=/run/postgresql;Database=app")]
+    [InlineData("postgresql:///app?host=/run/postgresql&user=app", "Host=/run/postgresql;Database=app;Username=app")]
+    [InlineData(
+        "postgresql://a/?sslmode=verify-full&sslrootcert=/ca.crt&channel_binding=require&connect_timeout=3&search_path=one",
+        "Host=a;SSL Mode=VerifyFull;Root Certificate=/ca.crt;Channel Binding=Require;Timeout=3;Search Path=one")]
+    [InlineData("postgresql://a:/app", "Host=a;Database=app")]
+    [InlineData("postgresql://a:,[::1]:2", "Host=a,[::1]:2")]
+    [InlineData("postgresql://u:p@a:1/d?user=v&port=2&dbname=e", "Host=a;Port=2;Username=v;Password=p;Database=e")]
+    [InlineData("postgresql://a?ssl=true", "Host=a;SSL Mode=Require")]
+    [InlineData("postgresql://a?sslrootcert=system", "Host=a;SSL Mode=VerifyFull")]
+    [InlineData("postgresql://a?keepalives=1&tcp_user_timeout=0", "Host=a;Tcp Keepalive=true")]
+    [InlineData("postgresql://a?target_session_attrs=prefer-standby", "Host=a")]
+    [InlineData("postgresql://a?sslmode=VerifyCA&maximum_pool_size=5", "Host=a;SSL Mode=VerifyCA;Maximum Pool Size=5")]
+    [InlineData("host=a user=u password=p dbname=d port=1", "Host=a;Username=u;Password=p;Database=d;Port=1")]
+    [InlineData(" host = a\r\n\tuser= u\n", "Host=a;Username=u")]
+    [InlineData(@"host=a password='it\'s \\ ;'user=u\ v", """Host=a;Password="it's \ ;";Username=u v""")]
+    [InlineData("password=p;q=r host=a", "Host=a;Password='p;q=r'")]
+    [InlineData("host=a password='' dbname=x dbname=y", "Host=a;Database=y")]
+    [InlineData("host=/run/postgresql sslmode=require keepalives_idle=5", "Host=/run/postgresql")]
+    [InlineData("host=a,::1,c port=1,2,", "Host=a:1,[::1]:2,c")]
+    [InlineData("host=a,b port=1 load_balance_hosts=random", "Host=a,b;Port=1;Load Balance Hosts=true")]
+    [InlineData("host=a keepalives_idle=30", "Host=a;Tcp Keepalive Time=30;Tcp Keepalive Interval=75")]
+    [InlineData("host=a keepalives_interval=5", "Host=a;Tcp Keepalive Time=7200;Tcp Keepalive Interval=5")]
+    [InlineData("host=a keepalives=0 keepalives_idle=30", "Host=a")]
+    [InlineData("host=a require_auth=!md5,!password", "Host=a;Require Auth=!MD5,!Password")]
+    [InlineData("host=a requiressl=1 client_encoding=auto", "Host=a;SSL Mode=Require")]
+    [InlineData("host=a fallback_application_name=f", "Host=a;Application Name=f")]
+    [InlineData("host=a application_name=n fallback_application_name=f", "Host=a;Application Name=n")]
+    public void Libpq_string_has_the_settings_of_its_Npgsql_equivalent(string text, string expected) =>
+        AssertSettings(expected, Parse(text));
+
+    [Theory]
+    [InlineData("Host=a")]
+    [InlineData("host=a:1")]
+    [InlineData("host=a, b:2")]
+    [InlineData("Server=::1; User Id=u; PWD=p;\n")]
+    [InlineData("host=a;password=p user=q")]
+    [InlineData("password=p host=b;host=a")]
+    [InlineData("Host=a;Password='p;q=\"r';Port=")]
+    [InlineData("Host=/run/my sockets;Username=CN=u,O=example")]
+    [InlineData("options=-c password_encryption=md5 -c app.db_password=x;host=a")]
+    [InlineData("Host=a;SSL Mode=Require;Root Certificate=.")]
+    public void Semicolon_form_means_what_it_means_to_Npgsql(string text)
+    {
+        PostgresConnectionString parsed = Parse(text);
+
+        AssertSettings(text, parsed);
+        Assert.False(parsed.HasStricterTls);
+    }
+
+    [Theory]
+    [InlineData("postgresql://app:hunter2@/app", "has no host")]
+    [InlineData("postgresql://app:hunter2/x@db.example/app", "'password'")]
+    [InlineData("postgresql://app:hunter2?x@db.example/app", "percent-encode")]
+    [InlineData("postgresql://app:hunter2/app", "'port'")]
+    [InlineData("postgresql://app:hunter2@db.example:port/app", "'port'")]
+    [InlineData("postgresql://app:hunter2@db.example:65536/app", "'port'")]
+    [InlineData("postgresql://app:hunter2@a:x,b/app", "'host'")]
+    [InlineData("postgresql://app:hunter2@db.example/app?nonsense=1", "'nonsense' is unknown")]
+    [InlineData("postgresql://app:hunter2@a?ssl=false", "'ssl'")]
+    [InlineData("postgresql://app:hunter2@a?sslmode=", "'sslmode'")]
+    [InlineData("postgresql://app:hunter2@a?tcp_user_timeout=5000", "'tcp_user_timeout' is not supported")]
+    [InlineData("postgresql://app:hunter2@a?target_session_attrs=read-write", "'target_session_attrs'")]
+    [InlineData("postgresql://app:hunter2@a?sslrootcert=system&sslmode=require", "'sslrootcert=system'")]
+    [InlineData("host=a password=hunter2 sslcrl=/crl.pem", "'sslcrl' is not supported")]
+    [InlineData("host=a password=hunter2 sslmode=hunter2", "'sslmode'")]
+    [InlineData("host=a password=hunter2 sslnegotiation=direct", "'sslnegotiation=direct'")]
+    [InlineData("host=a,b password=hunter2 port=1,2,3", "'port'")]
+    [InlineData("host=a password='hunter2", "'password' has no closing quote")]
+    [InlineData("host=a password=my hunter=2", "after 'password'")]
+    [InlineData("host=a, user=u, password=hunter2", "'host' has an empty entry")]
+    [InlineData("host=a,user=u,password=hunter2", "'host'")]
+    [InlineData("host=a user= password=hunter2", "'user' contains a password")]
+    [InlineData("Host=a\nUsername=u\nPassword=hunter2", "'host' contains a password")]
+    [InlineData("Host=a;Username=u Password=hunter2", "'username' contains a password")]
+    [InlineData("Host=a;Password=hunter2;Target Session Attributes=primary", "Target Session Attributes")]
+    public void Invalid_string_is_rejected_with_the_name_of_the_parameter(string text, string expected)
+    {
+        DatabaseRefusedException refused = Assert.Throws<DatabaseRefusedException>(() => Parse(text));
+
+        Assert.Contains(expected, refused.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter", refused.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Settings_that_Npgsql_cannot_combine_are_rejected_as_a_bad_connection_string()
+    {
+        PostgresOptions options = new() { ConnectionString = $"Host={_temp.Path};Minimum Pool Size=9;Maximum Pool Size=5" };
+
+        DatabaseRefusedException refused = await Assert.ThrowsAsync<DatabaseRefusedException>(
+            () => PostgresDatabase.OpenAsync(options, null, TestContext.Current.CancellationToken));
+
+        Assert.Contains("Min Pool Size", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("postgresql://a", "verify-full", SslMode.VerifyFull, true)]
+    [InlineData("host=a", "require", SslMode.Require, true)]
+    [InlineData("host=a user=u", "verify-ca", SslMode.VerifyCA, false)]
+    [InlineData("postgresql://a", "disable", SslMode.Prefer, false)]
+    [InlineData("postgresql://a?sslmode=prefer", "verify-full", SslMode.Prefer, false)]
+    [InlineData("Host=a", "verify-full", SslMode.Prefer, false)]
+    public void Strict_PGSSLMODE_is_the_default_of_the_libpq_forms(string text, string mode, SslMode expected, bool isStricter)
+    {
+        _environment["PGSSLMODE"] = mode;
+
+        PostgresConnectionString parsed = Parse(text);
+
+        Assert.Equal((expected, isStricter), (parsed.Settings.SslMode, parsed.HasStricterTls));
+    }
+
+    [Theory]
+    [InlineData("PGSSLROOTCERT", ".postgresql/root.crt")]
+    [InlineData("HOME", "")]
+    public void Root_certificate_of_the_environment_is_verified_and_conflicts_with_the_system_roots(string variable, string path)
+    {
+        const string url = "postgresql://a?sslmode=require";
+        _environment[variable] = _temp[path];
+        Assert.Equal(SslMode.Require, Parse(url).Settings.SslMode);
+
+        Directory.CreateDirectory(_temp[".postgresql"]);
+        File.WriteAllText(_temp[".postgresql/root.crt"], "");
+
+        Assert.Equal((SslMode.VerifyCA, true), (Parse(url).Settings.SslMode, Parse(url).HasStricterTls));
+        DatabaseRefusedException refused =
+            Assert.Throws<DatabaseRefusedException>(() => Parse("postgresql://a?sslrootcert=system"));
+        Assert.Equal(DatabaseRefusal.TlsConflict, refused.Reason);
+    }
+
+    [Theory]
+    [InlineData("host=a password='one 1' sslpassword=two", new[] { "one 1", "two" })]
+    [InlineData("Host=a;PWD=one", new[] { "one" })]
+    [InlineData("postgres://u:o%6Ee@a", new[] { "postgres://u:o%6Ee@a", "one" })]
+    [InlineData("Host=a Password=one", new[] { "Host=a Password=one" })]
+    public void Secrets_are_the_passwords_or_all_of_an_invalid_string(string text, string[] expected) =>
+        Assert.Equal(expected, PostgresConnectionString.SecretsOf(text));
+
+    private static void AssertSettings(string expected, PostgresConnectionString actual) => Assert.Equal(
+        new NpgsqlConnectionStringBuilder(expected).ConnectionString.Split(';').Order(),
+        actual.Settings.ConnectionString.Split(';').Order());
+
+    private PostgresConnectionString Parse(string text) =>
+        PostgresConnectionString.Parse(text, name => _environment.GetValueOrDefault(name));
+}
