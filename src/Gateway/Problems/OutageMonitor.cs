@@ -7,6 +7,9 @@ using OpSync.Contracts.Serving;
 namespace OpSync.Gateway.Problems;
 
 /// <summary>Probes the cluster with a block read every 2 s and records which component is unavailable.</summary>
+/// <remarks>
+/// One chain's tables may be damaged or locked, so the database counts as unavailable only if no chain can be read.
+/// </remarks>
 internal sealed class OutageMonitor(
     Outages outages, GatewayChains chains, IGrainFactory grains, TimeProvider time, ILogger<OutageMonitor> log)
     : BackgroundService
@@ -19,21 +22,54 @@ internal sealed class OutageMonitor(
     /// </summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>Index of the chain that the next probe reads first. It advances when that read fails.</summary>
+    private int _next;
+
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
         Period, time, stop => ProbeAsync().WaitAsync(stop), e => Log.PartFailed(log, nameof(OutageMonitor), e), stoppingToken);
 
-    private async Task ProbeAsync()
+    internal async Task ProbeAsync()
     {
-        if (chains.All is not [{ } chain, ..]) return;
-        IBlockReaderGrain reader = grains.GetReader(chain.ChainId);
-        BlockPageQuery query = new(chain.Spec.Genesis.Number, chain.Spec.Genesis.Number, 1, 1, TimeSpan.Zero);
-        if (await RespondsAsync(() => reader.Read(query))) outages.Record(UnavailableComponent.Nothing);
-        else if (await RespondsAsync(reader.Ping)) outages.Record(UnavailableComponent.Database);
-        else outages.Record(UnavailableComponent.Silos);
+        if (chains.All is not [_, ..] all) return;
+        outages.Record(await FindUnavailableAsync(all));
         if (outages is { Current.What: UnavailableComponent.Database } or { SilosWithoutDatabase.Count: > 0 })
         {
             await RespondsAsync(FindSilosWithoutDatabaseAsync);
         }
+    }
+
+    private async Task<UnavailableComponent> FindUnavailableAsync(IReadOnlyList<GatewayChain> all)
+    {
+        int first = _next % all.Count;
+        _next = first + 1;
+        if (await CanReadAnyAsync(all, [first])) return UnavailableComponent.Nothing;
+        if (!await RespondsAsync(grains.GetReader(all[first].ChainId).Ping)) return UnavailableComponent.Silos;
+
+        // During an outage the chains take turns, so that the reads of many chains do not pile up in the silos.
+        if (outages.Current is { What: UnavailableComponent.Database, IsConfirmed: true }) return UnavailableComponent.Database;
+        IEnumerable<int> others = Enumerable.Range(0, all.Count).Where(index => index != first);
+        return await CanReadAnyAsync(all, others) ? UnavailableComponent.Nothing : UnavailableComponent.Database;
+    }
+
+    /// <summary>Reads the chains at the given indexes concurrently. The next probe starts with the first that responds.</summary>
+    private async Task<bool> CanReadAnyAsync(IReadOnlyList<GatewayChain> all, IEnumerable<int> indexes)
+    {
+        await foreach (Task<int?> read in Task.WhenEach(indexes.Select(ReadAsync)))
+        {
+            if (await read is not { } readable) continue;
+            _next = readable;
+            return true;
+        }
+
+        return false;
+
+        async Task<int?> ReadAsync(int index) => await CanReadAsync(all[index]) ? index : null;
+    }
+
+    private Task<bool> CanReadAsync(GatewayChain chain)
+    {
+        BlockPageQuery query = new(chain.Spec.Genesis.Number, chain.Spec.Genesis.Number, 1, 1, TimeSpan.Zero);
+        return RespondsAsync(() => grains.GetReader(chain.ChainId).Read(query));
     }
 
     private async Task FindSilosWithoutDatabaseAsync()

@@ -1,0 +1,94 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Serving;
+using OpSync.Gateway.Problems;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Gateway.Tests;
+
+public sealed class OutageMonitorTests : IDisposable
+{
+    private static readonly ChainSpec[] Specs = [Networks.OpMainnet, Networks.OpSepolia, TestChain.Right.Spec];
+    private static readonly ulong[] Ids = [.. Specs.Select(static spec => spec.ChainId)];
+
+    private readonly FakeTime _time = new();
+    private readonly Dictionary<ulong, Task<BlockPage>> _faults = [];
+    private readonly List<ulong> _reads = [];
+    private readonly Outages _outages;
+    private readonly OutageMonitor _monitor;
+    private Task _ping = Task.CompletedTask;
+
+    public OutageMonitorTests()
+    {
+        GatewaySettings settings = new() { Chains = [.. Specs.Select(static s => new GatewayChain($"chain-{s.ChainId}", s))] };
+        IGrainFactory grains = StubProxy.Of<IGrainFactory>((method, args) => method.ReturnType == typeof(IBlockReaderGrain)
+            ? Reader((ulong)(long)args[0]!)
+            : StubProxy.Of<IHealthMonitorGrain>(static (_, _) => Task.FromResult(new HealthSummary { Troubles = [] })));
+        GatewayChains chains = new(StubProxy.Of<IOptionsMonitor<GatewaySettings>>((_, _) => settings));
+        _outages = new Outages(_time);
+        _monitor = new OutageMonitor(_outages, chains, grains, _time, NullLogger<OutageMonitor>.Instance);
+    }
+
+    private static Task<BlockPage> Failure => Task.FromException<BlockPage>(new IOException("could not open file"));
+
+    public void Dispose() => _monitor.Dispose();
+
+    [Fact]
+    public async Task Damaged_chains_are_no_outage_while_another_chain_can_be_read()
+    {
+        _faults[Ids[0]] = Failure;
+        _faults[Ids[1]] = new TaskCompletionSource<BlockPage>().Task;
+
+        await ProbeAsync();
+        Assert.Null(_outages.Current);
+
+        Assert.Equal([Ids[2]], await ProbeAsync());
+        Assert.Null(_outages.Current);
+    }
+
+    [Fact]
+    public async Task Database_outage_costs_one_read_per_probe_and_ends_although_chains_stay_damaged()
+    {
+        foreach (ulong id in Ids) _faults[id] = Failure;
+        await ProbeAsync();
+        await ProbeAsync();
+        Assert.True(_outages.Current is { What: UnavailableComponent.Database, IsConfirmed: true });
+        Assert.Single(await ProbeAsync());
+
+        _faults.Remove(Ids[1]);
+        for (int i = 0; i < Ids.Length; i++) await ProbeAsync();
+
+        Assert.Null(_outages.Current);
+    }
+
+    [Fact]
+    public async Task Silos_that_do_not_respond_are_the_outage_whatever_the_number_of_chains()
+    {
+        foreach (ulong id in Ids) _faults[id] = Failure;
+        _ping = Task.FromException(new TimeoutException());
+
+        Assert.Single(await ProbeAsync());
+
+        Assert.Equal(UnavailableComponent.Silos, _outages.Current?.What);
+    }
+
+    /// <summary>Returns the chains that one probe reads.</summary>
+    private async Task<ulong[]> ProbeAsync()
+    {
+        _reads.Clear();
+        await _monitor.ProbeAsync();
+        return [.. _reads];
+    }
+
+    private IBlockReaderGrain Reader(ulong chainId) => StubProxy.Of<IBlockReaderGrain>((method, _) =>
+    {
+        if (method.Name == nameof(IBlockReaderGrain.Ping)) return _ping;
+        _reads.Add(chainId);
+        return _faults.GetValueOrDefault(chainId) ?? Task.FromResult(new BlockPage([]));
+    });
+}
