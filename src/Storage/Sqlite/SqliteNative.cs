@@ -5,9 +5,16 @@ namespace OpSync.Storage.Sqlite;
 /// <summary>The SQLite library that comes with OpSync.</summary>
 public static class SqliteNative
 {
+    /// <summary>
+    /// Limit in bytes for all of SQLite's memory in the process, which .NET's heap limit does not cover. At the limit, a page
+    /// cache reuses its pages instead of growing, and no call fails. It fits the caches of one chain's writers, 68 MiB.
+    /// </summary>
+    internal const long MemoryMax = 96 << 20;
+
     private static readonly Lazy<string> Loaded = new(static () =>
     {
         Batteries_V2.Init();
+        raw.sqlite3_soft_heap_limit64(MemoryMax);
         return raw.sqlite3_libversion().utf8_to_string();
     });
 
