@@ -40,4 +40,10 @@ public enum StallReason
     /// Blocks from peers do not match the configured chain rules. The message gives the height and the likely setting.
     /// </summary>
     RulesMismatch,
+
+    /// <summary>It has not started, because its heights are about to be pruned.</summary>
+    WaitingForPruning,
+
+    /// <summary>It completed, and some or all of its blocks have since been pruned.</summary>
+    Pruned,
 }

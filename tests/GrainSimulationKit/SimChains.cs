@@ -16,7 +16,7 @@ internal sealed class SimChains(GrainWorld world) : IBlockStores, IHeadSourcePol
 
     public string? RulesOf(ulong chainId) => ChainIds.Contains(chainId) ? $"fork missing from {world.ForkMissingFrom}" : null;
 
-    public RetentionPolicy? RetentionOf(ulong chainId) => null;
+    public RetentionPolicy? RetentionOf(ulong chainId) => world.Plan.Keep;
 
     public RetentionPolicy? ReceiptRetentionOf(ulong chainId) => null;
 

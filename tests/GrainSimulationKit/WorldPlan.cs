@@ -2,6 +2,7 @@ using OpSync.Grains.Nodes;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Ranges;
+using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit;
 
@@ -23,6 +24,9 @@ public sealed record WorldPlan
     public PeerPolicyOptions PeerOptions { get; init; } = new();
 
     public BlocklistOptions Access { get; init; } = new();
+
+    /// <summary>The retention policy of all chains; null to retain everything.</summary>
+    public RetentionPolicy? Keep { get; init; }
 
     /// <summary>Chain following settings; null to run without head grains.</summary>
     public FollowOptions? Following { get; init; }

@@ -24,6 +24,12 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
     /// <summary>Calls that raise ranks complete when this task does.</summary>
     public Task Raising { get; set; } = Task.CompletedTask;
 
+    /// <summary>Pruning deletes its blocks when the returned task completes.</summary>
+    public Func<Task> PruningDelay { get; set; } = static () => Task.CompletedTask;
+
+    /// <summary>The reason why the store reports that it is full, or null.</summary>
+    public string? Problem { get; set; }
+
     protected StoredChain Rows => rows;
 
     public bool Repoint(IReadOnlyList<BlockId> blocks, TrustRank rank) =>
@@ -100,7 +106,16 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
     public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)
     {
         Before(nameof(GetUsageAsync), 0);
-        return new(new StoreUsage(Blocks: 0, Bytes: 0, Free: null, Problem: null));
+        return new(new StoreUsage(Blocks: 0, Bytes: 0, Free: null, Problem));
+    }
+
+    /// <returns>Zero, because this store does not count blocks.</returns>
+    public async ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken)
+    {
+        Before(nameof(PruneBelowAsync), number);
+        await PruningDelay();
+        rows.Prune(number);
+        return 0;
     }
 
     // The simulations do not use the following methods. Blocks are added through a writer.
@@ -114,9 +129,6 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
     public ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken) => throw new NotSupportedException();
-
-    public ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
 
     public ValueTask DisposeAsync()
     {

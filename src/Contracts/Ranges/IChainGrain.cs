@@ -185,6 +185,9 @@ public sealed record ChainReport(
     /// <summary>The fleet's nodes that are data sources.</summary>
     [Id(12)] public string[] NodeSourceIds { get; init; } = [];
 
+    /// <summary>True if the grain implements <see cref="IReadHoldGrain"/>. False up to 0.5.0.</summary>
+    [Id(13)] public bool HasReadHolds { get; init; }
+
     /// <summary>All data sources: peers, endpoints and nodes.</summary>
     public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds);
 

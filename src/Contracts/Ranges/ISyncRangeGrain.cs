@@ -117,7 +117,14 @@ public sealed record RangeContext(
     [property: Id(3)] int Priority = 0,
     [property: Id(4)] string PeerProblems = "",
     [property: Id(5)] string[]? Awaited = null,
-    [property: Id(6)] string? PreferredPeer = null);
+    [property: Id(6)] string? PreferredPeer = null)
+{
+    /// <summary>When completed ranges must stop delaying pruning; null while they do not delay it.</summary>
+    [Id(7)] public DateTimeOffset? ReadLimit { get; init; }
+
+    /// <summary>True if the range must not start yet, because its heights are about to be pruned.</summary>
+    [Id(8)] public bool AwaitsPruning { get; init; }
+}
 
 /// <summary>Outcomes of requests of one range.</summary>
 /// <param name="Items">At most 64.</param>

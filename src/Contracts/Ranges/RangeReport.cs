@@ -116,6 +116,11 @@ public sealed record RangeReport
     /// <summary>End time; null while the range is open, or if it ended under a version that did not record it.</summary>
     [Id(25)] public DateTimeOffset? Ended { get; init; }
 
+    /// <summary>
+    /// Automatic pruning spares the blocks of a complete range until this time, unless the disk is full. Absent for other ranges.
+    /// </summary>
+    [Id(31), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public DateTimeOffset? ReadableUntil { get; init; }
+
     /// <summary>When the range ends, complete or not; or null.</summary>
     [Id(22), JsonRequired] public DateTimeOffset? Deadline { get; init; }
 
@@ -143,8 +148,17 @@ public sealed record RangeReport
     /// <summary>True if every height is stored as the canonical block that links to the range's own anchor.</summary>
     [JsonIgnore] public bool IsProven => State == RangeState.Complete && StallText.Length == 0;
 
+    /// <summary>True if the range completed without conflicts, and some or all of its blocks have since been pruned.</summary>
+    [JsonIgnore] public bool IsPruned => StallCode.Equals(nameof(StallReason.Pruned), StringComparison.OrdinalIgnoreCase);
+
     /// <summary>One-word status label, used by every user interface.</summary>
-    [JsonIgnore] public string StatusLabel => IsStalled ? "stalled" : EnumText<RangeState>.Of(State);
+    [JsonIgnore]
+    public string StatusLabel => this switch
+    {
+        { IsStalled: true } => "stalled",
+        { IsPruned: true } => "pruned",
+        _ => EnumText<RangeState>.Of(State),
+    };
 
     /// <summary>
     /// An ended range has no stall reason, so its code is its final state, or "contradicted" for a complete range with hash

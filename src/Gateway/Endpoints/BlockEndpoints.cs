@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Timeouts;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
@@ -29,7 +30,7 @@ internal static class BlockEndpoints
             .WithSummary("Returns a block by height or hash, in the format selected by Accept or 'format'.");
         group.MapGet("", StreamAsync).RequireAuthorization(Policies.Read).WithMetadata(new DisableRequestTimeoutAttribute())
             .Produces(200, contentType: BlockFormats.SszStream, additionalContentTypes: StreamTypes)
-            .WithProblems(400, 404, 406, 409)
+            .WithProblems(400, 404, 406, 409, 410)
             .WithName("streamBlocks")
             .WithSummary("Streams blocks in ascending order from 'from' to 'to'. With follow=true, waits for missing blocks.");
     }
@@ -67,7 +68,7 @@ internal static class BlockEndpoints
                     return RangeEndpoints.NoRange(range);
                 if (number < owner.First || number > owner.Last)
                     return Problem.Bad("bad-block", $"The range is from {owner.First} to {owner.Last}.");
-                if (!owner.IsProven) return NotProven();
+                if (!IsReadable(owner)) return NotProven();
                 includeCallers = true;
             }
 
@@ -127,12 +128,11 @@ internal static class BlockEndpoints
         {
             if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
                 return RangeEndpoints.NoRange(range);
-            if (from < owner.First) return Problem.Bad("bad-range", $"The range begins at {owner.First}.");
-            if (!owner.IsProven) return NotProven();
+            if (await FindRangeFaultAsync(owner, from, grains) is { } fault) return fault;
             last = Math.Min(last, owner.Last);
+            follow = false;   // a block that a complete range lacks will not arrive
             includeCallers = true;
         }
-
         else if (follow != true && (await grains.GetReader(found.ChainId).GetRuns(new BlockRange(from, from))).Runs is [])
         {
             // An empty response would suggest that the requested blocks do not exist.
@@ -149,6 +149,23 @@ internal static class BlockEndpoints
         return await stream.RunAsync(
             context, new BlockStreamQuery(found, from, last, follow ?? false, blockFormat, includeCallers));
     }
+
+    /// <summary>Returns the reason why a range cannot be streamed from a height, or null.</summary>
+    private static async Task<IResult?> FindRangeFaultAsync(RangeReport range, ulong from, IGrainFactory grains)
+    {
+        if (from < range.First) return Problem.Bad("bad-range", $"The range begins at {range.First}.");
+        if (from > range.Last) return Problem.Bad("bad-range", $"The range ends at {range.Last}.");
+        if (!IsReadable(range)) return NotProven();
+
+        // The status may be seconds old, and pruning may have left the range's upper part.
+        BlockPageQuery first = new(from, from, 1, 1, TimeSpan.Zero, IncludeCallers: true);
+        if ((await grains.GetReader(range.ChainId).Read(first)).Blocks.Length > 0) return null;
+        return Problem.Of(
+            StatusCodes.Status410Gone, "range-pruned",
+            $"Block {from} of the range was pruned or reorged out. Post the range again to fetch it.");
+    }
+
+    private static bool IsReadable(RangeReport range) => range.IsProven || range.IsPruned;
 
     /// <summary>Builds the ETag from hash and format, since each format is a separate representation.</summary>
     private static string TagOf(Hash32 hash, BlockFormat form) => $"\"{hash}-{(int)form}\"";

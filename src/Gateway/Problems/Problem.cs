@@ -79,6 +79,7 @@ internal static class Problem
         406 => "Not acceptable",
         408 => "Request too slow",
         409 => "Conflict",
+        410 => "Gone",
         413 => "Body too large",
         415 => "Unsupported media type",
         421 => "Misdirected request",

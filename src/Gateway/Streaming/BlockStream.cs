@@ -113,6 +113,7 @@ internal sealed class BlockStream(
             }
             else if (!hasSent && !query.Follow)
             {
+                EndAtGap(context, query);
                 return;
             }
             else if (!hasSent)
@@ -133,6 +134,12 @@ internal sealed class BlockStream(
             cursor.ResumeAt(Math.Max(reorg.First, query.First));
             WriteLine(target, query, reorg);
         }
+    }
+
+    /// <summary>A complete range has a gap only after pruning. Its stream is aborted, so that it does not appear whole.</summary>
+    private static void EndAtGap(HttpContext context, BlockStreamQuery query)
+    {
+        if (query.IncludeCallers) context.Abort();
     }
 
     /// <summary>Writes a reorg line in JSON formats. In SSZ, a reorg shows only as a decreasing height.</summary>

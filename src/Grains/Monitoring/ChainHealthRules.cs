@@ -186,7 +186,7 @@ internal static class ChainHealthRules
     private static HealthFinding? CheckStalledRanges(IReadOnlyList<RangeReport> ranges, bool isExplained)
     {
         RangeReport[] stalled = [.. ranges.Where(r => r.IsStalled
-            && r.Stall is not (StallReason.WaitingForOtherRange or StallReason.Paused)
+            && r.Stall is not (StallReason.WaitingForOtherRange or StallReason.WaitingForPruning or StallReason.Paused)
             && !(isExplained && r.Stall == StallReason.NoPeers))];
         if (stalled.Length == 0) return null;
         RangeReport one = stalled.GroupBy(static r => r.Stall).MaxBy(static g => g.Count())!.First();

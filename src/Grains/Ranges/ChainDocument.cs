@@ -30,6 +30,22 @@ internal sealed class ChainDocument : IDocument
     /// <summary>Ended user-requested ranges, oldest first.</summary>
     public List<string> Ended { get; set; } = [];
 
+    /// <summary>Holds of completed ranges, oldest first.</summary>
+    public List<ReadHold> ReadHolds { get; set; } = [];
+
+    /// <summary>Null unless completed ranges are delaying automatic pruning.</summary>
+    public PruningDelay? DelayedPruning { get; set; }
+
+    /// <summary>Height below which automatic pruning is deleting blocks; null if it is not running.</summary>
+    public ulong? PruningBelow { get; set; }
+
+    /// <summary>Keeps the blocks from a height upward from automatic pruning.</summary>
+    public sealed record ReadHold(ulong First, DateTimeOffset Until);
+
+    /// <param name="Since">Time of the first pass that was delayed.</param>
+    /// <param name="Below">The blocks below this height are due for pruning.</param>
+    public sealed record PruningDelay(DateTimeOffset Since, ulong Below);
+
     public sealed class AnchorEntry
     {
         public ulong Number { get; set; }
@@ -55,6 +71,10 @@ internal sealed class ChainDocument : IDocument
         public int Priority { get; set; }
 
         public bool Paused { get; set; }
+
+        /// <summary>True until the range may start. It neither fetches nor holds blocks until then.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool AwaitsPruning { get; set; }
 
         /// <summary>Purpose of an internal range; null if a user or an older version requested it.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -15,7 +15,8 @@ namespace OpSync.Grains.Ranges;
 /// </summary>
 /// <remarks>
 /// The grain persists the document and calls other grains. <see cref="ChainAnchors"/>, <see cref="ChainPeers"/>,
-/// <see cref="ChainRangeOrder"/>, <see cref="RangeTargetResolver"/> and <see cref="RangeAnchorTracker"/> make the decisions.
+/// <see cref="ChainRangeOrder"/>, <see cref="ChainReadHolds"/>, <see cref="RangeTargetResolver"/> and
+/// <see cref="RangeAnchorTracker"/> make the decisions.
 /// </remarks>
 [GrainType("chain")]
 internal sealed class ChainGrain(
@@ -23,7 +24,8 @@ internal sealed class ChainGrain(
     IBlockStores stores,
     NextRangeId nextId,
     TimeProvider time,
-    ILogger<ChainGrain> log) : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IRemindable
+    ILogger<ChainGrain> log)
+    : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IReadHoldGrain, IRemindable
 {
     /// <summary>Maximum number of recorded silos; the one that joined first is evicted first.</summary>
     private const int SilosMax = 256;
@@ -50,6 +52,7 @@ internal sealed class ChainGrain(
     private ChainAnchors _anchors = null!;   // set on activation, once the state is loaded
     private ChainPeers _peers = null!;
     private ChainRangeOrder _order = null!;
+    private ChainReadHolds _holds = null!;
     private RangeAnchorTracker _rangeAnchors = null!;
     private long _sequence;
 
@@ -62,6 +65,7 @@ internal sealed class ChainGrain(
         _anchors = new ChainAnchors(Document, stores.Find(ChainId));
         _peers = new ChainPeers(Document, time);
         _order = new ChainRangeOrder(Document);
+        _holds = new ChainReadHolds(Document, time);
         _rangeAnchors = new RangeAnchorTracker(_anchors);
         this.RegisterGrainTimer(
             ReviewAsync, new GrainTimerCreationOptions { DueTime = ReviewPeriod, Period = ReviewPeriod, KeepAlive = true });
@@ -92,6 +96,7 @@ internal sealed class ChainGrain(
             Target = RangeDocument.From(
                 ToStartRequest(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
         };
+        range.AwaitsPruning = post.Purpose is null && _holds.MustWait(range.Target);
 
         // Persist first, so that a crash after the response cannot lose the range.
         Document.Ranges.Add(range);
@@ -162,6 +167,15 @@ internal sealed class ChainGrain(
         return true;
     }
 
+    public async Task<ulong> ReservePruning(BlockRange due)
+    {
+        (ulong end, bool isChanged) = _holds.Reserve(due);
+        if (isChanged || HasFailedWrite) await WriteAsync();
+        return end;
+    }
+
+    public Task ReportPruning(bool isRunning) => _holds.Report(isRunning) ? WriteAsync() : Task.CompletedTask;
+
     public async Task<SiloList> JoinSilo(string peerId)
     {
         if (!Document.Silos.Contains(peerId))
@@ -223,6 +237,7 @@ internal sealed class ChainGrain(
     {
         GossipOnlyPeerIds = [.. _peers.GossipOnly],
         NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
+        HasReadHolds = true,
     });
 
     public async Task RangeStateChanged(RangeStateChange change)
@@ -245,6 +260,7 @@ internal sealed class ChainGrain(
     private async Task ReviewAsync()
     {
         await ConfirmEpochAsync();
+        if (_holds.ExpirePruning()) await TryAsync(WriteAsync());
         Dictionary<string, RangeReport> reports = [];
         foreach (ChainDocument.OpenRange range in Document.Ranges.ToArray())
         {
@@ -268,6 +284,7 @@ internal sealed class ChainGrain(
 
     private async Task<RangeReport> ReviewAsync(ChainDocument.OpenRange range)
     {
+        if (range.AwaitsPruning && !_holds.MustWait(range.Target)) await AdmitAsync(range);
         (Anchor? replacement, string? endReason) = await _rangeAnchors.CheckAsync(range);
         if (replacement is { } anchor) await ReplaceAnchorAsync(range, anchor);
         RangeReport report = await StartAsync(range, endReason);
@@ -277,6 +294,21 @@ internal sealed class ChainGrain(
         else if (_order.Overlaps.Before(range.Id).Any())
             await GrainFactory.GetRange(ChainId, range.Id).OthersStored(ended: false);
         return report;
+    }
+
+    /// <summary>Lets a waiting range start. Persisted first, because the range's blocks are held only from then on.</summary>
+    private async Task AdmitAsync(ChainDocument.OpenRange range)
+    {
+        range.AwaitsPruning = false;
+        try
+        {
+            await WriteAsync();
+        }
+        catch
+        {
+            range.AwaitsPruning = true;
+            throw;
+        }
     }
 
     private async Task ReplaceAnchorAsync(ChainDocument.OpenRange range, Anchor anchor)
@@ -360,6 +392,10 @@ internal sealed class ChainGrain(
         _leases.OnClosed(rangeId);
         _lastStateChange.Remove(rangeId);
         if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return;
+
+        // One write replaces the open range with its hold, so pruning always sees one of them.
+        if (range.Purpose is null && (await GrainFactory.GetRange(ChainId, rangeId).GetReport()).ReadableUntil is { } until)
+            _holds.Add(range.Target.First, until);
         Document.Ranges.Remove(range);
         if (range.Purpose is null) Document.Ended.Add(rangeId);
         if (Document.Ended.Count > EndedMax) Document.Ended.RemoveAt(0);
@@ -392,7 +428,11 @@ internal sealed class ChainGrain(
     private RangeContext ContextOf(ChainDocument.OpenRange range)
     {
         (BlockRange[] withheld, int priority) = _order.AssignmentOf(range);
-        return Context(withheld, priority, range.Target.PreferredPeer);
+        return Context(withheld, priority, range.Target.PreferredPeer) with
+        {
+            ReadLimit = _holds.Limit,
+            AwaitsPruning = range.AwaitsPruning,
+        };
     }
 
     /// <remarks>The epoch keeps sequence numbers above those of previous activations, whose messages may still arrive.</remarks>

@@ -74,5 +74,5 @@ internal sealed class ChainRangeOrder(ChainDocument document)
     }
 
     private static RangeDemand DemandOf(ChainDocument.OpenRange range) =>
-        new(range.Id, range.Target.ToTarget(), range.Priority, range.Paused);
+        new(range.Id, range.Target.ToTarget(), range.Priority, range.Paused || range.AwaitsPruning);
 }

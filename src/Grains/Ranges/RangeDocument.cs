@@ -43,6 +43,9 @@ internal sealed class RangeDocument : IDocument
 
     public DateTimeOffset? Ended { get; set; }
 
+    /// <summary>End of the hold on a completed range's blocks; null for an internal range.</summary>
+    public DateTimeOffset? ReadableUntil { get; set; }
+
     /// <summary>
     /// Human-readable reason why the range ended incomplete, or a note that other blocks remain canonical at some of its heights.
     /// Empty if it is complete and canonical.

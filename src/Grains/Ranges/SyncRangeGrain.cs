@@ -44,8 +44,12 @@ internal sealed partial class SyncRangeGrain(
 
     private const int ConflictsMax = 16;
 
+    private const string AwaitsPruningText =
+        "Blocks at these heights are about to be pruned. The range starts afterward, so that its blocks stay readable.";
+
     private readonly long _start = time.GetTimestamp();
     private readonly List<HashConflict> _conflicts = [];
+    private readonly PrunedBlockCounter _pruned = new(time, e => Log.CallFailed(log, "store", e));
     private RangeRunner? _runner;
     private HeaderDownloader? _headers;
     private TimeSpan _confirmAt;
@@ -55,6 +59,8 @@ internal sealed partial class SyncRangeGrain(
     private RangeKey _key;
     private long _contextSequence = -1;
     private TimeSpan _contextAt;
+    private DateTimeOffset? _readLimit;
+    private bool _awaitsPruning;
     private long _stateChanges;
     private long _bytes;
     private readonly RangeTrace _trace = new();
@@ -125,6 +131,7 @@ internal sealed partial class SyncRangeGrain(
         if (context.Sequence <= _contextSequence && Now - _contextAt < ContextLifetime) return Task.CompletedTask;
         _contextSequence = context.Sequence;
         _contextAt = Now;
+        _readLimit = context.ReadLimit;
         _runner?.Priority = context.Priority;
         _headers?.SetSources(context.Peers);
         Step(new RangeEvent.Withheld(context.Withheld));
@@ -198,7 +205,13 @@ internal sealed partial class SyncRangeGrain(
         await _endWrite;
     }
 
-    public Task<RangeReport> GetReport() => Task.FromResult(BuildReport());
+    public Task<RangeReport> GetReport()
+    {
+        RangeReport report = BuildReport();
+        return report.IsProven && !Document.IsInternal && stores.Find(report.ChainId) is { } store
+            ? _pruned.AnnotateAsync(report, store)
+            : Task.FromResult(report);
+    }
 
     private async Task ContinueAsync(RangeContext context)
     {
@@ -218,7 +231,11 @@ internal sealed partial class SyncRangeGrain(
         IBlockStore store = stores.Find(chainId)
             ?? throw new InvalidOperationException(
                 $"This silo has no store for chain {chainId}; add the chain to its configuration.");
+        bool wasWaiting = _awaitsPruning;
+        _awaitsPruning = context.AwaitsPruning;
+        if (_awaitsPruning && wasWaiting) return;
         await WriteAsync();
+        if (_awaitsPruning) return;
         _key = new RangeKey(chainId, rangeId, document.Generation);
 
         RangeTarget target = document.ToTarget();
@@ -294,6 +311,7 @@ internal sealed partial class SyncRangeGrain(
 
             // After a crash before this write, the next poke starts the range again. It finds its blocks in the store and ends.
             document.Ended = time.GetUtcNow();
+            document.ReadableUntil = FindReadDeadline(result);
             document.EndText = text;   // even if complete: other blocks may stay canonical at its heights
             document.Stored = end?.Stored ?? 0;
             document.Shares = [.. (end?.Shares ?? []).Select(RangeDocument.ShareEntry.From)];
@@ -312,6 +330,10 @@ internal sealed partial class SyncRangeGrain(
             DeactivateOnIdle();
         }
     }
+
+    private DateTimeOffset? FindReadDeadline(RangeResult result) => result == RangeResult.Complete && !Document.IsInternal
+        ? ReadHoldPolicy.FindDeadline(time.GetUtcNow(), _readLimit)
+        : null;
 
     private Task WriteEndAsync(RangeState end)
     {
@@ -342,6 +364,8 @@ internal sealed partial class SyncRangeGrain(
     private RangeReport BuildReport()
     {
         RangeReport persisted = BuildPersistedReport();
+        if (_awaitsPruning && persisted.State == RangeState.Running)
+            return persisted with { Stall = StallReason.WaitingForPruning, StallText = AwaitsPruningText };
         if (_runner is not { Status: { } status } runner) return persisted;
         return persisted with
         {
@@ -388,6 +412,7 @@ internal sealed partial class SyncRangeGrain(
             Deadline = Document.Deadline,
             Began = Document.Began,
             Ended = Document.Ended,
+            ReadableUntil = written == RangeState.Complete ? Document.ReadableUntil : null,
             Priority = Document.Priority,
         };
     }

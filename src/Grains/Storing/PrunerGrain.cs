@@ -35,6 +35,9 @@ internal sealed class PrunerGrain(
     /// <summary>Interval for applying an unchanged policy while no receipts are stored.</summary>
     private static readonly TimeSpan NoReceiptsInterval = TimeSpan.FromMinutes(1);
 
+    /// <summary>Interval for renewing the reservation of a running deletion.</summary>
+    private static readonly TimeSpan RenewalInterval = TimeSpan.FromMinutes(1);
+
     private readonly RetentionChangeDelay _blockDelay = new();
     private readonly RetentionChangeDelay _receiptDelay = new();
     private string? _pendingBlocks;
@@ -140,7 +143,8 @@ internal sealed class PrunerGrain(
     {
         IBlockStore store = Store;
         if (await FindSpanAsync(store) is not { } span || span.First >= below) return new PrunePostResult(0, null);
-        if (!force && await FindHoldAsync(span) is { } hold && hold.Height < below) return new PrunePostResult(0, hold.By);
+        if (!force && await FindHoldAsync(span, (await GetChainAsync()).OpenRangeIds) is { } hold && hold.Height < below)
+            return new PrunePostResult(0, hold.By);
         IReadOnlyList<BlockRun> pruned = await store.GetRunsAsync(
             new BlockRange(span.First, below - 1), TrustRank.None, CancellationToken.None);
         Begin(store, Math.Max(below, _end ?? 0));
@@ -168,7 +172,8 @@ internal sealed class PrunerGrain(
 
             // A full disk stops the whole instance, so only nodes hold blocks then: ranges and states can be requested again, but
             // a node would be stranded.
-            Need? hold = isFull ? await FindNodeHoldAsync(span) : await FindRetentionHoldAsync(span);
+            ChainReport? ranges = isFull ? null : await GetChainAsync();
+            Need? hold = ranges is null ? await FindNodeHoldAsync(span) : await FindRetentionHoldAsync(span, ranges);
             ulong allowed = retention.FindEnd(chain, cut, span.First, span.Last, hold?.Height);
             _holdReason = isFull && allowed <= span.First && hold is not null
                 ? $"Retention allows pruning blocks below {end}, but {hold.By}, still needs them: let it catch up, remove it, or "
@@ -178,23 +183,52 @@ internal sealed class PrunerGrain(
             // Announce the held blocks too: their hold may end after the delay, or a few blocks at a time.
             _pendingBlocks = DescribePending(_blockDelay, "keep", $"{retention}", "blocks", span.First, end);
             if (allowed <= span.First || _pendingBlocks is not null) return;
-            if (stores.RetentionOf(ChainId) != retention) return;   // the policy changed during the slow size calculation
-            if (!_isAnnounced)
-                RetentionLog.PruningStarted(log, ChainId, retention, span.First, allowed - 1, span.Last - allowed + 1, span.Last);
-            _isAnnounced = true;
-            Begin(store, allowed);
-            await _pruning;
+            IReadHoldGrain? holds = ranges is { HasReadHolds: true } ? GrainFactory.GetReadHolds(ChainId) : null;
+            ulong reserved = holds is null ? allowed : await holds.ReservePruning(new BlockRange(span.First, allowed - 1));
+            if (reserved <= span.First) return;
+            await ApplyAsync(store, retention, span, reserved, holds);
+
+            ulong? needed = reserved < allowed ? reserved : hold?.Height;
             cut = await FindCutAsync(store, retention, await store.GetUsageAsync(CancellationToken.None));
-            bool isMiss = retention.FindEnd(chain, cut, allowed, span.Last, hold?.Height) is var again && again > allowed
-                && again - allowed >= allowed - span.First;
-            _misses = isMiss ? _misses + 1 : 0;
-            if (_misses == MissesMax) RetentionLog.PruningSuspended(log, ChainId, retention);
+            ulong again = retention.FindEnd(chain, cut, reserved, span.Last, needed);
+            CountMiss(retention, isMiss: again > reserved && again - reserved >= reserved - span.First);
         }
         catch (Exception e)
         {
             Log.PruneFailed(log, ChainId, 0, e);   // not awaited; the next pass retries
         }
     }
+
+    /// <summary>Prunes the blocks below a height for a policy, and waits until they are deleted.</summary>
+    /// <param name="holds">The grain that has reserved these heights, or null.</param>
+    private async Task ApplyAsync(IBlockStore store, RetentionPolicy retention, BlockRange span, ulong end, IReadHoldGrain? holds)
+    {
+        // The policy may have changed during the slow size calculation.
+        if (stores.RetentionOf(ChainId) == retention)
+        {
+            if (!_isAnnounced)
+                RetentionLog.PruningStarted(log, ChainId, retention, span.First, end - 1, span.Last - end + 1, span.Last);
+            _isAnnounced = true;
+            Begin(store, end);
+        }
+
+        Task pruning = _pruning;
+        for (bool isRunning = true; isRunning;)
+        {
+            await pruning.WaitAtMostAsync(RenewalInterval, time);
+            isRunning = !pruning.IsCompleted;
+            if (holds is not null) await TryAsync(holds.ReportPruning(isRunning));   // a lost release expires
+        }
+    }
+
+    private void CountMiss(RetentionPolicy retention, bool isMiss)
+    {
+        if (stores.RetentionOf(ChainId) != retention) return;
+        _misses = isMiss ? _misses + 1 : 0;
+        if (_misses == MissesMax) RetentionLog.PruningSuspended(log, ChainId, retention);
+    }
+
+    private Task<ChainReport> GetChainAsync() => GrainFactory.GetChain(ChainId).GetReport();
 
     /// <summary>Deletes receipts outside their retention policy, and those of blocks that an older version has pruned.</summary>
     private async Task PruneReceiptsAsync(IBlockStore store, ChainSpec chain)
@@ -316,18 +350,19 @@ internal sealed class PrunerGrain(
     }
 
     /// <summary>Includes the finality proof, which fetches pruned blocks again. A manual prune causes that only once.</summary>
-    private async Task<Need?> FindRetentionHoldAsync(BlockRange stored)
+    private async Task<Need?> FindRetentionHoldAsync(BlockRange stored, ChainReport ranges)
     {
-        Need? hold = await FindHoldAsync(stored);
+        // A chain grain with read holds spares its open ranges in the reservation.
+        Need? hold = await FindHoldAsync(stored, ranges.HasReadHolds ? [] : ranges.OpenRangeIds);
         HeadsReport heads = await GrainFactory.GetHeads(ChainId).GetReport();
         return heads.ProofFrom is not { } proof || hold?.Height <= proof ? hold : new Need(proof, "the finality proof");
     }
 
     /// <summary>Returns the lowest height that a node, range or state sync still needs; null if there is none.</summary>
-    private async Task<Need?> FindHoldAsync(BlockRange stored)
+    private async Task<Need?> FindHoldAsync(BlockRange stored, IEnumerable<string> rangeIds)
     {
         List<Need?> all = [await FindNodeHoldAsync(stored)];
-        foreach (string id in (await GrainFactory.GetChain(ChainId).GetReport()).OpenRangeIds)
+        foreach (string id in rangeIds)
         {
             RangeReport range = await GrainFactory.GetRange(ChainId, id).GetReport();
             if (!range.State.HasEnded()) all.Add(new Need(range.First, $"the open range {range.First} to {range.Last}"));

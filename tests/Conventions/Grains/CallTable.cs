@@ -19,7 +19,10 @@ internal static class CallTable
         ["ReceiptReaderGrain"] = (["IChainGrain", "IPeerGrain"], []),
         ["ReceiptPrefetchGrain"] = (["IHeadGrain", "IReceiptReaderGrain"], []),
         ["PrunerGrain"] = (
-            ["INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IChainGrain", "ISyncRangeGrain", "IStateSyncGrain"], []),
+        [
+            "INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IChainGrain", "IReadHoldGrain", "ISyncRangeGrain",
+            "IStateSyncGrain",
+        ], []),
         ["HealthMonitorGrain"] = (
         [
             "INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IPrunerGrain", "IStateSyncGrain", "IChainGrain",
@@ -52,7 +55,7 @@ internal static class CallTable
             Queue<string> open = new([start]);
             while (open.TryDequeue(out string? next))
             {
-                IEnumerable<string> called = Arrows[next].Awaited.Select(static i => i[1..]);
+                IEnumerable<string> called = Arrows[next].Awaited.Select(ClassOf);
                 foreach (string grain in called.Where(reached.Add)) open.Enqueue(grain);
             }
 
@@ -61,6 +64,9 @@ internal static class CallTable
 
         return null;
     }
+
+    /// <summary>Returns the grain class that implements an interface.</summary>
+    private static string ClassOf(string contract) => contract == "IReadHoldGrain" ? "ChainGrain" : contract[1..];
 
     private static IEnumerable<string> ForbiddenCalls(CallReader reader, GrainCall[] calls)
     {

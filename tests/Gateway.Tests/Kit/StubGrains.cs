@@ -126,7 +126,7 @@ internal static class StubGrains
             TimeLeftLow = TimeSpan.Zero,
             TimeLeftHigh = TimeSpan.Zero,
         };
-        return !isFull ? bare : bare with
+        return !isFull ? bare with { ReadableUntil = At.AddMinutes(30) } : bare with
         {
             RangeId = Full,
             First = 4,

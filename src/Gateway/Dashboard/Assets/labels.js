@@ -70,7 +70,8 @@ export function chainState({ state, problem }, incident) {
 
 /** Returns the tone, label and description of a range. */
 export function rangeState(range) {
-  const name = isStalled(range) ? 'stalled' : words(range.state);
+  const shown = range.stall?.code === 'pruned' ? 'pruned' : range.state;
+  const name = isStalled(range) ? 'stalled' : words(shown);
   const tone =
     { running: isStalled(range) ? 'warn' : 'busy', paused: 'plain', cancelled: 'plain', complete: range.stall ? 'warn' : 'good' }[
       range.state

@@ -54,6 +54,7 @@ export function rangeView(act, model) {
       ['Started', when(range.began)],
       ['Ended', when(range.ended)],
       ['Deadline', when(range.deadline)],
+      ['Kept until', when(range.readableUntil)],
       ['Priority', String(range.priority)],
       ['Id', range.id],
     ]);

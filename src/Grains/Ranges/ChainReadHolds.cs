@@ -1,0 +1,85 @@
+using OpSync.Sync.Storing;
+
+namespace OpSync.Grains.Ranges;
+
+/// <summary>
+/// Decides which blocks automatic pruning may delete, and which ranges wait for it. See <see cref="ReadHoldPolicy"/>. The caller
+/// persists the document.
+/// </summary>
+internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
+{
+    /// <summary>Maximum number of holds. Beyond it, the two oldest are merged into one that covers both.</summary>
+    private const int HoldsMax = 64;
+
+    /// <summary>The pruner calls every minute while it is delayed or running. After this long, no range waits for it.</summary>
+    private static readonly TimeSpan PrunerTimeout = TimeSpan.FromMinutes(3);
+
+    private long _prunerCalledAt = time.GetTimestamp();
+
+    /// <summary>When completed ranges must stop delaying pruning; null while they do not delay it.</summary>
+    public DateTimeOffset? Limit => document.DelayedPruning?.Since + ReadHoldPolicy.DelayMax;
+
+    private bool IsDraining => Limit - time.GetUtcNow() <= ReadHoldPolicy.DrainTime;
+
+    /// <summary>Returns true if a range that has not started must wait, because its heights are about to be pruned.</summary>
+    public bool MustWait(RangeDocument range)
+    {
+        if (range.Deadline <= time.GetUtcNow()) return false;   // it must start in order to end
+        return range.First < document.PruningBelow || (IsDraining && range.First < document.DelayedPruning?.Below);
+    }
+
+    /// <summary>Adds the hold of a completed range.</summary>
+    public void Add(ulong first, DateTimeOffset until)
+    {
+        RemoveExpired();
+        List<ChainDocument.ReadHold> holds = document.ReadHolds;
+        holds.Add(new ChainDocument.ReadHold(first, until));
+        if (holds.Count <= HoldsMax) return;
+        List<ChainDocument.ReadHold> oldest = holds[..2];
+        holds.RemoveAt(0);
+        holds[0] = new ChainDocument.ReadHold(oldest.Min(static h => h.First), oldest.Max(static h => h.Until));
+    }
+
+    /// <summary>Reserves those of the due heights that no range needs.</summary>
+    /// <returns>The height below which blocks may be pruned, and whether the document must be persisted.</returns>
+    public (ulong End, bool IsChanged) Reserve(BlockRange due)
+    {
+        _prunerCalledAt = time.GetTimestamp();
+        (DateTimeOffset?, ulong?) before = (Limit, document.PruningBelow);
+        RemoveExpired();
+        ulong end = due.Last + 1;
+        ulong held = document.ReadHolds.Select(static h => h.First).Append(end).Min();
+
+        // While draining, ignore blocks that became due since. A reader that follows the oldest blocks would always hold some.
+        ulong below = IsDraining ? Math.Min(end, document.DelayedPruning!.Below) : end;
+        DateTimeOffset since = document.DelayedPruning?.Since ?? time.GetUtcNow();
+        document.DelayedPruning = held < below ? new ChainDocument.PruningDelay(since, below) : null;
+
+        ulong allowed = document.Ranges.Where(static r => !r.AwaitsPruning).Select(static r => r.Target.First).Append(held).Min();
+        document.PruningBelow = allowed > due.First ? allowed : null;
+        return (allowed, before != (Limit, document.PruningBelow));
+    }
+
+    /// <summary>Renews or releases the reservation.</summary>
+    /// <returns>True if the document must be persisted.</returns>
+    public bool Report(bool isRunning)
+    {
+        _prunerCalledAt = time.GetTimestamp();
+        if (isRunning || document.PruningBelow is null) return false;
+        document.PruningBelow = null;
+        return true;
+    }
+
+    /// <summary>Discards the delay and the reservation if the pruner has stopped calling, as it does without a policy.</summary>
+    /// <returns>True if the document must be persisted.</returns>
+    public bool ExpirePruning()
+    {
+        if (document is { DelayedPruning: null, PruningBelow: null }) return false;
+        if (time.GetElapsedTime(_prunerCalledAt) < PrunerTimeout) return false;
+        document.DelayedPruning = null;
+        document.PruningBelow = null;
+        return true;
+    }
+
+    private void RemoveExpired() => document.ReadHolds.RemoveAll(h => h.Until <= time.GetUtcNow());
+}

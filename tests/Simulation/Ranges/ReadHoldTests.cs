@@ -1,0 +1,127 @@
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Storing;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>Checks that a completed range's blocks outlast automatic pruning until its deadline, and no longer.</summary>
+public sealed class ReadHoldTests
+{
+    private readonly GrainWorld _world = PrunedWorld.Start();
+
+    [Fact]
+    public void Completed_range_is_readable_for_30_minutes_despite_a_restart_and_then_reports_that_it_was_pruned()
+    {
+        RangeReport range = Fetch(101, 200);
+        Assert.Equal(range.Ended + TimeSpan.FromMinutes(30), range.ReadableUntil);
+
+        _world.Pass(600);
+        _world.Restart();
+        _world.RunOn(range.ReadableUntil!.Value - _world.Now);
+        _world.Holds(101, 200);
+
+        _world.Pass(65);
+        RangeReport pruned = _world.Range(range.RangeId);
+        Assert.Equal((RangeState.Complete, "pruned", 0UL), (pruned.State, pruned.StatusLabel, pruned.Stored));
+        Assert.Equal(0UL, _world.CountStored(range));
+    }
+
+    [Fact]
+    public void Blocks_below_a_completed_range_are_pruned_immediately()
+    {
+        _world.Store().Import(1, 100, TrustRank.Signed);
+        Fetch(101, 200);
+        _world.Pass(65);
+
+        Assert.Null(_world.Store().At(100));
+        _world.Holds(101, 200);
+    }
+
+    [Fact]
+    public void Ranges_that_complete_every_20_s_delay_pruning_by_at_most_an_hour_and_each_keeps_its_deadline()
+    {
+        List<RangeReport> ranges = [Fetch(101, 110)];
+        List<DateTimeOffset> prunings = [_world.Now];
+        _world.Store().Before = (method, below) =>
+        {
+            if (method != "PruneBelowAsync") return;
+            Assert.Equal(PrunedWorld.Kept, below);
+            Assert.All(ranges, r => Assert.True(r.ReadableUntil <= _world.Now));
+            prunings.Add(_world.Now);
+        };
+
+        while (prunings.Count < 3)
+        {
+            _world.Pass(20);
+            string id = _world.Post(NewRangePost(101, 110));
+            if (_world.Range(id).Stall == StallReason.WaitingForPruning) _world.Pass(240);
+            ranges.Add(_world.End(id));
+            Assert.InRange(_world.Now - prunings[^1], TimeSpan.Zero, TimeSpan.FromHours(1));
+        }
+
+        Assert.All(ranges, static r => Assert.True(r.ReadableUntil - r.Ended >= TimeSpan.FromMinutes(2)));
+        _world.Holds(101, 110);
+    }
+
+    /// <summary>Without the wait, it would find its blocks in the store and complete just before they are deleted.</summary>
+    [Fact]
+    public void Range_posted_during_a_long_deletion_waits_and_fetches_its_blocks_afterward()
+    {
+        _world.Store().Import(101, 200, TrustRank.Configured);
+        _world.Store().PruningDelay = () => Task.Delay(TimeSpan.FromMinutes(10), _world.Time);
+        _world.Pass(65);
+
+        string old = _world.Post(NewRangePost(101, 200));
+        _world.Completes(_world.Post(NewRangePost(PrunedWorld.Kept, PrunedWorld.Kept + 10)));
+        _world.Pass(500);
+        Assert.Equal(StallReason.WaitingForPruning, _world.Range(old).Stall);
+
+        _world.Completes(old);
+        _world.Pass(900);
+        _world.Holds(101, 200);
+    }
+
+    [Fact]
+    public void Range_stops_waiting_for_a_pruner_that_no_longer_calls()
+    {
+        IReadHoldGrain holds = _world.Grains.GetReadHolds(Scenario.ChainId);
+        Assert.Equal(500UL, _world.Wait(holds.ReservePruning(new BlockRange(1, 499))));
+        string id = _world.Post(NewRangePost(101, 110));
+        Assert.Equal(StallReason.WaitingForPruning, _world.Range(id).Stall);
+
+        _world.Completes(id);
+    }
+
+    [Fact]
+    public void Hold_of_the_first_of_100_completed_ranges_is_not_evicted()
+    {
+        Fetch(1, 1);
+        for (ulong number = 101; number < 200; number++) Fetch(number, number);
+        _world.Pass(65);
+
+        _world.Holds(1, 1);
+    }
+
+    [Fact]
+    public void Manual_pruning_deletes_the_blocks_of_a_completed_range_without_force()
+    {
+        RangeReport range = Fetch(101, 200);
+        _world.Pass(5);
+
+        Assert.Equal(new PrunePostResult(40, null), _world.Wait(_world.Pruner.Prune(141, force: false)));
+
+        Assert.Equal(60UL, _world.Until(range.RangeId, static r => r.IsPruned).Stored);
+    }
+
+    [Fact]
+    public void Full_disk_prunes_the_blocks_of_a_completed_range_before_its_deadline()
+    {
+        RangeReport range = Fetch(101, 200);
+        _world.Store().Problem = "No room.";
+        _world.Pass(65);
+
+        Assert.True(_world.Range(range.RangeId).IsPruned);
+    }
+
+    private RangeReport Fetch(ulong first, ulong last) => _world.End(_world.Post(NewRangePost(first, last)));
+}
