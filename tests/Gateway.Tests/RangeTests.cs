@@ -110,6 +110,23 @@ public sealed class RangeTests
     }
 
     [Fact]
+    public async Task Range_of_two_tokens_is_neither_paused_nor_canceled_by_one_of_them()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        string id = await gateway.PostRangeAsync(1, 50);
+        string path = $"/v1/ranges/{id}";
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
+        HttpResponseMessage posted = await syncer.PostAsync("/v1/ranges", Json(TestGateway.RangeBody(1, 50)), Token);
+        Assert.Equal(id, (string)(await TestGateway.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!);
+
+        Assert.Equal("range-shared", (string)(await gateway.PostAsync($"{path}/pause", "", HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal("running", (string)(await gateway.SendAsync(HttpMethod.Delete, path, null, HttpStatusCode.OK))["state"]!);
+
+        JsonNode ended = await TestGateway.ReadAsync(await syncer.DeleteAsync(path, Token), HttpStatusCode.OK);
+        Assert.Equal("cancelled", (string)ended["state"]!);
+    }
+
+    [Fact]
     public async Task Canceled_range_keeps_its_progress_after_a_restart()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();

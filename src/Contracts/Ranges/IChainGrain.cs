@@ -103,7 +103,7 @@ public static class ChainGrainKey
 /// Base58 id of the peer to try first for every request, or null. Other peers are used if it fails.
 /// </param>
 /// <param name="Deadline">When the range ends, complete or not; null for never.</param>
-/// <param name="AnyPriority">True if the caller specified no priority. An identical open range then keeps its own.</param>
+/// <param name="AnyPriority">True if the caller specified no priority. Its previous one, if any, then remains.</param>
 /// <param name="Purpose">
 /// Purpose of an internal range; null for a user-requested range. Each purpose has one range: a new request cancels the previous
 /// one.
@@ -125,6 +125,9 @@ public sealed record RangePost(
     /// Value of <see cref="Last"/> that selects the chain's latest trusted block, or the anchor if one is given.
     /// </summary>
     public const ulong ToHead = ulong.MaxValue;
+
+    /// <summary>Name of the caller's token, which becomes an owner of the range. Callers without one are one owner.</summary>
+    [Id(10)] public string? Caller { get; init; }
 }
 
 /// <summary>Result of a <see cref="RangePost"/>.</summary>
@@ -187,6 +190,9 @@ public sealed record ChainReport(
 
     /// <summary>True if the grain implements <see cref="IReadHoldGrain"/>. False up to 0.5.0.</summary>
     [Id(13)] public bool HasReadHolds { get; init; }
+
+    /// <summary>True if the grain implements <see cref="IRangeOwnerGrain"/>. False up to 0.5.0.</summary>
+    [Id(14)] public bool HasRangeOwners { get; init; }
 
     /// <summary>All data sources: peers, endpoints and nodes.</summary>
     public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds);

@@ -23,8 +23,8 @@ internal static class RangeEndpoints
             .WithName("postRange")
             .WithSummary("Fetches a range of blocks. Posting the same range again returns the existing job.")
             .WithDescription(
-                "Posting an open range again updates its priority and preferred peer, "
-                + "if the request specifies them. "
+                "Each token that posts an open range becomes one of its owners, and the range has their highest priority. "
+                    + "Posting it again updates that owner's priority and the preferred peer, if the request specifies them. "
                     + "Two ranges are the same if chain, heights, anchor, lower link and deadline are equal. "
                     + "The deadline is included so that one caller's deadline does not end another caller's range. "
                     + "Overlapping ranges share their downloads.");
@@ -35,10 +35,12 @@ internal static class RangeEndpoints
         group.MapGet("/{id}", ShowAsync).RequireAuthorization(Policies.Read).Produces<RangeReport>().WithProblems(404)
             .WithName("showRange").WithSummary("Returns a range's progress and, if it is stalled, the reason.");
         group.MapDelete("/{id}", CancelAsync).RequireAuthorization(Policies.Sync).Produces<RangeReport>().WithProblems(404, 409)
-            .WithName("cancelRange").WithSummary("Cancels a range. Stored blocks are kept.");
+            .WithName("cancelRange").WithSummary("Cancels a range. Stored blocks are kept.")
+            .WithDescription("If the caller is one of several owners, it only withdraws, and the range continues.");
         group.MapPost("/{id}/pause", PauseAsync).RequireAuthorization(Policies.Sync)
             .Produces<RangeReport>().WithProblems(404, 409)
-            .WithName("pauseRange").WithSummary("Pauses a range. Other ranges that need its heights take them over.");
+            .WithName("pauseRange").WithSummary("Pauses a range. Other ranges that need its heights take them over.")
+            .WithDescription("One of several owners cannot pause a range: the response is 409, with the code range-shared.");
         group.MapPost("/{id}/resume", ResumeAsync).RequireAuthorization(Policies.Sync)
             .Produces<RangeReport>().WithProblems(404, 409)
             .WithName("resumeRange").WithSummary("Resumes a paused range.");
@@ -74,10 +76,13 @@ internal static class RangeEndpoints
         // Blocks verified by an administrator's anchor are visible to all callers. Other callers' blocks are visible only through
         // this range.
         TrustRank rank = Caller.May(context.User, Policies.Admin) ? TrustRank.Configured : TrustRank.Caller;
-        RangePostResult posted = await grains.GetChain(chain.ChainId).PostRange(
-            new RangePost(
-                body.First, body.Last ?? RangePost.ToHead, anchor, rank, lowerLink, body.Priority ?? 0, body.PreferredPeer,
-                body.Deadline, AnyPriority: body.Priority is null));
+        RangePost post = new(
+            body.First, body.Last ?? RangePost.ToHead, anchor, rank, lowerLink, body.Priority ?? 0, body.PreferredPeer,
+            body.Deadline, AnyPriority: body.Priority is null)
+        {
+            Caller = Caller.NameOf(context),
+        };
+        RangePostResult posted = await grains.GetChain(chain.ChainId).PostRange(post);
         if (posted.RangeId is not { } id) return Problem.Refused("range-refused", posted.Refusal ?? "The range was refused.");
         RangeReport report = await grains.GetRange(chain.ChainId, id).GetReport();
         return TypedResults.Accepted($"/v1/ranges/{RangeName.Format(chain.ChainId, id)}", report);
@@ -106,24 +111,38 @@ internal static class RangeEndpoints
     private static async Task<IResult> ShowAsync(string id, GatewayChains chains, IGrainFactory grains) =>
         await FindAsync(id, chains, grains) is { } report ? TypedResults.Ok(report) : NoRange(id);
 
-    private static Task<IResult> CancelAsync(string id, GatewayChains chains, IGrainFactory grains) =>
-        ChangeAsync(id, chains, grains, static (chain, range) => chain.CancelRange(range));
+    private static Task<IResult> CancelAsync(string id, HttpContext context, GatewayChains chains, IGrainFactory grains) =>
+        ChangeAsync(id, chains, grains, async (chainId, range) => await FindOwnersAsync(chainId, grains) is { } owners
+            ? await owners.CancelRangeAs(range, Caller.NameOf(context))
+            : ToResult(await grains.GetChain(chainId).CancelRange(range)));
 
-    private static Task<IResult> PauseAsync(string id, GatewayChains chains, IGrainFactory grains) =>
-        ChangeAsync(id, chains, grains, static (chain, range) => chain.PauseRange(range, true));
+    private static Task<IResult> PauseAsync(string id, HttpContext context, GatewayChains chains, IGrainFactory grains) =>
+        ChangeAsync(id, chains, grains, async (chainId, range) => await FindOwnersAsync(chainId, grains) is { } owners
+            ? await owners.PauseRangeAs(range, Caller.NameOf(context))
+            : ToResult(await grains.GetChain(chainId).PauseRange(range, true)));
 
-    private static Task<IResult> ResumeAsync(string id, GatewayChains chains, IGrainFactory grains) =>
-        ChangeAsync(id, chains, grains, static (chain, range) => chain.PauseRange(range, false));
+    private static Task<IResult> ResumeAsync(string id, GatewayChains chains, IGrainFactory grains) => ChangeAsync(
+        id, chains, grains, async (chainId, range) => ToResult(await grains.GetChain(chainId).PauseRange(range, false)));
+
+    /// <summary>Returns null if the chain is on a silo of 0.5.0, which does not track owners.</summary>
+    private static async Task<IRangeOwnerGrain?> FindOwnersAsync(ulong chainId, IGrainFactory grains) =>
+        (await grains.GetChain(chainId).GetReport()).HasRangeOwners ? grains.GetRangeOwners(chainId) : null;
+
+    private static RangeCommandResult ToResult(bool wasOpen) => wasOpen ? RangeCommandResult.Done : RangeCommandResult.Ended;
 
     private static async Task<IResult> ChangeAsync(
-        string id, GatewayChains chains, IGrainFactory grains, Func<IChainGrain, string, Task<bool>> change)
+        string id, GatewayChains chains, IGrainFactory grains, Func<ulong, string, Task<RangeCommandResult>> change)
     {
         if (await FindAsync(id, chains, grains) is not { } before) return NoRange(id);
-        bool done = await change(grains.GetChain(before.ChainId), before.RangeId);
+        RangeCommandResult result = await change(before.ChainId, before.RangeId);
         RangeReport after = await grains.GetRange(before.ChainId, before.RangeId).GetReport();
-        return done
-            ? TypedResults.Ok(after)
-            : Problem.Conflict("range-ended", $"The range has ended: {EnumText<RangeState>.Of(after.State)}.");
+        return result switch
+        {
+            RangeCommandResult.Done => TypedResults.Ok(after),
+            RangeCommandResult.Shared => Problem.Conflict(
+                "range-shared", "Cannot pause the range, because another caller has posted it too. Cancel it to withdraw."),
+            _ => Problem.Conflict("range-ended", $"The range has ended: {EnumText<RangeState>.Of(after.State)}."),
+        };
     }
 
     public static async Task<RangeReport?> FindAsync(string id, GatewayChains chains, IGrainFactory grains)

@@ -26,6 +26,9 @@ internal readonly record struct Caller(int Bucket)
         return new Caller(Hash(context.Connection.RemoteIpAddress) & (BucketsMax - 1));
     }
 
+    /// <summary>Returns the name of the caller's token; empty without one.</summary>
+    public static string NameOf(HttpContext context) => context.User.FindFirst(BearerHandler.NameClaim)?.Value ?? "";
+
     /// <summary>True if the caller satisfies the policy.</summary>
     public static bool May(ClaimsPrincipal user, string policy) => user.HasClaim(BearerHandler.ScopeClaim, policy);
 

@@ -46,6 +46,10 @@ internal sealed class ChainDocument : IDocument
     /// <param name="Below">The blocks below this height are due for pruning.</param>
     public sealed record PruningDelay(DateTimeOffset Since, ulong Below);
 
+    /// <param name="Name">Name of the caller's token; empty without one.</param>
+    /// <param name="HasWithdrawn">The entry remains, so that a repeated cancellation does not end the range for others.</param>
+    public sealed record RangeOwner(string Name, int Priority, bool HasWithdrawn = false);
+
     public sealed class AnchorEntry
     {
         public ulong Number { get; set; }
@@ -71,6 +75,12 @@ internal sealed class ChainDocument : IDocument
         public int Priority { get; set; }
 
         public bool Paused { get; set; }
+
+        /// <summary>The callers that posted the range. Null for an internal range, and for one that 0.5.0 has written.</summary>
+        public List<RangeOwner>? Owners { get; set; }
+
+        /// <summary>The owner that last paused the range; null if another caller did, or none.</summary>
+        public string? PausedBy { get; set; }
 
         /// <summary>True until the range may start. It neither fetches nor holds blocks until then.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -15,7 +15,7 @@ namespace OpSync.Grains.Ranges;
 /// </summary>
 /// <remarks>
 /// The grain persists the document and calls other grains. <see cref="ChainAnchors"/>, <see cref="ChainPeers"/>,
-/// <see cref="ChainRangeOrder"/>, <see cref="ChainReadHolds"/>, <see cref="RangeTargetResolver"/> and
+/// <see cref="ChainRangeOrder"/>, <see cref="ChainReadHolds"/>, <see cref="RangeOwners"/>, <see cref="RangeTargetResolver"/> and
 /// <see cref="RangeAnchorTracker"/> make the decisions.
 /// </remarks>
 [GrainType("chain")]
@@ -25,7 +25,7 @@ internal sealed class ChainGrain(
     NextRangeId nextId,
     TimeProvider time,
     ILogger<ChainGrain> log)
-    : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IReadHoldGrain, IRemindable
+    : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IReadHoldGrain, IRangeOwnerGrain, IRemindable
 {
     /// <summary>Maximum number of recorded silos; the one that joined first is evicted first.</summary>
     private const int SilosMax = 256;
@@ -77,7 +77,9 @@ internal sealed class ChainGrain(
         RangeTargetResolver resolver = new(ChainId, _anchors, stores, time);
         (RangeTarget? resolved, string? refusal) = await resolver.ResolveAsync(post);
         if (resolved is not { } target) return Refuse(refusal!);
-        if (Document.Ranges.Find(r => r.Purpose == post.Purpose && IsSame(r.Target, target, post.Deadline)) is { } same)
+        ChainDocument.OpenRange? same = Document.Ranges.Find(
+            r => r.Purpose == post.Purpose && IsSame(r.Target, target, post.Deadline) && RangeOwners.CanJoin(r, post));
+        if (same is not null)
         {
             _leases.Renew(same.Id);
             await AdjustAsync(same, post);
@@ -97,6 +99,7 @@ internal sealed class ChainGrain(
                 ToStartRequest(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
         };
         range.AwaitsPruning = post.Purpose is null && _holds.MustWait(range.Target);
+        if (post.Purpose is null) RangeOwners.Join(range, post);
 
         // Persist first, so that a crash after the response cannot lose the range.
         Document.Ranges.Add(range);
@@ -149,13 +152,45 @@ internal sealed class ChainGrain(
     public async Task<bool> PauseRange(string rangeId, bool on)
     {
         if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return false;
+        if (on) range.PausedBy = null;
+        await PauseAsync(range, on);
+        return true;
+    }
+
+    public async Task<RangeCommandResult> PauseRangeAs(string rangeId, string caller)
+    {
+        if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return RangeCommandResult.Ended;
+        bool isOwner = RangeOwners.Includes(range, caller);
+        if (isOwner && RangeOwners.IsNeededByOthers(range, caller)) return RangeCommandResult.Shared;
+        range.PausedBy = isOwner ? caller : null;
+        await PauseAsync(range, on: true);
+        return RangeCommandResult.Done;
+    }
+
+    private async Task PauseAsync(ChainDocument.OpenRange range, bool on)
+    {
         await ConfirmEpochAsync();
-        ISyncRangeGrain grain = GrainFactory.GetRange(ChainId, rangeId);
+        ISyncRangeGrain grain = GrainFactory.GetRange(ChainId, range.Id);
         if ((await grain.GetReport()).State == RangeState.Unknown) await StartAsync(range);   // its post failed halfway
         await PersistPauseAsync(range, on);
         await grain.Pause(on);
         await NotifyRangesAsync();
-        return true;
+    }
+
+    public async Task<RangeCommandResult> CancelRangeAs(string rangeId, string caller)
+    {
+        if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return RangeCommandResult.Ended;
+        bool isOwner = RangeOwners.Includes(range, caller);
+        if (isOwner)
+        {
+            // Persist even the last owner's withdrawal first, so that no caller joins a range whose cancellation is in flight.
+            RangeOwners.Withdraw(range, caller);
+            await WriteAsync();
+        }
+
+        if (isOwner && !RangeOwners.IsAbandoned(range)) await NotifyRangesAsync();
+        else await CancelRange(rangeId);
+        return RangeCommandResult.Done;
     }
 
     public async Task<bool> CancelRange(string rangeId)
@@ -238,6 +273,7 @@ internal sealed class ChainGrain(
         GossipOnlyPeerIds = [.. _peers.GossipOnly],
         NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
         HasReadHolds = true,
+        HasRangeOwners = true,
     });
 
     public async Task RangeStateChanged(RangeStateChange change)
@@ -266,7 +302,7 @@ internal sealed class ChainGrain(
         {
             try
             {
-                if (_leases.HasExpired(range)) await CancelRange(range.Id);
+                if (_leases.HasExpired(range) || RangeOwners.IsAbandoned(range)) await CancelRange(range.Id);
                 else reports[range.Id] = await ReviewAsync(range);
             }
             catch (Exception e) when (TransientErrors.IsTransient(e))
@@ -291,6 +327,7 @@ internal sealed class ChainGrain(
         bool isPaused = report.State == RangeState.Paused;
         if (report.State.HasEnded()) await CloseAsync(range.Id);
         else if (isPaused != range.Paused) await PersistPauseAsync(range, isPaused);   // a command never reached the range
+        else if (RangeOwners.MustResume(range)) await PauseAsync(range, on: false);
         else if (_order.Overlaps.Before(range.Id).Any())
             await GrainFactory.GetRange(ChainId, range.Id).OthersStored(ended: false);
         return report;
@@ -361,17 +398,22 @@ internal sealed class ChainGrain(
             && (existing.Anchor.Number, existing.Anchor.Hash) == (target.Anchor.Number, target.Anchor.Hash);
     }
 
-    /// <summary>Applies the priority and preferred peer of a repeated post to the open range.</summary>
+    /// <summary>Applies the caller, priority and preferred peer of a repeated post to the open range.</summary>
     private async Task AdjustAsync(ChainDocument.OpenRange range, RangePost post)
     {
-        int priority = post.AnyPriority ? range.Priority : post.Priority;
-        string? preferred = post.PreferredPeer ?? range.Target.PreferredPeer;
-        if ((priority, preferred) == (range.Priority, range.Target.PreferredPeer)) return;
-        await ConfirmEpochAsync();
-        range.Priority = priority;
-        range.Target.PreferredPeer = preferred;
-        await WriteAsync();
-        await NotifyRangesAsync();
+        (int, string?) before = (range.Priority, range.Target.PreferredPeer);
+        bool hasNewOwners = post.Purpose is null && RangeOwners.Join(range, post);
+        if (post.Purpose is not null && !post.AnyPriority) range.Priority = post.Priority;
+        range.Target.PreferredPeer = post.PreferredPeer ?? range.Target.PreferredPeer;
+
+        // The owner may be known only in memory, from an attempt whose write failed.
+        if (hasNewOwners || HasFailedWrite || before != (range.Priority, range.Target.PreferredPeer))
+        {
+            await WriteAsync();
+            await NotifyRangesAsync();
+        }
+
+        if (RangeOwners.MustResume(range)) await PauseAsync(range, on: false);
     }
 
     /// <summary>Ensures that a range is running with the anchor recorded in this grain.</summary>

@@ -1,0 +1,123 @@
+using System.Text.Json.Nodes;
+using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit.Hosting;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>Checks that callers who share a range cannot end, pause or slow it for each other.</summary>
+public sealed class OwnerTests
+{
+    private readonly GrainWorld _world = Start();
+
+    private IRangeOwnerGrain Owners => _world.Grains.GetRangeOwners(Scenario.ChainId);
+
+    [Fact]
+    public void Shared_range_is_canceled_only_by_its_last_owner_even_if_another_repeats_its_cancellation_after_a_restart()
+    {
+        string id = Post("a");
+        Assert.Equal(id, Post("b"));
+
+        Assert.Equal(RangeState.Running, Cancel(id, "a"));
+        _world.Restart();
+        Assert.Equal(RangeState.Running, Cancel(id, "a"));
+
+        Assert.Equal(RangeState.Cancelled, Cancel(id, "b"));
+    }
+
+    [Fact]
+    public void Caller_that_is_no_owner_pauses_and_cancels_a_shared_range()
+    {
+        string id = Post("a");
+        Assert.Equal(RangeCommandResult.Done, _world.Wait(Owners.PauseRangeAs(id, "operator")));
+        Post("b");
+        _world.Pass(10);
+        Assert.Equal(RangeState.Paused, _world.Range(id).State);
+
+        Assert.Equal(RangeState.Cancelled, Cancel(id, "operator"));
+    }
+
+    [Fact]
+    public void Shared_range_has_the_highest_priority_of_its_current_owners()
+    {
+        string id = Post("a", 50);
+        Post("b", -100);
+        Post("a");
+        Assert.Equal(50, _world.Range(id).Priority);
+        Post("a", 20);
+        Assert.Equal(20, _world.Range(id).Priority);
+        Cancel(id, "a");
+        Assert.Equal(-100, _world.Range(id).Priority);
+        Post("c");
+        Assert.Equal(0, _world.Range(id).Priority);
+    }
+
+    [Fact]
+    public void Range_that_its_only_owner_paused_resumes_when_another_joins_and_cannot_be_paused_again()
+    {
+        string id = Post("a");
+        Assert.Equal(RangeCommandResult.Done, _world.Wait(Owners.PauseRangeAs(id, "a")));
+        Post("a");
+        Assert.Equal(RangeState.Paused, _world.Range(id).State);
+
+        Post("b");
+
+        Assert.Equal(RangeCommandResult.Shared, _world.Wait(Owners.PauseRangeAs(id, "a")));
+        Assert.Equal(RangeState.Running, _world.Range(id).State);
+    }
+
+    [Fact]
+    public void Caller_does_not_join_a_range_whose_cancellation_failed_halfway()
+    {
+        string first = Post("a");
+        _world.Disk.Unwritable.Add("syncrange");
+        Assert.ThrowsAny<OrleansException>(() => Cancel(first, "a"));
+        _world.Disk.Unwritable.Clear();
+
+        string second = Post("b");
+
+        Assert.NotEqual(first, second);
+        Assert.Equal(RangeState.Cancelled, _world.End(first).State);
+        _world.Add(Honest());
+        _world.Completes(second);
+    }
+
+    [Fact]
+    public void Owner_whose_first_post_failed_is_persisted_by_its_second()
+    {
+        string id = Post("a");
+        _world.Disk.Unwritable.Add("chain");
+        Assert.ThrowsAny<OrleansException>(() => Post("b"));
+        _world.Disk.Unwritable.Clear();
+        Post("b");
+        _world.Restart();
+
+        Assert.Equal(RangeState.Running, Cancel(id, "a"));
+    }
+
+    [Fact]
+    public void Range_stored_without_owners_keeps_its_priority_and_is_canceled_by_the_caller_that_posts_it_again()
+    {
+        string id = Post("a", 7);
+        GrainId chain = SimSilo.IdOf(_world.ChainGrain);
+        JsonNode document = JsonNode.Parse(_world.Disk.Read(chain).State.Json)!;
+        Assert.True(document["Ranges"]![0]!.AsObject().Remove("Owners"));
+        _world.Disk.Put(chain, 1, System.Text.Encoding.UTF8.GetBytes(document.ToJsonString()));
+        _world.Restart();
+
+        Assert.Equal(id, Post("a"));
+
+        _world.Pass(5);   // the range reports its priority once it runs again
+        Assert.Equal(7, _world.Range(id).Priority);
+        Assert.Equal(RangeState.Cancelled, Cancel(id, "a"));
+    }
+
+    private string Post(string caller, int? priority = null) =>
+        _world.Post(NewRangePost(1, 50) with { Caller = caller, Priority = priority ?? 0, AnyPriority = priority is null });
+
+    private RangeState Cancel(string id, string caller)
+    {
+        Assert.Equal(RangeCommandResult.Done, _world.Wait(Owners.CancelRangeAs(id, caller)));
+        return _world.Range(id).State;
+    }
+}
