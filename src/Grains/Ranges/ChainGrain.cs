@@ -103,6 +103,7 @@ internal sealed class ChainGrain(
 
         // Persist first, so that a crash after the response cannot lose the range.
         Document.Ranges.Add(range);
+        _order.Prioritize(range);
         try
         {
             await WriteAsync();
@@ -185,6 +186,7 @@ internal sealed class ChainGrain(
         {
             // Persist even the last owner's withdrawal first, so that no caller joins a range whose cancellation is in flight.
             RangeOwners.Withdraw(range, caller);
+            _order.Prioritize(range);
             await WriteAsync();
         }
 
@@ -374,7 +376,13 @@ internal sealed class ChainGrain(
 
     private Task PersistPauseAsync(ChainDocument.OpenRange range, bool on)
     {
-        if (range.Paused && !on) _order.PutLast(range);   // ranges that took over its heights keep them
+        if (range.Paused && !on)
+        {
+            // Ranges that took over its heights keep them, unless it is more urgent.
+            _order.PutLast(range);
+            _order.Prioritize(range);
+        }
+
         range.Paused = on;
         return WriteAsync();
     }
@@ -401,10 +409,11 @@ internal sealed class ChainGrain(
     /// <summary>Applies the caller, priority and preferred peer of a repeated post to the open range.</summary>
     private async Task AdjustAsync(ChainDocument.OpenRange range, RangePost post)
     {
-        (int, string?) before = (range.Priority, range.Target.PreferredPeer);
+        (int Priority, string? Peer) before = (range.Priority, range.Target.PreferredPeer);
         bool hasNewOwners = post.Purpose is null && RangeOwners.Join(range, post);
         if (post.Purpose is not null && !post.AnyPriority) range.Priority = post.Priority;
         range.Target.PreferredPeer = post.PreferredPeer ?? range.Target.PreferredPeer;
+        if (range.Priority != before.Priority) _order.Prioritize(range);
 
         // The owner may be known only in memory, from an attempt whose write failed.
         if (hasNewOwners || HasFailedWrite || before != (range.Priority, range.Target.PreferredPeer))

@@ -4,6 +4,7 @@ using OpSync.Sync.Ranges;
 namespace OpSync.Grains.Ranges;
 
 /// <summary>Orders a chain's open ranges. Of several ranges that need a height, the earliest one fetches it.</summary>
+/// <remarks>Ranges are in order of age, except for urgent ones, which move ahead, and stuck ones, which move back.</remarks>
 internal sealed class ChainRangeOrder(ChainDocument document)
 {
     private readonly HashSet<string> _tryAnchor = [];   // ranges that fetch their anchor even if another range has that height
@@ -28,6 +29,17 @@ internal sealed class ChainRangeOrder(ChainDocument document)
     {
         document.Ranges.Remove(range);
         document.Ranges.Add(range);
+    }
+
+    /// <summary>Updates the order after a range was opened or resumed, or its priority has changed.</summary>
+    public void Prioritize(ChainDocument.OpenRange range)
+    {
+        MoveAhead(range);
+
+        // More urgent ranges may now be behind it. The most urgent one moves last, so that no other passes it.
+        ChainDocument.OpenRange[] behind = [.. document.Ranges.Skip(document.Ranges.IndexOf(range) + 1)];
+        foreach (ChainDocument.OpenRange other in behind.Where(r => r.Priority > range.Priority).OrderBy(static r => r.Priority))
+            MoveAhead(other);
     }
 
     public void OnClosed(string rangeId) => _tryAnchor.Remove(rangeId);
@@ -71,6 +83,18 @@ internal sealed class ChainRangeOrder(ChainDocument document)
         };
 
         bool IsInternal(string id) => document.Ranges.Find(r => r.Id == id)?.Purpose is not null;
+    }
+
+    /// <summary>Moves a range directly before the earliest one that it overtakes.</summary>
+    private void MoveAhead(ChainDocument.OpenRange range)
+    {
+        RangeDemand demand = DemandOf(range);
+
+        // Internal ranges keep their order among themselves: they serve the same head, and are replaced every few seconds.
+        int to = document.Ranges.FindIndex(
+            r => r == range || ((range.Purpose is null || r.Purpose is null) && demand.Overtakes(DemandOf(r))));
+        document.Ranges.Remove(range);
+        document.Ranges.Insert(to, range);
     }
 
     private static RangeDemand DemandOf(ChainDocument.OpenRange range) =>

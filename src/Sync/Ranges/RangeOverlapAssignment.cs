@@ -16,6 +16,14 @@ public sealed record RangeDemand(string Id, RangeTarget Target, int Priority, bo
     public bool Shares(RangeDemand other) =>
         !IsPaused && !other.IsPaused && Heights.Overlaps(other.Heights)
         && ((Target.Anchor.IsChainRank && other.Target.Anchor.IsChainRank) || Target.Anchor.Block == other.Target.Anchor.Block);
+
+    /// <summary>Returns true if this range should fetch the heights that it has in common with an earlier range.</summary>
+    /// <remarks>
+    /// Ranges descend from their anchors. A less urgent one that starts higher would first fetch everything above this range. One
+    /// that starts lower reaches the common heights first, so it keeps them and inherits this range's priority.
+    /// </remarks>
+    public bool Overtakes(RangeDemand earlier) =>
+        Priority > earlier.Priority && Heights.Overlaps(earlier.Heights) && Heights.Last <= earlier.Heights.Last;
 }
 
 /// <summary>

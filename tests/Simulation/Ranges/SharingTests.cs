@@ -128,10 +128,74 @@ public sealed class SharingTests
     public void Range_inherits_the_priority_of_an_urgent_range_that_waits_for_it()
     {
         GrainWorld world = Start();
-        string backfill = world.Post(NewRangePost(1, 500)), urgent = world.Post(NewRangePost(400, 450) with { Priority = 7 });
+        string backfill = world.Post(NewRangePost(1, 500)), urgent = world.Post(NewRangePost(400, 550) with { Priority = 7 });
         Assert.Equal((7, 7), (world.Range(urgent).Priority, world.Range(backfill).Priority));
         world.Wait(world.ChainGrain.CancelRange(urgent));
         Assert.Equal(0, world.Range(backfill).Priority);
+    }
+
+    /// <summary>The peer's rate limit is the bottleneck, and the large range has used up its burst.</summary>
+    [Theory]
+    [InlineData(100, -100, null, false)]
+    [InlineData(1, 0, null, false)]
+    [InlineData(1, 0, "head/Below", false)]
+    [InlineData(100, -100, null, true)]
+    public void Urgent_range_inside_a_large_one_takes_at_most_twice_its_time_alone(
+        int urgent, int large, string? purpose, bool isRaisedLater)
+    {
+        RangePost inside = NewRangePost(101, 150) with { Priority = urgent };
+        GrainWorld alone = StartWithRateLimit();
+        alone.Pass(5);
+        RangeReport reference = alone.End(alone.Post(inside));
+
+        GrainWorld world = StartWithRateLimit();
+        world.Post(NewRangePost(1, 4_900) with { Priority = large, Purpose = purpose });
+        world.Pass(5);
+        if (isRaisedLater) world.Post(inside with { Priority = large });
+        RangeReport report = world.End(world.Post(inside));
+
+        Assert.Equal(RangeState.Complete, report.State);
+        Assert.InRange((report.Ended - report.Began)!.Value, TimeSpan.Zero, 2 * (reference.Ended - reference.Began)!.Value);
+
+        static GrainWorld StartWithRateLimit() => new(new WorldPlan { Seed = 1, Chains = [Chain], Peers = [Honest()] });
+    }
+
+    [Fact]
+    public void Large_range_does_not_fetch_the_heights_of_an_urgent_range_inside_it()
+    {
+        GrainWorld world = Start();
+        string[] ranges = [world.Post(NewRangePost(1, 600)), world.Post(NewRangePost(101, 150) with { Priority = 5 })];
+        world.Add(Honest());
+        world.Completes(ranges);
+
+        world.Holds(1, 600);
+        Assert.Equal(600, world.Requests);
+    }
+
+    [Fact]
+    public void Urgent_range_whose_anchor_no_peer_has_does_not_block_the_large_range_around_it()
+    {
+        GrainWorld world = Start();
+        string large = world.Post(NewRangePost(1, 600));
+        world.Post(NewRangePost(401, 450, Configured, Nobodys) with { Priority = 100 });
+        world.Add(Honest());
+
+        world.Completes(large);
+        world.Holds(1, 600);
+        Assert.InRange(world.Seconds(), 0, 15);
+    }
+
+    [Fact]
+    public void Most_urgent_of_three_nested_ranges_waits_for_neither_of_the_others()
+    {
+        GrainWorld world = Start();
+        world.Post(NewRangePost(1, 600));
+        string urgent = world.Post(NewRangePost(101, 110) with { Priority = 9 });
+        world.Post(NewRangePost(51, 300) with { Priority = 5 });
+        world.Add(Honest("low") with { HoldsTo = 110 });
+
+        world.Completes(urgent);
+        Assert.InRange(world.Seconds(), 0, 1.5);   // before the first review would reorder stuck ranges
     }
 
     [Fact]
