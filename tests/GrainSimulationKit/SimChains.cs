@@ -32,4 +32,9 @@ internal sealed class SimChains(GrainWorld world) : IBlockStores, IHeadSourcePol
 
     public Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken) =>
         Task.FromResult<BlockId?>(null);
+
+    /// <summary>Each source has all canonical blocks.</summary>
+    public Task<(BlockId? Block, string? Problem)> FindBlockAsync(
+        ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number) =>
+        Task.FromResult<(BlockId?, string?)>((world.Plan.Chain(chainId).IdAt(number), null));
 }

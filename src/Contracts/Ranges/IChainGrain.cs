@@ -138,7 +138,11 @@ public sealed record RangePost(
 public sealed record RangePostResult(
     [property: Id(0)] string? RangeId,
     [property: Id(1)] bool Existing,
-    [property: Id(2)] string? Refusal);
+    [property: Id(2)] string? Refusal)
+{
+    /// <summary>True if it was rejected because neither the request nor the chain has an anchor. False up to 0.5.0.</summary>
+    [Id(3)] public bool LacksAnchor { get; init; }
+}
 
 /// <summary>Result of posting an anchor.</summary>
 /// <param name="Accepted">True if the block is an anchor of the chain.</param>

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
@@ -27,7 +28,8 @@ internal static class RangeEndpoints
                     + "Posting it again updates that owner's priority and the preferred peer, if the request specifies them. "
                     + "Two ranges are the same if chain, heights, anchor, lower link and deadline are equal. "
                     + "The deadline is included so that one caller's deadline does not end another caller's range. "
-                    + "Overlapping ranges share their downloads.");
+                    + "Overlapping ranges share their downloads. "
+                    + "If a finalized range has no anchor, a trusted source supplies one. Read its blocks with range=ID.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<RangeReport>>().WithProblems(400, 404)
             .WithName("listRanges").WithSummary("Lists open and recently ended ranges, newest first.")
             .WithDescription("By default, lists the ranges that users requested. With own=true, lists the open automatic ranges, "
@@ -82,10 +84,29 @@ internal static class RangeEndpoints
         {
             Caller = Caller.NameOf(context),
         };
-        RangePostResult posted = await grains.GetChain(chain.ChainId).PostRange(post);
+        RangePostResult posted = await OpenAsync(chain.ChainId, post, grains);
         if (posted.RangeId is not { } id) return Problem.Refused("range-refused", posted.Refusal ?? "The range was refused.");
         RangeReport report = await grains.GetRange(chain.ChainId, id).GetReport();
         return TypedResults.Accepted($"/v1/ranges/{RangeName.Format(chain.ChainId, id)}", report);
+    }
+
+    /// <summary>Posts a range, with an anchor from a trusted source if it has no other.</summary>
+    /// <remarks>The chain grain cannot request that anchor, because the head grain, which has the sources, awaits it.</remarks>
+    private static async Task<RangePostResult> OpenAsync(ulong chainId, RangePost post, IGrainFactory grains)
+    {
+        RangePostResult posted = await grains.GetChain(chainId).PostRange(post);
+        if (!posted.LacksAnchor) return posted;
+
+        SourceAnchorResult found = await grains.GetSourceAnchors(chainId).FindAnchor(post.Last);
+        if (found.Block is not { } anchor)
+        {
+            string advice = $"Pass the hash of block {post.Last} from a node that you trust: "
+                + $"\"anchor\": {{\"number\": {post.Last}, \"hash\": \"0x...\"}}, or --anchor {post.Last}:HASH.";
+            return posted with { Refusal = $"{posted.Refusal} {found.Problem} {advice}" };
+        }
+
+        // The response of one source must not reach clients or penalize peers, even if an administrator posted the range.
+        return await grains.GetChain(chainId).PostRange(post with { Anchor = anchor, AnchorRank = TrustRank.Caller });
     }
 
     private static async Task<IResult> ListAsync(

@@ -25,7 +25,7 @@ namespace OpSync.Grains.Heads;
 internal sealed class HeadGrain(
     [PersistentState("heads", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores, IHeadSourcePoller poller, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<HeadGrain> log)
-    : GrainWithDocument<HeadDocument>(state, new FencingEpoch(time)), IHeadGrain, IGrainMigrationParticipant
+    : GrainWithDocument<HeadDocument>(state, new FencingEpoch(time)), IHeadGrain, ISourceAnchorGrain, IGrainMigrationParticipant
 {
     private const string OfferKey = "opsync.heads.offer";
     private const string ResponsesKey = "opsync.heads.responses";
@@ -219,6 +219,9 @@ internal sealed class HeadGrain(
     public Task Poke() => _isServed ? OnTick() : Task.CompletedTask;
 
     public Task<HeadsReport> GetReport() => Task.FromResult(BuildReport());
+
+    public Task<SourceAnchorResult> FindAnchor(ulong number) =>
+        SourceAnchorFinder.FindAsync(number, BuildReport(), _isServed ? _source : null, poller);
 
     public async Task<HeadsReport> Wait(long after, TimeSpan wait)
     {

@@ -119,7 +119,8 @@ internal sealed class ChainGrain(
         await NotifyRangesAsync();
         return new RangePostResult(range.Id, false, null);
 
-        static RangePostResult Refuse(string reason) => new(null, false, reason);
+        static RangePostResult Refuse(string reason) =>
+            new(null, false, reason) { LacksAnchor = reason == RangeTargetResolver.NoAnchor };
     }
 
     public Task<AnchorPostResult> PostAnchor(Anchor anchor) => PostAsync(anchor, "administrator", isHead: false);

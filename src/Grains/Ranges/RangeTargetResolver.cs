@@ -8,6 +8,9 @@ namespace OpSync.Grains.Ranges;
 /// <summary>Selects the last height and the anchor of a requested range, and checks them against the stored chain.</summary>
 internal sealed class RangeTargetResolver(ulong chainId, ChainAnchors anchors, IBlockStores stores, TimeProvider time)
 {
+    /// <summary>The reason for rejecting a range that has no anchor.</summary>
+    public const string NoAnchor = "The chain has no anchor at the last height or up to 8,192 blocks above it.";
+
     /// <returns>The target, or the human-readable reason for rejecting the request.</returns>
     public async Task<(RangeTarget? Target, string? Refusal)> ResolveAsync(RangePost post)
     {
@@ -20,12 +23,7 @@ internal sealed class RangeTargetResolver(ulong chainId, ChainAnchors anchors, I
         }
 
         if (RangePostRules.Check(post) is { } refusal) return Refuse(refusal);
-        if (await anchors.ChooseAsync(post) is not { } anchor)
-        {
-            return Refuse(
-                "The chain has no anchor at the last height or up to 8,192 blocks above it. Specify an anchor with the range.");
-        }
-
+        if (await anchors.ChooseAsync(post) is not { } anchor) return Refuse(NoAnchor);
         if (anchors.At(anchor.Number) is { } own && own.Hash != anchor.Hash && own.Rank >= anchor.Rank)
         {
             return Refuse(

@@ -81,6 +81,10 @@ internal sealed class HeadSourcePoller(
     public Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken) =>
         Find(chainId) is { } chain ? signed.FindAsync(chain.Spec, number, cancellationToken) : Task.FromResult<BlockId?>(null);
 
+    public Task<(BlockId? Block, string? Problem)> FindBlockAsync(
+        ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number) =>
+        new SourceBlockReader(client, chainId).FindAsync(sources, number, _stopping.Token);
+
     public IReadOnlyList<SourcePeers> FindSourcePeers(ulong chainId) =>
         _peers.Find(chainId, Find(chainId)?.Following.Sources ?? []);
 

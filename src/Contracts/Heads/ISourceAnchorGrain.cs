@@ -1,0 +1,33 @@
+using OpSync.Codec.Primitives;
+using Orleans.CodeGeneration;
+
+namespace OpSync.Contracts.Heads;
+
+/// <summary>Requests anchors for old ranges from a chain's trusted sources. Implemented by the head grain.</summary>
+/// <remarks>
+/// It is separate from <see cref="IHeadGrain"/>, because a higher version of that interface would fail every call to a silo of
+/// 0.5.0.
+/// </remarks>
+[Alias("opsync.ISourceAnchorGrain"), Version(1)]
+public interface ISourceAnchorGrain : IGrainWithIntegerKey
+{
+    /// <summary>
+    /// Returns a voting source's block at a finalized height. It has no quorum and no proof, so it has only a caller's rank.
+    /// </summary>
+    [Alias("find-anchor")]
+    Task<SourceAnchorResult> FindAnchor(ulong number);
+}
+
+/// <summary>Builds references to a head grain's source anchors: the key is the chain id.</summary>
+public static class SourceAnchorGrainKey
+{
+    /// <summary>The source anchors of a chain.</summary>
+    public static ISourceAnchorGrain GetSourceAnchors(this IGrainFactory grains, ulong chainId) =>
+        grains.GetGrain<ISourceAnchorGrain>(unchecked((long)chainId));
+}
+
+/// <summary>Result of requesting an anchor from the trusted sources.</summary>
+/// <param name="Block">The block, or null.</param>
+/// <param name="Problem">Human-readable reason why there is no block; null if there is one.</param>
+[GenerateSerializer, Immutable, Alias("opsync.source-anchor")]
+public sealed record SourceAnchorResult([property: Id(0)] BlockId? Block, [property: Id(1)] string? Problem);

@@ -1,0 +1,85 @@
+using System.Globalization;
+using System.Text.Json;
+using OpSync.Codec.Json;
+using OpSync.Codec.Primitives;
+using OpSync.Silo.Http;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Silo.Heads;
+
+/// <summary>Requests the hash of a block from a chain's trusted sources.</summary>
+internal sealed class SourceBlockReader(JsonRpcClient client, ulong chainId)
+{
+    private const string BlockMethod = "eth_getBlockByNumber";
+
+    /// <summary>Before Isthmus, an op-node needs the block's state for this method, which only an archive node has.</summary>
+    private const string OutputMethod = "optimism_outputAtBlock";
+
+    /// <summary>Timeout for one call. A source gets up to three, which must fit into the caller's 30 s.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
+
+    /// <inheritdoc cref="IHeadSourcePoller.FindBlockAsync"/>
+    public async Task<(BlockId? Block, string? Problem)> FindAsync(
+        IReadOnlyList<SourceEndpoint> sources, ulong number, CancellationToken cancellationToken)
+    {
+        // Query all sources concurrently, so that an unresponsive one delays nothing.
+        Task<(BlockId? Block, string? Problem)>[] queries = [.. sources.Select(s => QueryAsync(s, number, cancellationToken))];
+        List<string?> problems = [];
+        await foreach (Task<(BlockId? Block, string? Problem)> query in Task.WhenEach(queries).ConfigureAwait(false))
+        {
+            (BlockId? block, string? problem) = await query.ConfigureAwait(false);
+            if (block is not null) return (block, null);
+            problems.Add(problem);
+        }
+
+        return (null, string.Join("; ", problems));
+    }
+
+    private async Task<(BlockId? Block, string? Problem)> QueryAsync(
+        SourceEndpoint source, ulong number, CancellationToken cancellationToken)
+    {
+        string height = string.Create(CultureInfo.InvariantCulture, $"\"0x{number:x}\"");
+        string? failure = null;
+        foreach ((SourceEndpoint target, string method) in ListCalls(source))
+        {
+            string call = JsonRpcClient.Write(method, method == BlockMethod ? $"[{height},false]" : $"[{height}]");
+            (JsonElement result, CallProblem? problem) = await client.CallAsync(
+                target, RequestBody.Of(call), JsonValueKind.Object, CallTimeout, cancellationToken).ConfigureAwait(false);
+            if (problem is null && ReadBlock(result, method) is { } block && block.Number == number) return (block, null);
+            failure ??= $"{source.DisplayAddress}: {method} failed: {Describe(problem)}";
+            if (problem?.Fault is CallFault.Timeout or CallFault.Unreachable or CallFault.Limited) break;
+        }
+
+        return (null, failure);
+    }
+
+    private IEnumerable<(SourceEndpoint Target, string Method)> ListCalls(SourceEndpoint source)
+    {
+        if (source.Kind != SourceKind.Execution) yield return (source, OutputMethod);
+
+        // An op-supernode serves each chain under its own path, which the configured URL may lack.
+        Uri chainUrl = new(source.Url, string.Create(CultureInfo.InvariantCulture, $"/{chainId}"));
+        if (source.Kind == SourceKind.Supernode && chainUrl != source.Url)
+            yield return (source with { Url = chainUrl }, OutputMethod);
+
+        // Another OpSync, or a proxy, reports heads like an op-node and also serves blocks.
+        yield return (source, BlockMethod);
+    }
+
+    private static BlockId? ReadBlock(JsonElement result, string method)
+    {
+        JsonElement block = method == OutputMethod ? result.Member("blockRef") : result;
+        return block.Member("number").Number() is { } number && Hash32.TryParse(block.Member("hash").Text(), out Hash32 hash)
+            && hash != default
+            ? new BlockId(number, hash)
+            : null;
+    }
+
+    /// <summary>This call's errors are not logged, so the description includes the remote message.</summary>
+    private static string Describe(CallProblem? problem) => problem switch
+    {
+        null => "the response does not have the requested block",
+        { Code: < 0, RemoteMessage.Length: > 0 } => problem.ShortRemoteMessage,
+        _ => problem.Text,
+    };
+}
