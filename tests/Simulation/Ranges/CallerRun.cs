@@ -1,0 +1,171 @@
+using OpSync.Contracts;
+using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit.Hosting;
+using static OpSync.GrainSimulationKit.Checks;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>
+/// One seed of G14: four callers post, pause and cancel ranges whose blocks are all due for pruning, while silos are lost.
+/// </summary>
+internal sealed class CallerRun
+{
+    private static readonly string[] Callers = ["a", "b", "c", "d"];
+    private static readonly string[] LostGrains = ["chain", "syncrange", "storekeeper"];
+
+    /// <summary>Longer than the limit on the delay of pruning, so that a busy seed reaches it.</summary>
+    private static readonly TimeSpan Length = TimeSpan.FromMinutes(80);
+
+    /// <summary>A wait for pruning, a pause, and a few lost calls with their timeouts.</summary>
+    private static readonly TimeSpan CompletionMax = TimeSpan.FromMinutes(12);
+
+    /// <summary>An hour, and a minute for each of a few passes that a lost call or silo prevents.</summary>
+    private static readonly TimeSpan PruningDelayMax = TimeSpan.FromMinutes(65);
+
+    private readonly Random _random;
+    private readonly GrainWorld _world;
+    private readonly Dictionary<string, Job> _jobs = [];
+    private DateTimeOffset? _dueSince;
+
+    public CallerRun(int seed)
+    {
+        _random = new Random(seed);
+        _world = PrunedWorld.Start(seed, loss: seed % 2 == 0 ? 0 : 0.002);
+        _world.Store().PruningDelay = PruneAsync;
+    }
+
+    public GrainWorld World => _world;
+
+    private IRangeOwnerGrain Owners => _world.Silo.Grains.GetRangeOwners(Scenario.ChainId);
+
+    /// <exception cref="SimulationKit.SimulationException">G14 was violated.</exception>
+    public void Run()
+    {
+        int pauseMax = _random.Next(20, 200);
+        while (_world.Elapsed < Length)
+        {
+            // Commands in one burst overlap, because a range takes about a second.
+            for (int i = _random.Next(1, 5); i > 0; i--) Act();
+            _world.Pass(_random.NextDouble() * pauseMax);
+            Check();
+        }
+
+        _world.RunOn(CompletionMax);
+        Check();
+        _world.RunOn(TimeSpan.FromMinutes(35));
+        Check();
+        Require(_dueSince is null, $"blocks remain after every deadline has passed");
+    }
+
+    private void Act()
+    {
+        string caller = Callers[_random.Next(Callers.Length)];
+        switch (_random.Next(10))
+        {
+            case 0: _world.Restart(); break;
+            case 1: LoseGrains(GrainType.Create(LostGrains[_random.Next(LostGrains.Length)])); break;
+            case 2 or 3: ShareAndLeave(caller, Callers[_random.Next(Callers.Length)]); break;
+            default: Post(caller, DrawRange()); break;
+        }
+    }
+
+    private RangePost DrawRange()
+    {
+        ulong first = 101 + (10 * (ulong)_random.Next(4));
+        return NewRangePost(first, first + (_random.Next(2) == 0 ? 9UL : 39));
+    }
+
+    private string Post(string caller, RangePost range)
+    {
+        RangePost post = range with { Caller = caller, Priority = _random.Next(-2, 3) };
+        string id = Retry(() => _world.Silo.Grains.GetChain(Scenario.ChainId).PostRange(post)).RangeId!;
+        _jobs.TryAdd(id, new Job(_world.Now));
+        _jobs[id].Owners.Add(caller);
+        return id;
+    }
+
+    /// <summary>A caller posts a range and tries to pause it, before or after another posts it too. Then it cancels.</summary>
+    private void ShareAndLeave(string caller, string other)
+    {
+        RangePost range = DrawRange();
+        string id = Post(caller, range);
+        bool pausesFirst = _random.Next(2) == 0;
+        if (pausesFirst) Retry(() => Owners.PauseRangeAs(id, caller));
+        Post(other, range);
+        if (!pausesFirst) Retry(() => Owners.PauseRangeAs(id, caller));
+        _jobs[id].Owners.Remove(caller);
+        for (int i = _random.Next(1, 3); i > 0; i--) Retry(() => Owners.CancelRangeAs(id, caller));
+    }
+
+    /// <summary>Ends activations as the loss of one silo of a cluster does, while the other grains continue.</summary>
+    private void LoseGrains(GrainType type)
+    {
+        SimSilo silo = _world.Silo;
+        foreach (GrainId grain in silo.ActiveGrains.Where(g => g.Type == type).ToArray()) silo.Lose(grain);
+    }
+
+    private T Retry<T>(Func<Task<T>> call)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return _world.Wait(call());
+            }
+            catch (Exception e) when (TransientErrors.IsTransient(e) && attempt < 20)
+            {
+                _world.Pass(1);
+            }
+        }
+    }
+
+    private async Task PruneAsync()
+    {
+        _dueSince = null;
+        await Task.Delay(TimeSpan.FromSeconds(_random.Next(30)), _world.Time);
+    }
+
+    private void Check()
+    {
+        foreach ((string id, Job job) in _jobs.Where(static j => j.Value.Owners.Count > 0).ToArray())
+        {
+            RangeReport range = Retry(() => _world.Grains.GetRange(Scenario.ChainId, id).GetReport());
+            if (range.State == RangeState.Complete)
+            {
+                if (HasBeenPruned(range)) _jobs.Remove(id);
+                continue;
+            }
+
+            string owners = string.Join(", ", job.Owners);
+            Require(range.State < RangeState.Complete, $"{id} is {range.State}, although {owners} still need it");
+            Require(_world.Now - job.PostedAt < CompletionMax, $"{id} of {owners} is still {range.State}: {range.StallText}");
+        }
+
+        bool isDue = Enumerable.Range(101, 80).Any(n => _world.Store().At((ulong)n) is not null);
+        _dueSince = isDue ? _dueSince ?? _world.Now : null;
+        Require(!(_world.Now - _dueSince > PruningDelayMax), $"nothing was pruned since {_dueSince}");
+    }
+
+    /// <summary>Checks a completed range's deadline, and that its status admits missing blocks.</summary>
+    private bool HasBeenPruned(RangeReport range)
+    {
+        string id = range.RangeId;
+        Require(range.ReadableUntil - range.Ended >= TimeSpan.FromMinutes(2), $"{id} is readable until {range.ReadableUntil}");
+        if (_world.CountStored(range) == range.Total) return false;
+        Require(_world.Now >= range.ReadableUntil, $"{id} was pruned before its deadline {range.ReadableUntil}");
+        if (range.IsPruned) return true;
+
+        // The status may be 2 s old. Meanwhile, another range may fetch the blocks again.
+        _world.Pass(2);
+        RangeReport later = Retry(() => _world.Grains.GetRange(Scenario.ChainId, id).GetReport());
+        Require(later.IsPruned || _world.CountStored(range) == range.Total, $"{id} reports missing blocks as stored");
+        return true;
+    }
+
+    private sealed record Job(DateTimeOffset PostedAt)
+    {
+        /// <summary>The callers whose post was acknowledged, and that have not tried to cancel since.</summary>
+        public SortedSet<string> Owners { get; } = [];
+    }
+}

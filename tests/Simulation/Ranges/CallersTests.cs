@@ -1,0 +1,37 @@
+using OpSync.SimulationKit;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>Runs the seeds of <see cref="CallerRun"/>.</summary>
+public sealed class CallersTests
+{
+    [Fact]
+    public void Accepted_ranges_complete_and_stay_readable_among_other_callers_pruning_and_lost_silos()
+    {
+        string faults = SeedRun.Play(usual: 6, FindFault);
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    [Fact]
+    public void Check_detects_pruning_that_ignores_deadlines()
+    {
+        CallerRun run = new(seed: 0);
+        run.World.Store().Problem = "No room.";
+
+        Assert.Contains("before its deadline", Assert.Throws<SimulationException>(run.Run).Message, StringComparison.Ordinal);
+    }
+
+    private static string? FindFault(int seed)
+    {
+        CallerRun run = new(seed);
+        try
+        {
+            run.Run();
+            return null;
+        }
+        catch (Exception e)
+        {
+            return SeedRun.Describe(seed, nameof(CallersTests), e, run.World.Trace);
+        }
+    }
+}
