@@ -2,8 +2,10 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -124,6 +126,18 @@ public sealed class RangeTests
 
         JsonNode ended = await TestGateway.ReadAsync(await syncer.DeleteAsync(path, Token), HttpStatusCode.OK);
         Assert.Equal("cancelled", (string)ended["state"]!);
+    }
+
+    [Fact]
+    public async Task Range_is_canceled_through_a_silo_that_does_not_know_the_call_for_owners()
+    {
+        IRangeOwnerGrain unknown = StubProxy.Of<IRangeOwnerGrain>(
+            static (_, _) => Task.FromException<RangeCommandResult>(new TypeLoadException()));
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(
+            inner, (method, _) => method.ReturnType == typeof(IRangeOwnerGrain) ? unknown : null));
+        string path = $"/v1/ranges/{await gateway.PostRangeAsync(1, 50)}";
+
+        Assert.Equal("cancelled", (string)(await gateway.SendAsync(HttpMethod.Delete, path, null, HttpStatusCode.OK))["state"]!);
     }
 
     [Fact]

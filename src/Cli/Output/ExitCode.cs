@@ -22,7 +22,7 @@ internal static class ExitCode
     /// </summary>
     public static int Of(RangeReport range) => range switch
     {
-        { IsProven: true } => Done,
+        { IsProven: true } or { IsPruned: true } => Done,
         { State: RangeState.Complete or RangeState.AnchorMismatch or RangeState.DoesNotAttach } => Failed,
         _ => Incomplete,
     };

@@ -78,12 +78,7 @@ internal static class BlockEndpoints
         }
 
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(Caller.Of(context), blockFormat, read, context.RequestAborted);
-        if (loaded is null)
-        {
-            return Problem.Of(
-                StatusCodes.Status503ServiceUnavailable, "busy", "Too many concurrent block reads; try again.");
-        }
-
+        if (loaded is null) return Busy();
         if (loaded.Block is not { } stored)
             return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.");
         return await SendAsync(context, found, stored, blockFormat, byHash);
@@ -113,7 +108,7 @@ internal static class BlockEndpoints
     private static async Task<IResult> StreamAsync(
         string chain, ulong from, ulong? to, bool? follow, [AllowedValues("ssz", "wire", "json", "header")] string? format,
         string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        BlockStream stream, OnDemandBlocks onDemand)
+        BlockStream stream, BlockLoader loader, OnDemandBlocks onDemand)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format, stream: true) is not { } blockFormat) return UnsupportedFormat(format);
@@ -128,7 +123,7 @@ internal static class BlockEndpoints
         {
             if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
                 return RangeEndpoints.NoRange(range);
-            if (await FindRangeFaultAsync(owner, from, grains) is { } fault) return fault;
+            if (await FindRangeFaultAsync(owner, from, context, grains, loader) is { } fault) return fault;
             last = Math.Min(last, owner.Last);
             follow = false;   // a block that a complete range lacks will not arrive
             includeCallers = true;
@@ -151,19 +146,29 @@ internal static class BlockEndpoints
     }
 
     /// <summary>Returns the reason why a range cannot be streamed from a height, or null.</summary>
-    private static async Task<IResult?> FindRangeFaultAsync(RangeReport range, ulong from, IGrainFactory grains)
+    private static async Task<IResult?> FindRangeFaultAsync(
+        RangeReport range, ulong from, HttpContext context, IGrainFactory grains, BlockLoader loader)
     {
         if (from < range.First) return Problem.Bad("bad-range", $"The range begins at {range.First}.");
-        if (from > range.Last) return Problem.Bad("bad-range", $"The range ends at {range.Last}.");
+        if (from > range.Last + 1) return Problem.Bad("bad-range", $"The range ends at {range.Last}.");
         if (!IsReadable(range)) return NotProven();
+        if (from > range.Last) return null;   // a caller resumes after the last block, and nothing is missing
 
         // The status may be seconds old, and pruning may have left the range's upper part.
         BlockPageQuery first = new(from, from, 1, 1, TimeSpan.Zero, IncludeCallers: true);
-        if ((await grains.GetReader(range.ChainId).Read(first)).Blocks.Length > 0) return null;
+        using BlockLoader.Loaded? loaded = await loader.LoadAsync(
+            Caller.Of(context), BlockFormat.Wire,
+            async () => (await grains.GetReader(range.ChainId).Read(first)).Blocks is [{ } one] ? one : null,
+            context.RequestAborted);
+        if (loaded is null) return Busy();
+        if (loaded.Block is not null) return null;
         return Problem.Of(
             StatusCodes.Status410Gone, "range-pruned",
             $"Block {from} of the range was pruned or reorged out. Post the range again to fetch it.");
     }
+
+    private static IResult Busy() =>
+        Problem.Of(StatusCodes.Status503ServiceUnavailable, "busy", "Too many concurrent block reads; try again.");
 
     private static bool IsReadable(RangeReport range) => range.IsProven || range.IsPruned;
 

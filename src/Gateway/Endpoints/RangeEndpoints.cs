@@ -97,7 +97,7 @@ internal static class RangeEndpoints
         RangePostResult posted = await grains.GetChain(chainId).PostRange(post);
         if (!posted.LacksAnchor) return posted;
 
-        SourceAnchorResult found = await grains.GetSourceAnchors(chainId).FindAnchor(post.Last);
+        SourceAnchorResult found = await FindAnchorAsync(chainId, post.Last, grains);
         if (found.Block is not { } anchor)
         {
             string advice = $"Pass the hash of block {post.Last} from a node that you trust: "
@@ -107,6 +107,18 @@ internal static class RangeEndpoints
 
         // The response of one source must not reach clients or penalize peers, even if an administrator posted the range.
         return await grains.GetChain(chainId).PostRange(post with { Anchor = anchor, AnchorRank = TrustRank.Caller });
+    }
+
+    private static async Task<SourceAnchorResult> FindAnchorAsync(ulong chainId, ulong number, IGrainFactory grains)
+    {
+        try
+        {
+            return await grains.GetSourceAnchors(chainId).FindAnchor(number);
+        }
+        catch (Exception e) when (IsUnknownCall(e))
+        {
+            return new SourceAnchorResult(null, "A trusted source supplies one only after all silos are upgraded.");
+        }
     }
 
     private static async Task<IResult> ListAsync(
@@ -133,21 +145,36 @@ internal static class RangeEndpoints
         await FindAsync(id, chains, grains) is { } report ? TypedResults.Ok(report) : NoRange(id);
 
     private static Task<IResult> CancelAsync(string id, HttpContext context, GatewayChains chains, IGrainFactory grains) =>
-        ChangeAsync(id, chains, grains, async (chainId, range) => await FindOwnersAsync(chainId, grains) is { } owners
-            ? await owners.CancelRangeAs(range, Caller.NameOf(context))
-            : ToResult(await grains.GetChain(chainId).CancelRange(range)));
+        ChangeAsync(id, chains, grains, async (chainId, range) =>
+            await TryAsOwnerAsync(chainId, grains, owners => owners.CancelRangeAs(range, Caller.NameOf(context)))
+                ?? ToResult(await grains.GetChain(chainId).CancelRange(range)));
 
     private static Task<IResult> PauseAsync(string id, HttpContext context, GatewayChains chains, IGrainFactory grains) =>
-        ChangeAsync(id, chains, grains, async (chainId, range) => await FindOwnersAsync(chainId, grains) is { } owners
-            ? await owners.PauseRangeAs(range, Caller.NameOf(context))
-            : ToResult(await grains.GetChain(chainId).PauseRange(range, true)));
+        ChangeAsync(id, chains, grains, async (chainId, range) =>
+            await TryAsOwnerAsync(chainId, grains, owners => owners.PauseRangeAs(range, Caller.NameOf(context)))
+                ?? ToResult(await grains.GetChain(chainId).PauseRange(range, true)));
 
     private static Task<IResult> ResumeAsync(string id, GatewayChains chains, IGrainFactory grains) => ChangeAsync(
         id, chains, grains, async (chainId, range) => ToResult(await grains.GetChain(chainId).PauseRange(range, false)));
 
-    /// <summary>Returns null if the chain is on a silo of 0.5.0, which does not track owners.</summary>
-    private static async Task<IRangeOwnerGrain?> FindOwnersAsync(ulong chainId, IGrainFactory grains) =>
-        (await grains.GetChain(chainId).GetReport()).HasRangeOwners ? grains.GetRangeOwners(chainId) : null;
+    /// <returns>Null if a silo of 0.5.0, which does not track owners, has the chain or had to forward the call.</returns>
+    private static async Task<RangeCommandResult?> TryAsOwnerAsync(
+        ulong chainId, IGrainFactory grains, Func<IRangeOwnerGrain, Task<RangeCommandResult>> command)
+    {
+        if (!(await grains.GetChain(chainId).GetReport()).HasRangeOwners) return null;
+        try
+        {
+            return await command(grains.GetRangeOwners(chainId));
+        }
+        catch (Exception e) when (IsUnknownCall(e))
+        {
+            return null;
+        }
+    }
+
+    /// <summary>True if an older silo did not know a call, so that it was not executed.</summary>
+    private static bool IsUnknownCall(Exception e) =>
+        e.GetBaseException() is TypeLoadException || TransientErrors.IsVersionMismatch(e);
 
     private static RangeCommandResult ToResult(bool wasOpen) => wasOpen ? RangeCommandResult.Done : RangeCommandResult.Ended;
 

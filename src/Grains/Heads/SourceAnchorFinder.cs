@@ -11,7 +11,7 @@ internal static class SourceAnchorFinder
     public static async Task<SourceAnchorResult> FindAsync(
         ulong number, HeadsReport heads, HeadSourceState? sources, IHeadSourcePoller poller)
     {
-        if (sources is not { HasSources: true }) return Fail("It has no trusted source to request one from.");
+        if (sources is not { HasSources: true }) return Fail("There is no trusted source to request one from.");
         if (heads.Finalized?.Id.Number is not { } finalized || number > finalized)
             return Fail($"A trusted source supplies one only for finalized blocks, and block {number} is not finalized yet.");
         if (sources.ListVoting(number) is not [_, ..] voting) return Fail("No trusted source is usable now to request one from.");

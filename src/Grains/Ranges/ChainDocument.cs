@@ -30,7 +30,7 @@ internal sealed class ChainDocument : IDocument
     /// <summary>Ended user-requested ranges, oldest first.</summary>
     public List<string> Ended { get; set; } = [];
 
-    /// <summary>Holds of completed ranges, oldest first.</summary>
+    /// <summary>Holds of completed ranges.</summary>
     public List<ReadHold> ReadHolds { get; set; } = [];
 
     /// <summary>Null unless completed ranges are delaying automatic pruning.</summary>

@@ -8,7 +8,7 @@ namespace OpSync.Grains.Ranges;
 /// </summary>
 internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
 {
-    /// <summary>Maximum number of holds. Beyond it, the two oldest are merged into one that covers both.</summary>
+    /// <summary>Maximum number of holds. Beyond it, the two highest are merged, which delays pruning least.</summary>
     private const int HoldsMax = 64;
 
     /// <summary>The pruner calls every minute while it is delayed or running. After this long, no range waits for it.</summary>
@@ -21,11 +21,18 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
 
     private bool IsDraining => Limit - time.GetUtcNow() <= ReadHoldPolicy.DrainTime;
 
+    private ulong LowestOpen =>
+        document.Ranges.Where(static r => !r.AwaitsPruning).Select(static r => r.Target.First).Append(ulong.MaxValue).Min();
+
     /// <summary>Returns true if a range that has not started must wait, because its heights are about to be pruned.</summary>
     public bool MustWait(RangeDocument range)
     {
         if (range.Deadline <= time.GetUtcNow()) return false;   // it must start in order to end
-        return range.First < document.PruningBelow || (IsDraining && range.First < document.DelayedPruning?.Below);
+        if (range.First < document.PruningBelow) return true;
+        if (!IsDraining || range.First >= document.DelayedPruning!.Below) return false;
+
+        // An open range holds its blocks without a limit, so waiting for it could take forever.
+        return time.GetUtcNow() < Limit || LowestOpen >= document.DelayedPruning.Below;
     }
 
     /// <summary>Adds the hold of a completed range.</summary>
@@ -35,9 +42,10 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
         List<ChainDocument.ReadHold> holds = document.ReadHolds;
         holds.Add(new ChainDocument.ReadHold(first, until));
         if (holds.Count <= HoldsMax) return;
-        List<ChainDocument.ReadHold> oldest = holds[..2];
-        holds.RemoveAt(0);
-        holds[0] = new ChainDocument.ReadHold(oldest.Min(static h => h.First), oldest.Max(static h => h.Until));
+        holds.Sort(static (a, b) => a.First.CompareTo(b.First));
+        ChainDocument.ReadHold highest = holds[^1];
+        holds.RemoveAt(HoldsMax);
+        if (highest.Until > holds[^1].Until) holds[^1] = holds[^1] with { Until = highest.Until };
     }
 
     /// <summary>Reserves those of the due heights that no range needs.</summary>
@@ -52,10 +60,13 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
 
         // While draining, ignore blocks that became due since. A reader that follows the oldest blocks would always hold some.
         ulong below = IsDraining ? Math.Min(end, document.DelayedPruning!.Below) : end;
-        DateTimeOffset since = document.DelayedPruning?.Since ?? time.GetUtcNow();
-        document.DelayedPruning = held < below ? new ChainDocument.PruningDelay(since, below) : null;
+        ulong allowed = Math.Min(held, LowestOpen);
 
-        ulong allowed = document.Ranges.Where(static r => !r.AwaitsPruning).Select(static r => r.Target.First).Append(held).Min();
+        // Only a hold begins a delay. Once that has run out, only pruning ends it, even if an open range is in the way now.
+        bool isDelayed = (IsDraining ? allowed : held) < below;
+        DateTimeOffset now = time.GetUtcNow();
+        DateTimeOffset since = document.DelayedPruning?.Since is { } began && began < now ? began : now;
+        document.DelayedPruning = isDelayed ? new ChainDocument.PruningDelay(since, below) : null;
         document.PruningBelow = allowed > due.First ? allowed : null;
         return (allowed, before != (Limit, document.PruningBelow));
     }
@@ -81,5 +92,12 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
         return true;
     }
 
-    private void RemoveExpired() => document.ReadHolds.RemoveAll(h => h.Until <= time.GetUtcNow());
+    /// <summary>Also shortens the holds that were added while the clock was ahead.</summary>
+    private void RemoveExpired()
+    {
+        DateTimeOffset now = time.GetUtcNow();
+        DateTimeOffset latest = now + ReadHoldPolicy.Duration;
+        document.ReadHolds =
+            [.. document.ReadHolds.Where(h => h.Until > now).Select(h => h.Until > latest ? h with { Until = latest } : h)];
+    }
 }

@@ -9,7 +9,8 @@ namespace OpSync.Grains.Ranges;
 internal sealed class RangeTargetResolver(ulong chainId, ChainAnchors anchors, IBlockStores stores, TimeProvider time)
 {
     /// <summary>The reason for rejecting a range that has no anchor.</summary>
-    public const string NoAnchor = "The chain has no anchor at the last height or up to 8,192 blocks above it.";
+    public const string NoAnchor =
+        "The chain has no anchor at the last height or up to 8,192 blocks above it. Specify an anchor with the range.";
 
     /// <returns>The target, or the human-readable reason for rejecting the request.</returns>
     public async Task<(RangeTarget? Target, string? Refusal)> ResolveAsync(RangePost post)

@@ -75,11 +75,11 @@ internal sealed class SourceBlockReader(JsonRpcClient client, ulong chainId)
             : null;
     }
 
-    /// <summary>This call's errors are not logged, so the description includes the remote message.</summary>
+    /// <summary>Omits the remote message, which may repeat a key from the source's URL to a caller.</summary>
     private static string Describe(CallProblem? problem) => problem switch
     {
         null => "the response does not have the requested block",
-        { Code: < 0, RemoteMessage.Length: > 0 } => problem.ShortRemoteMessage,
+        { Code: < 0 } => string.Create(CultureInfo.InvariantCulture, $"error {problem.Code}"),
         _ => problem.Text,
     };
 }

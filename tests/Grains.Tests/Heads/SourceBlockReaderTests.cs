@@ -53,7 +53,7 @@ public sealed class SourceBlockReaderTests : IDisposable
         _endpoint.FailingMethod = "optimism_outputAtBlock";
         SourceEndpoint opNode = SourceOf(SourceKind.OpNode);
 
-        Assert.Equal((null, "source.example: optimism_outputAtBlock failed: unavailable"), await FindAsync(200, opNode));
+        Assert.Equal((null, "source.example: optimism_outputAtBlock failed: error -32000"), await FindAsync(200, opNode));
         Assert.Equal((Block, null), await FindAsync(200, opNode, SourceOf(SourceKind.Execution, "rpc")));
     }
 

@@ -103,6 +103,49 @@ public sealed class ReadHoldTests
     }
 
     [Fact]
+    public void Hold_of_an_old_range_expires_although_many_ranges_at_the_tip_keep_completing()
+    {
+        Fetch(101, 110);
+        for (ulong number = 5_001; number <= 5_100; number++)
+        {
+            Fetch(number, number);
+            _world.Pass(20);
+        }
+
+        Assert.Null(_world.Store().At(101));
+    }
+
+    [Fact]
+    public void Range_that_is_open_at_the_limit_neither_blocks_new_ranges_nor_begins_another_hour()
+    {
+        string open = _world.Post(NewRangePost(1, 50));
+        _world.Wait(_world.ChainGrain.PauseRange(open, on: true));
+        for (int i = 0; i < 4; i++)
+        {
+            Fetch(101, 110);
+            _world.Pass(1_200);
+        }
+
+        _world.Wait(_world.ChainGrain.PauseRange(open, on: false));
+        _world.Completes(open);
+        _world.Pass(185);
+
+        Assert.Null(_world.Store().At(101));
+    }
+
+    [Fact]
+    public void Hold_that_began_while_the_clock_was_a_day_ahead_ends_after_30_minutes()
+    {
+        _world.Time.Set = TimeSpan.FromDays(1);
+        Fetch(101, 110);
+        _world.Pass(65);
+        _world.Time.Set = TimeSpan.Zero;
+        _world.Pass(33 * 60);
+
+        Assert.Null(_world.Store().At(101));
+    }
+
+    [Fact]
     public void Manual_pruning_deletes_the_blocks_of_a_completed_range_without_force()
     {
         RangeReport range = Fetch(101, 200);

@@ -1,0 +1,54 @@
+namespace OpSync.Contracts.Ranges;
+
+/// <summary>A snapshot of a chain.</summary>
+/// <param name="RangeIds">Open user-requested ranges.</param>
+/// <param name="PeerIds">Every peer known for the chain, except the fleet's own nodes.</param>
+/// <param name="UsablePeerIds">Peers that can currently take requests.</param>
+/// <param name="BannedPeerIds">Peers last reported as banned or blocked.</param>
+/// <param name="EndedRangeIds">Recently ended user-requested ranges, oldest first, at most 256.</param>
+/// <param name="SiloPeerIds">
+/// Identities of the silos that serve or have served the chain. They never receive requests, even if they are added as peers.
+/// </param>
+/// <param name="AvailablePeers">The available peers and their properties; null from a silo that does not report them.</param>
+/// <param name="PeerProblems">
+/// Unusable or rate-limited peers with the last reported reason, the operator's unusable peers first, at most 8; null from a silo
+/// that does not report them.
+/// </param>
+/// <param name="InternalRangeIds">
+/// Open internal ranges; null from a silo that lists them together with the user-requested ones.
+/// </param>
+[GenerateSerializer, Immutable, Alias("opsync.chain-report")]
+public sealed record ChainReport(
+    [property: Id(0)] ulong ChainId,
+    [property: Id(1)] Anchor[] Anchors,
+    [property: Id(2)] string[] RangeIds,
+    [property: Id(3)] string[] PeerIds,
+    [property: Id(4)] string[] UsablePeerIds,
+    [property: Id(5)] string[] BannedPeerIds,
+    [property: Id(6)] string[] EndedRangeIds,
+    [property: Id(7)] string[]? SiloPeerIds = null,
+    [property: Id(8)] AvailablePeer[]? AvailablePeers = null,
+    [property: Id(9)] PeerProblem[]? PeerProblems = null,
+    [property: Id(10)] string[]? InternalRangeIds = null)
+{
+    /// <summary>Healthy peers that gossip new blocks but serve no old ones.</summary>
+    [Id(11)] public string[] GossipOnlyPeerIds { get; init; } = [];
+
+    /// <summary>The fleet's nodes that are data sources.</summary>
+    [Id(12)] public string[] NodeSourceIds { get; init; } = [];
+
+    /// <summary>True if the grain implements <see cref="IReadHoldGrain"/>. False up to 0.5.0.</summary>
+    [Id(13)] public bool HasReadHolds { get; init; }
+
+    /// <summary>True if the grain implements <see cref="IRangeOwnerGrain"/>. False up to 0.5.0.</summary>
+    [Id(14)] public bool HasRangeOwners { get; init; }
+
+    /// <summary>All data sources: peers, endpoints and nodes.</summary>
+    public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds);
+
+    /// <summary>The nodes that can currently take requests.</summary>
+    public IEnumerable<string> UsableNodeIds => (AvailablePeers ?? []).Select(static p => p.Peer.Value).Where(NodeSourceKey.Is);
+
+    /// <summary>All ranges that have not ended.</summary>
+    public IEnumerable<string> OpenRangeIds => RangeIds.Concat(InternalRangeIds ?? []);
+}
