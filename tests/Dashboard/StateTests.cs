@@ -347,16 +347,16 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         tab.Page.EvaluateAsync<string>($"document.activeElement.{property}");
 
     /// <summary>A service without peers, shared by the tests in this class that leave it unchanged.</summary>
-    public sealed class Idle(DemoChain demo) : IAsyncLifetime
+    public sealed class Idle(DemoChain demo) : Fixture
     {
         private readonly TempDirectory _temp = new();
         private Service? _service;
 
         public string Address => _service!.Address;
 
-        public async ValueTask InitializeAsync() => _service = await demo.StartServiceAsync(_temp["data"]);
+        protected override async ValueTask StartAsync() => _service = await demo.StartServiceAsync(_temp["data"]);
 
-        public async ValueTask DisposeAsync()
+        protected override async ValueTask StopAsync()
         {
             if (_service is not null) await _service.DisposeAsync();
             _temp.Dispose();

@@ -19,13 +19,13 @@ internal sealed class StillRunningAttribute : BeforeAfterTestAttribute
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Timeout far above any normal test duration; the stack trace then shows where the test hung. Disabled for long runs, whose
-    /// duration is configurable.
+    /// Time after which a test is canceled, so that its stack trace shows where it hung. The test platform ends a test that
+    /// ignores the cancellation. Both are disabled for long runs, whose duration is configurable.
     /// </summary>
     private static readonly TimeSpan Max =
         ((string[])["OPSYNC_LONG", "OPSYNC_SEEDS", "OPSYNC_FUZZ_RUNS", "BENCH_OUTAGE_SECONDS"])
         .Any(name => Environment.GetEnvironmentVariable(name) is not null)
-        ? TimeSpan.MaxValue : 2 * TestTime.Max;
+        ? TimeSpan.MaxValue : TestTime.Hang;
 
     private readonly ConcurrentDictionary<string, ITimer> _timers = new();
 

@@ -11,6 +11,12 @@ internal static class TestTime
     public static readonly TimeSpan Max = TimeSpan.FromMinutes(4);
 
     /// <summary>
+    /// Time after which a test is canceled, or a fixture fails. It is above <see cref="Max"/>, whose failures say more, and below
+    /// <c>VSTestBlameHangTimeout</c> in Directory.Build.props, which ends the process.
+    /// </summary>
+    public static readonly TimeSpan Hang = 2 * Max;
+
+    /// <summary>
     /// A limit on real time that the product should meet. Only the release run applies it. Other runs share their cores with
     /// builds, so they use <see cref="Max"/>.
     /// </summary>

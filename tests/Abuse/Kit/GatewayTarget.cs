@@ -13,7 +13,7 @@ using Xunit;
 namespace OpSync.Abuse.Kit;
 
 /// <summary>An <c>opsync up</c> process with default limits that serves a stored chain.</summary>
-public sealed class GatewayTarget : IAsyncLifetime
+public sealed class GatewayTarget : Fixture
 {
     /// <summary>Number of blocks in the chain.</summary>
     public const int Blocks = 40;
@@ -45,7 +45,7 @@ public sealed class GatewayTarget : IAsyncLifetime
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync()
+    protected override async ValueTask StartAsync()
     {
         (await Opsync.RunAsync(
             "demo-chain", "--rollup", _temp["rollup.json"], "--data-dir", _temp["source"],
@@ -76,7 +76,7 @@ public sealed class GatewayTarget : IAsyncLifetime
         _idle = ProcessStats.Of(_process.Id);
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         if (!_process.HasExited) _process.Kill(entireProcessTree: true);
         await _process.WaitForExitAsync(CancellationToken.None);

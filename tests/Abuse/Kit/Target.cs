@@ -18,7 +18,7 @@ namespace OpSync.Abuse.Kit;
 /// <summary>
 /// An <c>opsync serve</c> process with default limits, and an honest peer that checks that it still serves blocks.
 /// </summary>
-public sealed class Target : IAsyncLifetime
+public sealed class Target : Fixture
 {
     /// <summary>Number of blocks in the served chain.</summary>
     public const int Blocks = 40;
@@ -67,7 +67,7 @@ public sealed class Target : IAsyncLifetime
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync()
+    protected override async ValueTask StartAsync()
     {
         Opsync.Result chain = await Opsync.RunAsync(
             "demo-chain", "--rollup", Rollup, "--data-dir", _temp["source"], "--blocks", $"{Blocks}", "--profile", "Default");
@@ -98,7 +98,7 @@ public sealed class Target : IAsyncLifetime
         _base = await WhenAsync(f => f.Sockets < open);   // the new peer's socket is closed
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         await _honest.DisposeAsync();
         _identity.Dispose();

@@ -7,7 +7,7 @@ using Xunit;
 namespace OpSync.Cluster.Kit;
 
 /// <summary>One PostgreSQL server for all tests. Each test uses its own database.</summary>
-public sealed class ClusterFixture : IAsyncLifetime
+public sealed class ClusterFixture : Fixture
 {
     private PostgresServer? _server;
 
@@ -21,12 +21,12 @@ public sealed class ClusterFixture : IAsyncLifetime
         }
     }
 
-    public async ValueTask InitializeAsync()
+    protected override async ValueTask StartAsync()
     {
         if (PostgresServer.Obstacle is null) _server = await PostgresServer.StartAsync();
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         if (_server is not null) await _server.DisposeAsync();
     }

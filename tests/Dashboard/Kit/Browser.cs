@@ -9,7 +9,7 @@ namespace OpSync.Dashboard.Kit;
 /// <summary>
 /// The locally installed Chromium, driven by Playwright. Set PAGE_SCREENSHOTS to a directory to save screenshots there.
 /// </summary>
-public sealed class Browser : IAsyncLifetime
+public sealed class Browser : Fixture
 {
     /// <summary>Timeout that allows for a loaded machine. It does not affect how long passing tests take.</summary>
     public const float TimeoutMs = 60_000;
@@ -19,7 +19,7 @@ public sealed class Browser : IAsyncLifetime
     private IPlaywright? _playwright;
     private IBrowser? _browser;
 
-    public async ValueTask InitializeAsync()
+    protected override async ValueTask StartAsync()
     {
         if (Names.Select(Skip.FindTool).FirstOrDefault(t => t is not null) is not { } path) return;
         _playwright = await Playwright.CreateAsync();
@@ -31,7 +31,7 @@ public sealed class Browser : IAsyncLifetime
         });
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         if (_browser is not null) await _browser.CloseAsync();
         _playwright?.Dispose();

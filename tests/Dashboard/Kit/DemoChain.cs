@@ -9,7 +9,7 @@ using Xunit;
 namespace OpSync.Dashboard.Kit;
 
 /// <summary>A generated chain in a store, with peers that serve it, each in its own process.</summary>
-public sealed class DemoChain : IAsyncLifetime
+public sealed class DemoChain : Fixture
 {
     public const int Blocks = 800;
 
@@ -27,7 +27,7 @@ public sealed class DemoChain : IAsyncLifetime
 
     public string Rollup => _temp["rollup.json"];
 
-    public async ValueTask InitializeAsync()
+    protected override async ValueTask StartAsync()
     {
         string output = (await Opsync.RunAsync(
             "demo-chain", "--rollup", Rollup, "--data-dir", _temp["source"],
@@ -53,7 +53,7 @@ public sealed class DemoChain : IAsyncLifetime
     internal Task<Service> StartServiceAsync(string dataDir, string listen = "127.0.0.1:0", params string[] arguments) =>
         Service.StartAsync(["--rollup", Rollup, "--data-dir", dataDir, "--http-listen", listen, .. arguments]);
 
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         foreach (Server server in _servers) await server.DisposeAsync();
         _temp.Dispose();

@@ -1,11 +1,10 @@
 using System.Diagnostics;
 using OpSync.TestKit;
-using Xunit;
 
 namespace OpSync.Dashboard.Kit;
 
 /// <summary>The dashboard with scripted API responses, each scenario under its own URL. See <c>Scenes/scenes.mjs</c>.</summary>
-public sealed class Scenes : IAsyncLifetime
+public sealed class Scenes : Fixture
 {
     private Process? _server;
 
@@ -22,7 +21,7 @@ public sealed class Scenes : IAsyncLifetime
         })!;
     }
 
-    public async ValueTask InitializeAsync()
+    protected override async ValueTask StartAsync()
     {
         if (Skip.FindTool("node") is null) return;
         _server = Run("Scenes/server.mjs");
@@ -30,7 +29,7 @@ public sealed class Scenes : IAsyncLifetime
             ?? throw new InvalidOperationException("Scenes/server.mjs exited before it printed its address.");
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         if (_server is null) return;
         _server.Kill();

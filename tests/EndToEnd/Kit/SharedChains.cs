@@ -8,7 +8,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Kit;
 
 /// <summary>Chains shared by many tests. Each is created and served on first use, and no test modifies it.</summary>
-public sealed class SharedChains : IAsyncDisposable
+public sealed class SharedChains : Fixture
 {
     private const int SmallBlocks = 1_000;
     private const int SmallBlocksLong = 4_000;
@@ -46,7 +46,7 @@ public sealed class SharedChains : IAsyncDisposable
             .ExpectExit(0);
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         foreach (Lazy<Task<ServedChain>> chain in new[] { _small, _mainnet })
         {

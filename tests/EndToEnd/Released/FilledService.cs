@@ -6,7 +6,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Released;
 
 /// <summary>A service that has synced the recorded chain from a peer, for the API surface tests.</summary>
-public sealed class FilledService : IAsyncLifetime
+public sealed class FilledService : Fixture
 {
     private readonly TempDirectory _temp = new();
     private Server? _peer;
@@ -15,7 +15,7 @@ public sealed class FilledService : IAsyncLifetime
     /// <summary>An HTTP client for the service.</summary>
     internal HttpClient Http => _service!.Http;
 
-    public async ValueTask InitializeAsync()
+    protected override async ValueTask StartAsync()
     {
         await ReleasedFiles.First.ExtractAsync("sync.tar.gz", _temp["peer"], TestContext.Current.CancellationToken);
         _peer = await Server.StartAsync([.. ReleasedFiles.First.Names, "--data-dir", _temp["peer"]]);
@@ -33,7 +33,7 @@ public sealed class FilledService : IAsyncLifetime
         Assert.Equal("complete", (string?)done["state"]);
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         if (_service is not null) await _service.DisposeAsync();
         if (_peer is not null) await _peer.DisposeAsync();

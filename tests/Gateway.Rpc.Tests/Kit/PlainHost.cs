@@ -1,14 +1,14 @@
 using OpSync.SiloKit;
-using Xunit;
+using OpSync.TestKit;
 
 namespace OpSync.Gateway.Rpc.Tests.Kit;
 
 /// <summary>A host with default limits and no blocks, shared by the read-only tests of a class.</summary>
-public sealed class PlainHost : IAsyncLifetime
+public sealed class PlainHost : Fixture
 {
     internal RpcHost Host { get; private set; } = null!;
 
-    public async ValueTask InitializeAsync() => Host = await RpcHost.StartAsync(Samples.Settings());
+    protected override async ValueTask StartAsync() => Host = await RpcHost.StartAsync(Samples.Settings());
 
-    public ValueTask DisposeAsync() => Host.DisposeAsync();
+    protected override ValueTask StopAsync() => Host.DisposeAsync();
 }

@@ -11,14 +11,14 @@ using Xunit;
 namespace OpSync.Gateway.Rpc.Tests.Kit;
 
 /// <summary>One host with the highest block of the recorded chain and its state.</summary>
-public sealed class StateHost : IAsyncLifetime
+public sealed class StateHost : Fixture
 {
     /// <summary>A non-canonical block at the same height with the same state.</summary>
     internal static BlockId Other { get; } = new(DevnetBlocks.Last, StateAccount.EmptyCodeHash);
 
     internal RpcHost Host { get; private set; } = null!;
 
-    public async ValueTask InitializeAsync()
+    protected override async ValueTask StartAsync()
     {
         CancellationToken token = TestContext.Current.CancellationToken;
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, token), out ChainSpec? chain, out _));
@@ -32,5 +32,5 @@ public sealed class StateHost : IAsyncLifetime
         await Host.Directory.OpenTrie(TrieLinks.Below).AddRootAsync(new StateRoot(Other, root), token);
     }
 
-    public ValueTask DisposeAsync() => Host.DisposeAsync();
+    protected override ValueTask StopAsync() => Host.DisposeAsync();
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using OpSync.Gateway.Tests.Kit;
+using OpSync.TestKit;
 using Xunit;
 
 [assembly: AssemblyFixture(typeof(SharedTestGateway))]
@@ -8,7 +9,7 @@ using Xunit;
 namespace OpSync.Gateway.Tests.Kit;
 
 /// <summary>Shared gateways for read-only tests, because starting one costs more than querying it.</summary>
-public sealed class SharedTestGateway : IAsyncDisposable
+public sealed class SharedTestGateway : Fixture
 {
     private static readonly ConcurrentDictionary<string, Lazy<Task<TestGateway>>> Doors = new();
 
@@ -35,7 +36,7 @@ public sealed class SharedTestGateway : IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         foreach (Lazy<Task<TestGateway>> gateway in Doors.Values) await (await gateway.Value).DisposeAsync();
     }

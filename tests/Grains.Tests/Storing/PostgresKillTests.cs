@@ -21,16 +21,16 @@ public sealed class PostgresKillTests(PostgresKillTests.Server shared) : KillCon
     }
 
     /// <summary>One server shared by all tests, with a database for each. No test disrupts the server.</summary>
-    public sealed class Server : IAsyncLifetime
+    public sealed class Server : Fixture
     {
         public PostgresServer? Postgres { get; private set; }
 
-        public async ValueTask InitializeAsync()
+        protected override async ValueTask StartAsync()
         {
             if (PostgresServer.Obstacle is null) Postgres = await PostgresServer.StartAsync();
         }
 
-        public async ValueTask DisposeAsync()
+        protected override async ValueTask StopAsync()
         {
             if (Postgres is not null) await Postgres.DisposeAsync();
         }

@@ -8,7 +8,7 @@ using Xunit;
 namespace OpSync.Storage.Tests.Postgres;
 
 /// <summary>One server for all non-destructive tests, started by the first. Each test gets its own schema.</summary>
-public sealed class SharedPostgres : IAsyncDisposable
+public sealed class SharedPostgres : Fixture
 {
     private static readonly SemaphoreSlim Gate = new(1);
     private static PostgresServer? s_server;
@@ -63,7 +63,7 @@ public sealed class SharedPostgres : IAsyncDisposable
         await drop.ExecuteNonQueryAsync();
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async ValueTask StopAsync()
     {
         if (s_server is not null) await s_server.DisposeAsync();
     }
