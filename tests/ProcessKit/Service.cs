@@ -6,17 +6,27 @@ using Xunit;
 
 namespace OpSync.ProcessKit;
 
-/// <summary>An <c>opsync up</c> in a process of its own.</summary>
+/// <summary>An <c>opsync up</c> in a process of its own, unless the test has <see cref="InProcessAttribute"/>.</summary>
 internal sealed class Service : IAsyncDisposable
 {
-    private readonly Process _process;
+    private readonly Process? _process;
+    private readonly Task<string>? _errors;
+    private readonly InProcessCommand? _command;
     private bool _isDisposed;
 
     private Service(Process process, string address)
+        : this(address)
     {
         _process = process;
+        _errors = process.StandardError.ReadToEndAsync();
+    }
+
+    private Service(InProcessCommand command)
+        : this(command.Address) => _command = command;
+
+    private Service(string address)
+    {
         Address = address;
-        Errors = process.StandardError.ReadToEndAsync();
         Http = new HttpClient { BaseAddress = new Uri(address), Timeout = TestTime.Max };
     }
 
@@ -30,13 +40,15 @@ internal sealed class Service : IAsyncDisposable
     public HttpClient Http { get; }
 
     /// <summary>The process's stderr output, available after it exits.</summary>
-    public Task<string> Errors { get; }
+    public Task<string> Errors => _errors ?? throw NoProcess();
 
     /// <summary>Peak resident memory, in bytes.</summary>
     public long MemoryPeak => 1024 * long.Parse(
-        File.ReadLines($"/proc/{_process.Id}/status").First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal))
+        File.ReadLines($"/proc/{Process.Id}/status").First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal))
             .Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
         System.Globalization.CultureInfo.InvariantCulture);
+
+    private Process Process => _process ?? throw NoProcess();
 
     /// <summary>Starts the service on a free port unless the arguments specify one.</summary>
     public static async Task<Service> StartAsync(params string[] arguments)
@@ -49,7 +61,10 @@ internal sealed class Service : IAsyncDisposable
     public static async Task<Service> StartAsAsync(string role, params string[] arguments)
     {
         string[] quiet = role == "sidecar" || arguments.Contains("--log-level") ? [] : ["--log-level", "error"];
-        Process process = Opsync.Start([role, .. quiet, .. arguments]);
+        string[] command = [role, .. quiet, .. arguments];
+        if (role == "up" && InProcessAttribute.Applies) return new Service(await InProcessCommand.StartAsync(command));
+
+        Process process = Opsync.Start(command);
         string? address = await process.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max);
         if (address is null) Assert.Fail($"{role} ended: " + await process.StandardError.ReadToEndAsync());
         return new Service(process, address);
@@ -81,29 +96,34 @@ internal sealed class Service : IAsyncDisposable
     }
 
     /// <summary>Sends a signal, such as <c>-HUP</c>.</summary>
-    public Task SignalAsync(string signal) => Opsync.SignalAsync(_process, signal);
+    public Task SignalAsync(string signal) => Opsync.SignalAsync(Process, signal);
 
     /// <summary>Sends SIGTERM and returns the exit code.</summary>
     public async Task<int> StopAsync()
     {
-        await Opsync.SignalAsync(_process, "-TERM");
-        await _process.WaitForExitAsync().WaitAsync(TestTime.Max);
-        return _process.ExitCode;
+        if (_command is not null) return await _command.StopAsync();
+
+        await Opsync.SignalAsync(Process, "-TERM");
+        await Process.WaitForExitAsync().WaitAsync(TestTime.Max);
+        return Process.ExitCode;
     }
 
     /// <summary>Kills the process to simulate a crash.</summary>
     public async Task KillAsync()
     {
-        if (!_process.HasExited) _process.Kill(entireProcessTree: true);
-        await _process.WaitForExitAsync();
+        if (!Process.HasExited) Process.Kill(entireProcessTree: true);
+        await Process.WaitForExitAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
         if (_isDisposed) return;   // an error here would hide why a test has failed
         _isDisposed = true;
-        await KillAsync();
         Http.Dispose();
-        _process.Dispose();
+        await (_command is null ? KillAsync() : _command.StopAsync());
+        _command?.Dispose();
+        _process?.Dispose();
     }
+
+    private static InvalidOperationException NoProcess() => new("This test needs a separate process. Remove its [InProcess].");
 }

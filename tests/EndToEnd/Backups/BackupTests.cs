@@ -53,6 +53,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
+    [InProcess]
     public async Task Prune_command_deletes_old_blocks_of_a_running_service()
     {
         ServedChain chain = await chains.SmallAsync();

@@ -17,6 +17,7 @@ namespace OpSync.EndToEnd.Backups;
 /// peer. Its restored copies must respond identically without any data source.
 /// </summary>
 [Long]
+[InProcess]
 public sealed class RestoredServiceTests : IAsyncDisposable
 {
     private const string Peer = "16Uiu2HAmLhLvBoYaoZfaMUKuibM6ac163GwKY74c5kiSLg5KvLpY";

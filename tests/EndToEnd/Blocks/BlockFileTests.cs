@@ -15,6 +15,7 @@ namespace OpSync.EndToEnd.Blocks;
 /// Block export and import through symlinks, pipes and compressed files, and in the execution clients' RLP format.
 /// </summary>
 [Long]
+[InProcess]
 public sealed class BlockFileTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();

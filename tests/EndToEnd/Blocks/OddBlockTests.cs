@@ -11,6 +11,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Blocks;
 
 /// <summary>A block with transactions of a new, an unknown and a malformed type passes through every block path.</summary>
+[InProcess]
 public sealed class OddBlockTests
 {
     private static readonly string[] Odd = ["0x55c20102", "0x02f8", "0x7dc20001"];

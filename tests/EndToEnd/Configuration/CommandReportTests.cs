@@ -5,6 +5,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Configuration;
 
 /// <summary>The output and exit code of a command describe what it did, and name what it skipped.</summary>
+[InProcess]
 public sealed class CommandReportTests : IDisposable
 {
     private readonly TempDirectory _temp = new();

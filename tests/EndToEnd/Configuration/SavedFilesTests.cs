@@ -15,6 +15,7 @@ namespace OpSync.EndToEnd.Configuration;
 /// <summary>
 /// Files saved by various editors, systems and templates are read like a clean file, or are rejected with the cause.
 /// </summary>
+[InProcess]
 public sealed class SavedFilesTests : IDisposable
 {
     private const string Secret = "4f1c0d0b0a0908070605040302010f0e1112131415161718191a1b1c1d1e1f20";

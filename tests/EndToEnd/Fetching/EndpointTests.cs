@@ -15,6 +15,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fetching;
 
 /// <summary>Blocks from RPC endpoints, without any peer.</summary>
+[InProcess]
 public sealed class EndpointTests : IDisposable
 {
     private readonly TempDirectory _directory = new();

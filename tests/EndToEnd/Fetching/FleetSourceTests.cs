@@ -8,6 +8,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fetching;
 
 /// <summary>A service whose only sources of old blocks are the Engine ports of its own nodes.</summary>
+[InProcess]
 public sealed class FleetSourceTests : IDisposable
 {
     private readonly TempDirectory _directory = new();

@@ -15,6 +15,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fetching;
 
 /// <summary>Services that follow a sequencer in another process.</summary>
+[InProcess]
 public sealed class FollowTests : IDisposable
 {
     private readonly TempDirectory _directory = new();

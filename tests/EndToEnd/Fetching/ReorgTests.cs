@@ -8,6 +8,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fetching;
 
 /// <summary>A service that follows a sequencer through reorgs, with one peer and no trusted source.</summary>
+[InProcess]
 public sealed class ReorgTests
 {
     /// <summary>

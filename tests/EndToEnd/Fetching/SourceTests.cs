@@ -9,6 +9,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fetching;
 
 /// <summary>A service that keeps a client at the tip while some trusted sources are down or wrong.</summary>
+[InProcess]
 public sealed class SourceTests : IDisposable
 {
     private const ulong BlockMilliseconds = 2_000;

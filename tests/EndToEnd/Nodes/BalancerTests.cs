@@ -11,6 +11,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Nodes;
 
 /// <summary>Runs HAProxy with the documented configuration in front of two clients.</summary>
+[InProcess]
 public sealed partial class BalancerTests : IDisposable
 {
     private const ulong PastBlocks = 30;

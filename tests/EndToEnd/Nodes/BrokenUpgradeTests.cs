@@ -9,6 +9,7 @@ namespace OpSync.EndToEnd.Nodes;
 
 /// <summary>Rolling restarts whose script succeeds, but breaks the replica.</summary>
 [Long]
+[InProcess]
 public sealed class BrokenUpgradeTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -120,6 +120,7 @@ public sealed class DriverTests : IDisposable
     /// <summary>OpSync can be added to a running setup without disrupting it.</summary>
     [Long]
     [Fact]
+    [InProcess]
     public async Task Client_with_its_own_op_node_is_not_driven_until_the_op_node_stops()
     {
         const int milliseconds = 1_000;
@@ -161,6 +162,7 @@ public sealed class DriverTests : IDisposable
     /// <summary>The client was reinstalled and wrote a new secret to the same file.</summary>
     [Long]
     [Fact]
+    [InProcess]
     public async Task Client_with_a_new_JWT_secret_returns_to_the_tip_once_the_secret_file_is_updated()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "1000");

@@ -9,6 +9,7 @@ namespace OpSync.EndToEnd.Nodes;
 
 /// <summary>When <c>opsync nodes add</c> writes to the configuration file, and what it leaves untouched.</summary>
 [Long]
+[InProcess]
 public sealed class NodeEntryTests : IDisposable
 {
     private readonly TempDirectory _temp = new();

@@ -10,6 +10,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Nodes;
 
 /// <summary>Execution clients that one service keeps at the tip.</summary>
+[InProcess]
 public sealed class NodeTests : IDisposable
 {
     private readonly TempDirectory _directory = new();

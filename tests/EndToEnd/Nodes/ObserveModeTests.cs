@@ -8,6 +8,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Nodes;
 
 /// <summary>The quickstart's three steps, with nodes that record every call.</summary>
+[InProcess]
 public sealed class ObserveModeTests
 {
     private const string ReadMethods = "^(eth_(get.*|chainId|blockNumber|config|syncing)|(optimism|supernode|web3|debug)_"

@@ -30,6 +30,7 @@ public sealed class OneChainTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [InProcess]
     public async Task Blocks_stored_before_a_sequencer_reorg_are_replaced_in_the_store_and_the_client(bool isAnchored)
     {
         Sequencer after;

@@ -10,6 +10,7 @@ namespace OpSync.EndToEnd.Nodes;
 
 /// <summary>Changing a node, rolling back an upgrade and restoring a backup report only what happened.</summary>
 [Long]
+[InProcess]
 public sealed class OperatorWorkflowTests : IAsyncLifetime
 {
     private readonly TempDirectory _temp = new();

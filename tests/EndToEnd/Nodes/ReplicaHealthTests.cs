@@ -1,4 +1,5 @@
 using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 using static System.Net.HttpStatusCode;
@@ -7,6 +8,7 @@ namespace OpSync.EndToEnd.Nodes;
 
 /// <summary>Health checks of replicas that are broken in different ways. They share one service to save time.</summary>
 [Long]
+[InProcess]
 public sealed class ReplicaHealthTests
 {
     [Fact]

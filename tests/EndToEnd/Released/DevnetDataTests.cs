@@ -8,6 +8,7 @@ namespace OpSync.EndToEnd.Released;
 
 /// <summary>Receipts and state that a release stored are still served. The service has no endpoint to fetch them from.</summary>
 [Long]
+[InProcess]
 public sealed class DevnetDataTests : IDisposable
 {
     private static readonly ReleasedFiles Released = ReleasedFiles.Of("3a1ee15b");

@@ -7,6 +7,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Released;
 
 /// <summary>This build opens and continues with the data that a released version stored.</summary>
+[InProcess]
 public sealed class UpgradeTests(SharedChains chains) : IDisposable
 {
     private const long Blocks = 64;

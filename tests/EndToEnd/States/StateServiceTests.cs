@@ -10,6 +10,7 @@ using Xunit;
 namespace OpSync.EndToEnd.States;
 
 /// <summary>A running service serves a state imported by a command, from either storage backend.</summary>
+[InProcess]
 public sealed class StateServiceTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
