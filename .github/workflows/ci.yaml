@@ -29,6 +29,16 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
+      # .ci/run installs Kubernetes, Helm and actionlint with it.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # The build of the previous release, and native images of the NuGet packages.
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/opsync
+          key: ci-${{ hashFiles('src/Cli/packages.lock.json', 'src/Cli/*.csproj', 'Directory.Build.*', 'deploy/releases.txt') }}
+          restore-keys: ci-
       # The image test uses this machine's /usr as its base image, and expects dotnet in /usr/bin.
       - run: ln -s "$DOTNET_ROOT/dotnet" /usr/bin/dotnet && .ci/run
 

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>A released version of OpSync, built from the repository's history and cached in the artifacts directory.</summary>
+/// <summary>A released version of OpSync, built from the repository's history and cached in the user's cache directory.</summary>
 internal sealed class ReleasedProgram
 {
     /// <summary>The commit of version 0.4.0.</summary>
@@ -19,20 +19,27 @@ internal sealed class ReleasedProgram
     public static async Task<ReleasedProgram> GetAsync(string commit)
     {
         Skip.UnlessTool("git");
-        string target = RepositoryRoot.Combine("artifacts", "released", commit), program = Path.Combine(target, "opsync.dll");
+        string target = Path.Combine(CacheDirectory(), "opsync", "released", commit);
+        string program = Path.Combine(target, "opsync.dll");
         if (File.Exists(program)) return new ReleasedProgram(program);
         string source = Directory.CreateTempSubdirectory("opsync-released-").FullName;
+        string partial = $"{target}.{Environment.ProcessId}";
         try
         {
             await RunAsync("sh", "-c", $"git -C '{RepositoryRoot.Directory}' archive {commit} | tar -x -C '{source}'");
             await RunAsync(
                 "dotnet", "build", "-c", "Release", "-p:RunAnalyzers=false", "-p:GenerateDocumentationFile=false",
                 Path.Combine(source, "src", "Cli"),
-                "-o", target + ".new");
-            Directory.Move(target + ".new", target);
+                "-o", partial);
+            Directory.Move(partial, target);
+        }
+        catch (IOException) when (File.Exists(program))
+        {
+            // The tests of another checkout have built it meanwhile.
         }
         finally
         {
+            if (Directory.Exists(partial)) Directory.Delete(partial, recursive: true);
             Directory.Delete(source, recursive: true);
         }
 
@@ -52,6 +59,11 @@ internal sealed class ReleasedProgram
 
     /// <summary>Makes the member's next start use the current build.</summary>
     public void Leave(string name) => File.WriteAllText(name, "");
+
+    /// <summary>Outside the checkout, so that a clean clone need not build the same commit again.</summary>
+    private static string CacheDirectory() => Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } configured
+        ? configured
+        : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache");
 
     private static async Task RunAsync(params string[] command)
     {

@@ -13,8 +13,8 @@ trap 'umount -R "$work/images/overlay" 2>/dev/null || true; rm -rf "$work"' EXIT
 
 "$here/base.sh" "$work/base"
 # ReadyToRun takes much of the build time, and another CI step covers it.
-environment=(PATH=/usr/bin DOTNET_NOLOGO=1 DOTNET_TieredPGO=0 NUGET_CERT_REVOCATION_MODE=offline
-  PublishReadyToRun=false)
+environment=(PATH=/usr/bin DOTNET_NOLOGO=1 DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=7D0
+  NUGET_CERT_REVOCATION_MODE=offline PublishReadyToRun=false)
 tar -C "$work/base" -c . | pod import -q "${environment[@]/#/-cENV=}" - base
 # Only the Docker format supports health checks.
 pod build -q --format docker --network host --build-arg SDK=base --build-arg RUNTIME=base --build-arg COMMIT=0123abcd \
