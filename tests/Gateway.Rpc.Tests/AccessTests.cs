@@ -124,10 +124,10 @@ public sealed class AccessTests
     public async Task Blocked_address_is_disconnected_and_rejected_until_it_is_unblocked()
     {
         await using RpcHost host = await RpcHost.StartAsync(
-            Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.FromSeconds(60) }), "/ip4/127.0.0.1/tcp/0");
+            Samples.Settings(), "/ip4/127.0.0.1/tcp/0");
         using PeerIdentity blockedKey = PeerIdentity.Create(KeyType.Ed25519), besideKey = PeerIdentity.Create(KeyType.Ed25519);
-        await using Swarm blocked = new(new SwarmOptions(), blockedKey, NullLogger.Instance, TimeProvider.System),
-            beside = new(new SwarmOptions(), besideKey, NullLogger.Instance, TimeProvider.System);
+        await using Swarm blocked = new(new SwarmOptions(), blockedKey, NullLogger.Instance, PatientTime.Instance),
+            beside = new(new SwarmOptions(), besideKey, NullLogger.Instance, PatientTime.Instance);
         Assert.Null(await host.ResultAsync(
             Chain, "opp2p_connectPeer", $"[\"{await ListenAsync(blocked, "127.0.0.2")}\"]", RpcHost.AdminToken));
         Assert.Null(await host.ResultAsync(

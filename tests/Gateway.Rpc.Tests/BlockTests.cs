@@ -139,7 +139,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     [Fact]
     public async Task Posting_a_payload_requires_the_admin_scope()
     {
-        await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
+        RpcHost host = plain.Host;
         Assert.Equal(-32001, (await host.ErrorAsync(Chain, "admin_postUnsafePayload", Samples.Post(3))).Code);
         Assert.Equal(-32001, (await host.ErrorAsync(Chain, "admin_postUnsafePayload", Samples.Post(3), "Bearer other")).Code);
         Assert.Null(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"latest\",false]"));

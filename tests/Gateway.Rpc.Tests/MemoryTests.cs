@@ -63,7 +63,8 @@ public sealed class MemoryTests
     {
         RpcLimits limits =
             new() { BodiesBytesMax = 256 << 10, CallerBodiesBytesMax = 128 << 10, BodyTimeout = TimeSpan.FromSeconds(3) };
-        await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: limits));
+        await using RpcHost host = await RpcHost.StartAsync(
+            Samples.Settings(limits: limits), configure: static services => services.AddSingleton(TimeProvider.System));
         const string call = """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""";
         string padded = call + new string(' ', 60_000);
         Answer[] slow =

@@ -104,13 +104,14 @@ public sealed class ReceiptTests
                 return s_chain.FindReceipts(hash);
             },
         };
-        await using RpcHost host = await StartAsync(client);
+        await using RpcHost host = await StartAsync(client, configure: UseRealNonceTimeout);
         foreach (string number in (string[])["0x7", "0x8", "0x7"])
         {
             JsonNode block = (await host.ResultAsync(Chain, "eth_getBlockByNumber", $"[\"{number}\",true]"))!;
             Assert.Equal("0x0", (string)block["transactions"]![0]!["nonce"]!);
         }
 
+        await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref calls)), static count => count > 0);
         Assert.InRange(calls, 1, 3);
         hasTime.Set();
     }
@@ -129,7 +130,7 @@ public sealed class ReceiptTests
                 return s_chain.FindReceipts(hash);
             },
         };
-        await using RpcHost host = await StartAsync(client);
+        await using RpcHost host = await StartAsync(client, configure: UseRealNonceTimeout);
         RpcCaller caller = new(default, null!, null!, 0, Token) { Waited = TimeSpan.FromSeconds(waited) };
         await using Utf8JsonWriter nowhere = new(Stream.Null);
         RpcCall call = new(RpcHost.Chain(s_chain.Spec), "eth_getBlockByNumber", default, nowhere, 1 << 20, caller);
@@ -345,13 +346,17 @@ public sealed class ReceiptTests
             Chain, "eth_getLogs", $"[{{\"fromBlock\":\"0x{from:x}\",\"toBlock\":\"0x{to:x}\",{filter}}}]"))!.AsArray();
 
     /// <summary>Starts a host that has all blocks, and waits until the client is usable.</summary>
-    private static async Task<RpcHost> StartAsync(Client client, RpcLimits? limits = null, LoggedChain? chain = null)
+    private static void UseRealNonceTimeout(IServiceCollection services) =>
+        services.AddSingleton(static s => ActivatorUtilities.CreateInstance<DepositReceipts>(s, TimeProvider.System));
+
+    private static async Task<RpcHost> StartAsync(
+        Client client, RpcLimits? limits = null, LoggedChain? chain = null, Action<IServiceCollection>? configure = null)
     {
         chain ??= s_chain;
         BlockEndpoint endpoint = new(client.Url, PeerPreference.Usual, []);
         RpcHost host = await RpcHost.StartAsync(
             new GatewaySettings { Chains = [RpcHost.Chain(chain.Spec)], RpcLimits = limits ?? new RpcLimits() },
-            endpoint: endpoint);
+            endpoint: endpoint, configure: configure);
         await chain.StoreAsync(host.Directory.Blocks, Token);
         await host.Grains.GetPeer(endpoint.Key.Value).Configure(new PeerSetup(Chain, [endpoint.Address], Configured: true));
         await TestTime.UntilAsync(

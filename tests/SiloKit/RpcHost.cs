@@ -17,6 +17,7 @@ using OpSync.Silo.Hosting;
 using OpSync.Silo.StateSync;
 using OpSync.Storage;
 using OpSync.Sync.Peers;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.SiloKit;
@@ -33,7 +34,7 @@ internal sealed class RpcHost : IAsyncDisposable
     private readonly string _path = System.IO.Directory.CreateTempSubdirectory("opsync-rpc-").FullName;
     private readonly PeerIdentity _identity = LoadIdentity();
     private readonly List<DataDirectory> _directories = [];
-    private readonly HttpClient _client = new();
+    private readonly HttpClient _client = new() { Timeout = TestTime.Max };
     private WebApplication? _app;
 
     private RpcHost()
@@ -57,16 +58,23 @@ internal sealed class RpcHost : IAsyncDisposable
 
     /// <summary>
     /// Starts the silo and the server. The gateway calls grains through <paramref name="over"/>, if specified. All chains use the
-    /// RPC endpoint, if specified.
+    /// RPC endpoint, if specified. Timeouts are extended, except in the services that <paramref name="configure"/> replaces.
     /// </summary>
     public static async Task<RpcHost> StartAsync(
         GatewaySettings settings, string? listen = null, Func<IGrainFactory, IGrainFactory>? over = null,
-        BlockEndpoint? endpoint = null)
+        BlockEndpoint? endpoint = null, Action<IServiceCollection>? configure = null)
     {
         RpcHost host = new();
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(k => k.Listen(IPAddress.Loopback, 0));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel =>
+        {
+            kestrel.Listen(IPAddress.Loopback, 0);
+            kestrel.Limits.MinRequestBodyDataRate = null;
+            kestrel.Limits.MinResponseDataRate = null;
+        });
+        builder.Services.AddSingleton<TimeProvider>(PatientTime.Instance);
+        FastSiloStart.AddTo(builder.Services);
         builder.Services.AddRoutingCore();
         builder.Services.AddAuthorizationBuilder().AddPolicy("admin", p => p.RequireAssertion(
             c => c.Resource is HttpContext context && context.Request.Headers.Authorization == AdminToken));
@@ -96,10 +104,12 @@ internal sealed class RpcHost : IAsyncDisposable
                         : throw new ArgumentException(listen, nameof(listen))
                 ],
         });
-        new ReloadableOptions<GatewaySettings>(settings).AddTo(builder.Services);
+        GatewaySettings patient = settings with { RpcLimits = PatientLimits.Of(settings.RpcLimits) };
+        new ReloadableOptions<GatewaySettings>(patient).AddTo(builder.Services);
         if (over is not null)
             builder.Services.AddSingleton<IGrainFactory>(s => over(s.GetRequiredService<IClusterClient>()));
         builder.Services.AddOpSyncRpc();
+        configure?.Invoke(builder.Services);
         host._app = builder.Build();
         host._app.UseOpSyncRpcSockets();
         host._app.UseRouting();

@@ -40,7 +40,7 @@ public sealed class DoctorTests : IDisposable
             """);
 
         IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
-            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+            values, PatientTime.Instance, TimeSpan.Zero, sendsAlert: false, Token);
 
         Assert.Contains("--rpc.enable-admin", Of("node closed").FullText, StringComparison.Ordinal);
         Assert.Contains("Compare the JWT secret", Of("node locked").FullText, StringComparison.Ordinal);
@@ -77,7 +77,7 @@ public sealed class DoctorTests : IDisposable
             """);
 
         IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
-            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: true, Token);
+            values, PatientTime.Instance, TimeSpan.Zero, sendsAlert: true, Token);
 
         CheckResult trial = Assert.Single(checkResults, static t => t.About.StartsWith("endpoint", StringComparison.Ordinal));
         Assert.Contains("client is at block ", trial.Text, StringComparison.Ordinal);
@@ -101,7 +101,7 @@ public sealed class DoctorTests : IDisposable
             """);
 
         IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
-            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+            values, PatientTime.Instance, TimeSpan.Zero, sendsAlert: false, Token);
 
         CheckResult source = Assert.Single(checkResults, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
         Assert.Contains($"op-node is at block {DevnetOpNode.Head}", source.Text, StringComparison.Ordinal);
@@ -130,7 +130,7 @@ public sealed class DoctorTests : IDisposable
             """);
 
         IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
-            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+            values, PatientTime.Instance, TimeSpan.Zero, sendsAlert: false, Token);
 
         CheckResult trial = Assert.Single(checkResults, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
         Assert.Contains("op-node v", trial.Text, StringComparison.Ordinal);
@@ -154,7 +154,7 @@ public sealed class DoctorTests : IDisposable
             """);
 
         IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
-            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+            values, PatientTime.Instance, TimeSpan.Zero, sendsAlert: false, Token);
 
         Assert.Equal(isReported, checkResults.Any(static t => t.Text.Contains("op-supernode", StringComparison.Ordinal)));
     }
@@ -169,7 +169,7 @@ public sealed class DoctorTests : IDisposable
             """);
 
         IReadOnlyList<CheckResult> checks = await DoctorCommand.RunChecksAsync(
-            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+            values, PatientTime.Instance, TimeSpan.Zero, sendsAlert: false, Token);
 
         Assert.Single(checks, static c => !c.NeedsAction && c.FullText.Contains("chains[].l1", StringComparison.Ordinal));
         Assert.Single(checks, static c => !c.NeedsAction && c.FullText.Contains("--l2.follow.source", StringComparison.Ordinal));

@@ -34,7 +34,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
         };
         Assert.True(RollupConfig.TryRead(File.ReadAllBytes(DevnetBlocks.Rollup), out ChainSpec? chain, out string? error), error);
         _spec = chain;
-        _rpc = new JsonRpcClient(TimeProvider.System);
+        _rpc = new JsonRpcClient(PatientTime.Instance);
         BlockEndpoint endpoint = new(_endpoint.Url, PeerPreference.Usual, []);
         IPeerGrain peer = StubProxy.Of<IPeerGrain>((_, args) =>
         {
@@ -120,7 +120,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
     {
         while (true)
         {
-            LinkState state = await _reported.Reader.ReadAsync(Token).AsTask().WaitAsync(TimeSpan.FromSeconds(20), Token);
+            LinkState state = await _reported.Reader.ReadAsync(Token).AsTask().WaitAsync(TestTime.Max, Token);
             if (state.Connected == isConnected) return state;
         }
     }

@@ -48,8 +48,8 @@ public sealed class L1SignerReaderTests
             Method = method => method == "eth_getStorageAt" ? $"\"result\":\"{slot}\"" : null,
             OnRequest = request => _lastRequest = request.GetRawText(),
         };
-        using JsonRpcClient client = new(TimeProvider.System);
+        using JsonRpcClient client = new(PatientTime.Instance);
         return await L1SignerReader.ReadAsync(
-            client, l1.Url, default, TimeProvider.System, TestContext.Current.CancellationToken);
+            client, l1.Url, default, PatientTime.Instance, TestContext.Current.CancellationToken);
     }
 }

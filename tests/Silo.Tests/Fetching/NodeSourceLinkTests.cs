@@ -21,7 +21,7 @@ public sealed class NodeSourceLinkTests : IAsyncDisposable
     private static readonly PeerKey Key = NodeSourceKey.Of("replica");
 
     private readonly ScriptedEngine _engine = new(DevnetChain.Spec);
-    private readonly NodeSourceTransport _transport = new(TimeProvider.System);
+    private readonly NodeSourceTransport _transport = new(PatientTime.Instance);
     private readonly SourceLink _link;
     private readonly NodeSource _node;
     private volatile LinkState? _state;
@@ -40,14 +40,14 @@ public sealed class NodeSourceLinkTests : IAsyncDisposable
             return Task.FromResult(0L);
         });
         _link = _transport.Link(Key, new LinkContext(
-            StubProxy.Of<IGrainFactory>((_, _) => peer), new PeerEpochs(), _ => { }, new PeerLinkOptions(), TimeProvider.System,
+            StubProxy.Of<IGrainFactory>((_, _) => peer), new PeerEpochs(), _ => { }, new PeerLinkOptions(), PatientTime.Instance,
             NullLogger.Instance, CancellationToken.None))!;
     }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     private static ReadReservation Reservation =>
-        new(new ByteBudget(64 << 20), urgent: false, priority: 0, new PeerLinkOptions(), TimeProvider.System);
+        new(new ByteBudget(64 << 20), urgent: false, priority: 0, new PeerLinkOptions(), PatientTime.Instance);
 
     public async ValueTask DisposeAsync()
     {

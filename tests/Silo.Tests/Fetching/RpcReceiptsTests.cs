@@ -10,6 +10,7 @@ using OpSync.Silo.Fetching;
 using OpSync.Silo.Http;
 using OpSync.SiloKit;
 using OpSync.Sync.Peers;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
@@ -22,7 +23,7 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
 {
     private static readonly Hash32 Root = ReceiptList.ComputeRoot([ReceiptOf(0)], hasNonces: false);
 
-    private readonly ShiftedTime _time = new();
+    private readonly ShiftedTime _time = new(new FakeTime());
     private readonly List<string> _methods = [];
     private readonly JsonRpcClient _rpc;
     private readonly RpcSyncClient _client;

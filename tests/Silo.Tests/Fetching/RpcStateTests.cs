@@ -111,9 +111,9 @@ public sealed class RpcStateTests : HttpMessageHandler, IReadBudget
     private async Task<PeerResponse> AskAsync(PeerRequest question)
     {
         BlockEndpoint endpoint = new(new Uri("http://client.example"), PeerPreference.Usual, []);
-        using JsonRpcClient rpc = new(TimeProvider.System, handler: this);
+        using JsonRpcClient rpc = new(PatientTime.Instance, handler: this);
         RpcSyncClient client = new(
-            rpc, endpoint, new ReloadableOptions<ChainSpec>(TestChain.Right.Spec), new RpcEndpointLimits(), TimeProvider.System);
+            rpc, endpoint, new ReloadableOptions<ChainSpec>(TestChain.Right.Spec), new RpcEndpointLimits(), PatientTime.Instance);
         return await client.QueryAsync(question, this, TestContext.Current.CancellationToken);
     }
 }

@@ -18,7 +18,7 @@ namespace OpSync.Silo.Tests.Fetching;
 /// <summary>Classification of an endpoint's responses, and how they affect the request rate and batch size.</summary>
 public sealed class RpcSyncClientTests : IReadBudget, IDisposable
 {
-    private readonly JsonRpcClient _rpc = new(TimeProvider.System);
+    private readonly JsonRpcClient _rpc = new(PatientTime.Instance);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -137,7 +137,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     {
         await using RpcEndpoint target = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         await using RpcEndpoint old = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { MovedTo = new Uri(target.Url, "secret") };
-        using JsonRpcClient rpc = new(TimeProvider.System, new ServerHeaders([(old.Url, "X-Api-Key", "k1")]));
+        using JsonRpcClient rpc = new(PatientTime.Instance, new ServerHeaders([(old.Url, "X-Api-Key", "k1")]));
         (_, CallProblem? problem) = await Ask(old, rpc).CallAsync("eth_chainId", Token);
         Assert.Equal(
             (CallFault.Refused, $"the server redirects to {target.Url.ToString().TrimEnd('/')}: configure that URL instead"),
@@ -153,7 +153,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         ReloadableOptions<ServerHeaders> keys = new ServerHeaders([(endpoint.Url, "X-Api-Key", "k1")]);
-        using JsonRpcClient rpc = new(TimeProvider.System, keys);
+        using JsonRpcClient rpc = new(PatientTime.Instance, keys);
         RpcSyncClient client = Ask(endpoint, rpc);
         await client.CallAsync("eth_chainId", Token);
         keys.Publish(new ServerHeaders([(endpoint.Url, "X-Api-Key", "k2")]));
@@ -253,7 +253,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     public async Task Closed_connection_shrinks_batches_only_if_single_calls_work(bool isDown, int expected)
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
-        using JsonRpcClient rpc = new(TimeProvider.System, null, new BatchDroppingProxy(isDown));
+        using JsonRpcClient rpc = new(PatientTime.Instance, null, new BatchDroppingProxy(isDown));
         RpcSyncClient client = Ask(endpoint, rpc);
 
         for (int i = 0; i < 5; i++) (await client.GetAsync(1, client.BatchMax, isFull: true, this, Token)).Dispose();
@@ -261,10 +261,12 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         Assert.Equal(expected, client.BatchMax);
     }
 
+    /// <summary>The clock is stopped unless calls must wait for a rate limit, because slow responses shrink batches.</summary>
     private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null, double? rate = null) =>
         new(
             rpc ?? _rpc, new BlockEndpoint(endpoint.Url, PeerPreference.Usual, []), new ReloadableOptions<ChainSpec>(Chain),
-            new RpcEndpointLimits { Rate = rate }, TimeProvider.System);
+            new RpcEndpointLimits { Rate = rate },
+            rate is null ? new FakeTime() : PatientTime.Instance);
 
     private static ChainSpec ReadChain()
     {
@@ -272,7 +274,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         return chain;
     }
 
-    private sealed class BatchDroppingProxy(bool isDown) : DelegatingHandler(new OutboundHttpHandler(TimeProvider.System))
+    private sealed class BatchDroppingProxy(bool isDown) : DelegatingHandler(new OutboundHttpHandler(PatientTime.Instance))
     {
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)

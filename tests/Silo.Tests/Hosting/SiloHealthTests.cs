@@ -30,6 +30,7 @@ public sealed class SiloHealthTests : IDisposable
         TestStore first = new(one.Blocks), second = new(two.Blocks);
         HostApplicationBuilderSettings settings = new() { DisableDefaults = true };
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(settings);
+        FastSiloStart.AddTo(builder.Services);
         builder.AddOpSyncSilo(
             new SiloSettings { Chains = [new(own, first), new(other, second)], State = one.State, Identity = identity });
         using IHost host = builder.Build();

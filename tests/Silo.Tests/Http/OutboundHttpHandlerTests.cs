@@ -20,7 +20,7 @@ public sealed class OutboundHttpHandlerTests
     {
         using NamedServer server = new("127.0.0.1", 0, "there");
         using BlackholePort deaf = new("127.0.0.2", server.Port);
-        using JsonRpcClient rpc = Client(TimeProvider.System, "127.0.0.2", "127.0.0.1");
+        using JsonRpcClient rpc = Client(PatientTime.Instance, "127.0.0.2", "127.0.0.1");
         Assert.Equal(("there", null), await AskAsync(rpc, $"http://client.example:{server.Port}"));
     }
 
@@ -98,7 +98,7 @@ public sealed class OutboundHttpHandlerTests
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         using X509Certificate2 certificate = NamedServer.Certificate(now.AddDays(begins), now.AddDays(ends));
         using NamedServer server = new("127.0.0.1", 0, "there", certificate);
-        using JsonRpcClient rpc = Client(TimeProvider.System, "127.0.0.1");
+        using JsonRpcClient rpc = Client(PatientTime.Instance, "127.0.0.1");
         (_, CallProblem? problem) = await AskAsync(rpc, $"{scheme}://client.example:{server.Port}");
         Assert.Contains(expected, problem!.Text, StringComparison.Ordinal);
         Assert.Equal(CallFault.Unreachable, problem.Fault);
@@ -114,11 +114,11 @@ public sealed class OutboundHttpHandlerTests
         int begins, int ends, bool isReported)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
-        CertificateExpiryTracker tracker = new(TimeProvider.System);
+        CertificateExpiryTracker tracker = new(PatientTime.Instance);
         using X509Certificate2 certificate = NamedServer.Certificate(now.AddDays(begins), now.AddDays(ends));
         using NamedServer server = new("127.0.0.1", 0, "there", certificate);
-        using JsonRpcClient rpc = new(TimeProvider.System, handler: new OutboundHttpHandler(
-            TimeProvider.System, tracker, static (_, _) => Task.FromResult(Parse("127.0.0.1"))));
+        using JsonRpcClient rpc = new(PatientTime.Instance, handler: new OutboundHttpHandler(
+            PatientTime.Instance, tracker, static (_, _) => Task.FromResult(Parse("127.0.0.1"))));
         await AskAsync(rpc, $"https://client.example:{server.Port}");
         Assert.Equal(isReported ? ["client.example"] : [], tracker.Expiring.Select(static e => e.Whose));
     }

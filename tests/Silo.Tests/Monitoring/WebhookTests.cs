@@ -213,7 +213,7 @@ public sealed class WebhookTests
             },
             Token);
         using WebhookNotifier webhooks = new(
-            new WebhookSettings { Urls = [new Uri(listener.Prefixes.First())] }, ServerHeaders.None, TimeProvider.System, log);
+            new WebhookSettings { Urls = [new Uri(listener.Prefixes.First())] }, ServerHeaders.None, PatientTime.Instance, log);
         await webhooks.StartAsync(Token);
         webhooks.Publish([IncidentOf(1)], Verdict);
         await TestTime.UntilAsync(() => Task.FromResult(log.Messages()), static all => all.Length > 0);
@@ -229,7 +229,7 @@ public sealed class WebhookTests
     {
         using Receivers receivers = new(static (_, _) => 200);
         using WebhookNotifier webhooks = new(
-            new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, TimeProvider.System,
+            new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, PatientTime.Instance,
             new FakeLogger<WebhookNotifier>(), receivers);
         await webhooks.StartAsync(Token);
         webhooks.Publish(
@@ -252,7 +252,7 @@ public sealed class WebhookTests
     {
         using Receivers receivers = new(static (_, _) => 200) { Fields = [field, "allowed_mentions"] };
         using WebhookNotifier webhooks = new(
-            new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, TimeProvider.System,
+            new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, PatientTime.Instance,
             new FakeLogger<WebhookNotifier>(), receivers);
         await webhooks.StartAsync(Token);
         webhooks.Publish([IncidentOf(1)], Verdict);

@@ -83,8 +83,8 @@ public sealed class NodeRpcTests
     public async Task Node_errors_are_classified(int status, string body, NodeStatusCode expected, string words)
     {
         using JsonRpcClient client = new(
-            TimeProvider.System, null, new Answers(static _ => Task.FromResult(""), (HttpStatusCode)status, body));
-        (_, NodeRpcResponse? failure) = await new NodeRpc(client, Node, TimeProvider.System, Token).CallAsync("any", "[]");
+            PatientTime.Instance, null, new Answers(static _ => Task.FromResult(""), (HttpStatusCode)status, body));
+        (_, NodeRpcResponse? failure) = await new NodeRpc(client, Node, PatientTime.Instance, Token).CallAsync("any", "[]");
         Assert.Equal(expected, failure?.Status);
         Assert.Contains(words, failure!.Text, StringComparison.Ordinal);
     }
@@ -134,11 +134,11 @@ public sealed class NodeRpcTests
 
     private static async Task<(string Client, NodeRpcResponse? Fault)> FindAsync(NodeAddress node, Answers answers)
     {
-        using JsonRpcClient client = new(TimeProvider.System, handler: answers);
-        NodeRpc rpc = new(client, node, TimeProvider.System, Token);
+        using JsonRpcClient client = new(PatientTime.Instance, handler: answers);
+        NodeRpc rpc = new(client, node, PatientTime.Instance, Token);
         NodeCalls calls = node.Kind == NodeKind.Engine
             ? new EngineCalls(rpc, TestChain.Right.Spec) : new OpNodeCalls(rpc, TestChain.Right.Spec, node.Url, new());
-        (NodeSoftwareInfo program, NodeRpcResponse? fault) = await new NodeSoftwareDetector(TimeProvider.System).FindAsync(
+        (NodeSoftwareInfo program, NodeRpcResponse? fault) = await new NodeSoftwareDetector(PatientTime.Instance).FindAsync(
             node, TestChain.Right.Spec.Genesis, rpc, calls);
         return (program.Client, fault);
     }
@@ -160,8 +160,8 @@ public sealed class NodeRpcTests
         NodeKind kind, int? code, string words, NodeStatusCode expected)
     {
         string answer = code is null ? "\"result\":null" : $"\"error\":{{\"code\":{code},\"message\":\"{words}\"}}";
-        using JsonRpcClient client = new(TimeProvider.System, handler: new Answers(_ => Task.FromResult(answer)));
-        NodeRpc rpc = new(client, Node, TimeProvider.System, Token);
+        using JsonRpcClient client = new(PatientTime.Instance, handler: new Answers(_ => Task.FromResult(answer)));
+        NodeRpc rpc = new(client, Node, PatientTime.Instance, Token);
         NodeCalls calls = kind == NodeKind.Engine
             ? new EngineCalls(rpc, TestChain.Right.Spec) : new OpNodeCalls(rpc, TestChain.Right.Spec, Node.Url, new());
         Assert.Equal((null, expected), await calls.BlockAsync(5) is var (block, failure) ? (block, failure?.Status) : default);
@@ -175,8 +175,8 @@ public sealed class NodeRpcTests
     [InlineData(NodeKind.OpNode, HttpStatusCode.ServiceUnavailable)]
     public async Task Block_lookup_that_a_proxy_fails_is_transient(NodeKind kind, HttpStatusCode status)
     {
-        using JsonRpcClient client = new(TimeProvider.System, handler: new FailingProxy(status));
-        NodeRpc rpc = new(client, Node, TimeProvider.System, Token);
+        using JsonRpcClient client = new(PatientTime.Instance, handler: new FailingProxy(status));
+        NodeRpc rpc = new(client, Node, PatientTime.Instance, Token);
         NodeCalls calls = kind == NodeKind.Engine
             ? new EngineCalls(rpc, TestChain.Right.Spec) : new OpNodeCalls(rpc, TestChain.Right.Spec, Node.Url, new());
         (_, NodeRpcResponse? failure) = await calls.BlockAsync(5);
@@ -191,8 +191,8 @@ public sealed class NodeRpcTests
     public async Task Error_text_includes_the_cause_from_its_data(string data, string expected)
     {
         string answer = $"\"error\":{{\"code\":-32603,\"message\":\"Server error\",\"data\":{data}}}";
-        using JsonRpcClient client = new(TimeProvider.System, handler: new Answers(_ => Task.FromResult(answer)));
-        NodeRpc rpc = new(client, Node, TimeProvider.System, Token);
+        using JsonRpcClient client = new(PatientTime.Instance, handler: new Answers(_ => Task.FromResult(answer)));
+        NodeRpc rpc = new(client, Node, PatientTime.Instance, Token);
         Assert.Equal(expected, (await rpc.WorkAsync("engine_newPayloadV4", "[]", JsonValueKind.Object)).Error?.Text);
     }
 
@@ -207,8 +207,8 @@ public sealed class NodeRpcTests
         int calls = 0;
         string latest = $"\"result\":{{\"number\":\"0x1\",\"hash\":\"{TestChain.Right.IdAt(1).Hash}\"}}";
         using JsonRpcClient client = new(
-            TimeProvider.System, handler: new Answers(_ => Task.FromResult(++calls == 1 ? latest : answer)));
-        EngineCalls engine = new(new NodeRpc(client, Node, TimeProvider.System, Token), TestChain.Right.Spec);
+            PatientTime.Instance, handler: new Answers(_ => Task.FromResult(++calls == 1 ? latest : answer)));
+        EngineCalls engine = new(new NodeRpc(client, Node, PatientTime.Instance, Token), TestChain.Right.Spec);
         Assert.Equal(isKnown, (await engine.GetHeadsAsync("")).Heads!.AreTagsKnown);
     }
 
@@ -236,9 +236,9 @@ public sealed class NodeRpcTests
             model.Take(TestChain.Right.IdAt(100), TestChain.Right.IdAt(99).Hash);
             return 0;
         });
-        using JsonRpcClient client = new(TimeProvider.System);
+        using JsonRpcClient client = new(PatientTime.Instance);
         OpNodeCalls calls = new(
-            new NodeRpc(client, OpNode with { Url = node.Url }, TimeProvider.System, Token), TestChain.Right.Spec, node.Url,
+            new NodeRpc(client, OpNode with { Url = node.Url }, PatientTime.Instance, Token), TestChain.Right.Spec, node.Url,
             new());
         (NodeHeads? heads, _) = await calls.GetHeadsAsync(isNameLost ? "" : await calls.NameAsync());
         Assert.Equal(
@@ -265,9 +265,9 @@ public sealed class NodeRpcTests
             "base_upgradeReadiness" => $"\"result\":{JsonSerializer.Serialize(new { mode, upgrades })}",
             _ => "\"error\":{}",
         }));
-        using JsonRpcClient client = new(TimeProvider.System, handler: answers);
-        NodeRpc rpc = new(client, OpNode, TimeProvider.System, Token);
-        (NodeSoftwareInfo program, _) = await new NodeSoftwareDetector(TimeProvider.System).FindAsync(
+        using JsonRpcClient client = new(PatientTime.Instance, handler: answers);
+        NodeRpc rpc = new(client, OpNode, PatientTime.Instance, Token);
+        (NodeSoftwareInfo program, _) = await new NodeSoftwareDetector(PatientTime.Instance).FindAsync(
             OpNode, TestChain.Right.Spec.Genesis, rpc, new OpNodeCalls(rpc, TestChain.Right.Spec, OpNode.Url, new()));
         Assert.Equal((coming, isReady), (program.Announced.Max(static f => f.Time), program.ForkTimes!.Contains(coming)));
     }

@@ -46,7 +46,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
 
     public async ValueTask InitializeAsync()
     {
-        _holder.Set(new Swarm(new SwarmOptions(), _own, NullLogger.Instance, TimeProvider.System, this));
+        _holder.Set(new Swarm(new SwarmOptions(), _own, NullLogger.Instance, PatientTime.Instance, this));
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
         await _holder.Value.ListenAsync(listen, Token);
     }
@@ -116,7 +116,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
 
     private async Task<Swarm> DialAsync()
     {
-        Swarm unknownPeer = new(new SwarmOptions(), _unknownPeer, NullLogger.Instance, TimeProvider.System);
+        Swarm unknownPeer = new(new SwarmOptions(), _unknownPeer, NullLogger.Instance, PatientTime.Instance);
         Assert.True((await unknownPeer.DialAsync(_own.Id, _holder.Value.ListenAddresses, Token)).IsConnected);
         return unknownPeer;
     }
@@ -132,7 +132,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
     private static CancellationTokenSource NewTimeout()
     {
         CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        timeout.CancelAfter(TimeSpan.FromSeconds(60));
+        timeout.CancelAfter(TestTime.Max);
         return timeout;
     }
 

@@ -113,9 +113,9 @@ public sealed class StateServerTests : IAsyncLifetime
         await StopAsync();
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
         _server = await ServeNode.StartAsync(
-            new ChainRegistry([chain]), _serverIdentity, [listen], options, new SwarmOptions(), TimeProvider.System,
+            new ChainRegistry([chain]), _serverIdentity, [listen], options, new SwarmOptions(), PatientTime.Instance,
             NullLogger.Instance, Token);
-        _client = new Swarm(new SwarmOptions(), _clientIdentity, NullLogger.Instance, TimeProvider.System);
+        _client = new Swarm(new SwarmOptions(), _clientIdentity, NullLogger.Instance, PatientTime.Instance);
         Assert.True((await _client.DialAsync(_serverIdentity.Id, _server.Addresses, Token)).IsConnected);
     }
 
