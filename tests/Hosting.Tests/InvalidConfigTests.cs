@@ -175,7 +175,7 @@ public sealed class InvalidConfigTests
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("chains[0].source", sources, "test");
 
-        ServiceConfig config = new ServiceConfigParser(values, Role.Up).Parse()!;
+        ServiceConfig config = new ServiceConfigParser(values, Role.Up, new FakeTime()).Parse()!;
 
         Assert.Equal(sources.Split(',').Length, config.Chains[0].Gateway.Sources.Count);
         Assert.Equal(

@@ -1,6 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;
@@ -89,7 +90,9 @@ public abstract class ReceiptStoreContract : IAsyncLifetime
         Assert.Equal(await Blocks.FindCutAsync(blocks / 2, Token), await FindCutAsync(blocks / 2));
         await Store.AppendAsync([.. Enumerable.Range(1, 1_000).Select(static n => Make(Chain, (ulong)n))], 1_000, Token);
         long all = blocks + await Store.SizeFromAsync(0, Token);
-        Assert.Equal(all - blocks, (await Blocks.GetUsageAsync(Token)).ReceiptBytes);
+
+        // The store reports the previous size if the query is slow.
+        await TestTime.UntilAsync(async () => (await Blocks.GetUsageAsync(Token)).ReceiptBytes, bytes => bytes == all - blocks);
         ulong cut = await FindCutAsync(all / 2);
         Assert.InRange(cut, 450ul, 550ul);
         Assert.Equal(0ul, await FindCutAsync(all));

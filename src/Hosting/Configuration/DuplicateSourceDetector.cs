@@ -18,10 +18,10 @@ internal static class DuplicateSourceDetector
     ];
 
     /// <summary>Returns for each source the earlier source that it duplicates, or null.</summary>
-    public static Uri?[] FindOriginals(IReadOnlyList<Uri> sources)
+    public static Uri?[] FindOriginals(IReadOnlyList<Uri> sources, TimeProvider time)
     {
         if (sources.Count < 2) return new Uri?[sources.Count];
-        Uri?[] duplicates = Task.Run(() => FindDuplicatesAsync(sources)).GetAwaiter().GetResult();
+        Uri?[] duplicates = Task.Run(() => FindDuplicatesAsync(sources, time)).GetAwaiter().GetResult();
         string[] keys = [.. sources.Select((s, i) => duplicates[i] ?? s).Select(static s => ProviderOf(s) ?? AddressOf(s))];
         return [.. keys.Select((key, i) => Array.IndexOf(keys, key) is var first && first < i ? sources[first] : null)];
     }
@@ -30,9 +30,9 @@ internal static class DuplicateSourceDetector
     /// Finds sources with the same address. Default ports are skipped, because a proxy there may route to several nodes by host
     /// name.
     /// </summary>
-    private static async Task<Uri?[]> FindDuplicatesAsync(IReadOnlyList<Uri> sources)
+    private static async Task<Uri?[]> FindDuplicatesAsync(IReadOnlyList<Uri> sources, TimeProvider time)
     {
-        using CancellationTokenSource deadline = new(LookupTimeout);
+        using CancellationTokenSource deadline = new(LookupTimeout, time);
         try
         {
             return await DuplicateEndpoints.FindAsync(

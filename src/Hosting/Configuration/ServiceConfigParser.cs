@@ -21,7 +21,7 @@ namespace OpSync.Hosting.Configuration;
 /// Parses setting values into a resolved configuration. Errors are recorded in the values. Settings that the role does not use
 /// are ignored.
 /// </summary>
-internal sealed class ServiceConfigParser(SettingValues values, Role role)
+internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeProvider? time = null)
 {
     private const int ChainsMax = 128;
     private const int TokensMax = 256;
@@ -296,7 +296,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     private GatewayChain Served(int index, string name, ChainSpec spec, ReadOnlyMemory<byte>? rollup) => new(name, spec)
     {
         RollupConfigJson = rollup,   // callers also need the keys that do not affect blocks
-        Sources = new SourceConfigParser(values, role).Parse(index),
+        Sources = new SourceConfigParser(values, role, time ?? TimeProvider.System).Parse(index),
         TrustPostedBlocks = values.Get(Settings.ChainTrustPosted[index]),
     };
 

@@ -3,7 +3,7 @@ using OpSync.Gateway.Rpc;
 namespace OpSync.Hosting.Configuration;
 
 /// <summary>Parses the trusted sources of a chain's safe and finalized heads.</summary>
-internal sealed class SourceConfigParser(SettingValues values, Role role)
+internal sealed class SourceConfigParser(SettingValues values, Role role, TimeProvider time)
 {
     /// <summary>Maximum number of trusted sources. More would not make the quorum safer.</summary>
     private const int SourcesMax = 16;
@@ -24,7 +24,7 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
                 headers, "Several sources are configured: put the headers of each below its URL, in the file of fetch.headers.");
         }
 
-        Uri?[] originals = DuplicateSourceDetector.FindOriginals(urls);
+        Uri?[] originals = DuplicateSourceDetector.FindOriginals(urls, time);
         WarnOfDuplicates(setting, urls, originals);
         if (urls.Length != 1)
         {

@@ -7,7 +7,8 @@ namespace OpSync.Libp2p.Transport;
 /// <param name="server">A name server to use instead.</param>
 public sealed class DnsTxtLookup(IPEndPoint? server = null) : ITxtLookup
 {
-    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
+    /// <summary>Timeout for each of the two attempts of a query.</summary>
+    public TimeSpan QueryTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     public async ValueTask<IReadOnlyList<string>> FindAsync(string name, CancellationToken cancellationToken)
     {

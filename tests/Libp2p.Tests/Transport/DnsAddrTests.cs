@@ -9,6 +9,7 @@ using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Tests.TestKit;
 using OpSync.Libp2p.Transport;
 using OpSync.PeerKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Libp2p.Tests.Transport;
@@ -73,7 +74,7 @@ public sealed class DnsAddrTests
     public async Task Name_server_is_queried_for_txt_records()
     {
         using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
-        DnsTxtLookup lookup = new((IPEndPoint)server.Client.LocalEndPoint!);
+        DnsTxtLookup lookup = new((IPEndPoint)server.Client.LocalEndPoint!) { QueryTimeout = TestTime.Max };
 
         Task answering = AnswerAsync(server, "dnsaddr=/ip4/10.0.0.1", "/tcp/1");
         Assert.Equal(["dnsaddr=/ip4/10.0.0.1/tcp/1"], await lookup.FindAsync("_dnsaddr.peers.org", Ct));
