@@ -5,6 +5,8 @@ namespace OpSync.TestKit;
 /// <summary>Test timeouts and polling.</summary>
 internal static class TestTime
 {
+    private const int SpinsMax = 20;
+
     /// <summary>
     /// Timeout for an expected event. It expires only on a failure, so it is far above what a busy machine needs.
     /// </summary>
@@ -22,19 +24,22 @@ internal static class TestTime
     /// </summary>
     public static TimeSpan Deadline(int seconds) => Rounds.AreMany ? TimeSpan.FromSeconds(seconds) : Max;
 
-    /// <summary>Polls an in-memory condition without delays, for events that take only a few continuations.</summary>
+    /// <summary>Polls an in-memory condition, at first without delays, for events that take only a few continuations.</summary>
     /// <param name="step">Runs after each failed check, for example to advance a fake clock.</param>
     /// <param name="description">Text for the timeout message.</param>
     public static async Task SpinUntilAsync(
         Func<bool> condition, Action? step = null, [CallerArgumentExpression(nameof(condition))] string description = "")
     {
         long started = TimeProvider.System.GetTimestamp();
-        while (!condition())
+        for (int spins = 0; !condition(); spins++)
         {
             Xunit.TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
             if (TimeProvider.System.GetElapsedTime(started) >= Max) Xunit.Assert.Fail($"Timed out waiting for {description}");
             step?.Invoke();
-            await Task.Yield();
+
+            // Spinning any longer takes the core from the awaited work.
+            if (spins < SpinsMax) await Task.Yield();
+            else await Task.Delay(1, Xunit.TestContext.Current.CancellationToken);
         }
     }
 
