@@ -139,7 +139,7 @@ public sealed class LiveTests
         await using TestGateway gateway = await TestGateway.OpenAsync(limits);
         await gateway.PostRangeAsync(1, 10);
         using HttpClient client = gateway.NewClient(TestGateway.Admin);
-        long before = Environment.WorkingSet;
+        long before = MemoryInUse();
         HttpResponseMessage[] open = new HttpResponseMessage[limits.CallerSubscribersMax];
         for (int i = 0; i < open.Length; i++)
         {
@@ -154,8 +154,8 @@ public sealed class LiveTests
 
         // The measurement includes the client side and, temporarily, other tests.
         await SiloWorld.UntilAsync(
-            () => Task.FromResult(Environment.WorkingSet - before <= 200L << 20),
-            () => $"{(Environment.WorkingSet - before) >> 20} MiB");
+            () => Task.FromResult(MemoryInUse() - before <= 200L << 20),
+            () => $"{(MemoryInUse() - before) >> 20} MiB");
 
         foreach (HttpResponseMessage one in open) one.Dispose();
         await SiloWorld.UntilAsync(() => Task.FromResult(feeds.Slots.Used == 0), () => $"{feeds.Slots.Used} subscribers stay.");
@@ -306,5 +306,12 @@ public sealed class LiveTests
             response.Dispose();
             return ValueTask.CompletedTask;
         }
+    }
+
+    /// <summary>Returns the resident memory without the GC nursery, which in a test process is larger than the limit.</summary>
+    private static long MemoryInUse()
+    {
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        return Environment.WorkingSet;
     }
 }
