@@ -27,6 +27,7 @@ jobs:
           fetch-depth: 0   # the upgrade test builds the previous release from its commit
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-dotnet@v4
+        id: dotnet
         with:
           global-json-file: global.json
       # .ci/run installs Kubernetes, Helm and actionlint with it.
@@ -37,7 +38,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/opsync
-          key: ci-${{ hashFiles('src/Cli/packages.lock.json', 'src/Cli/*.csproj', 'Directory.Build.*', 'deploy/releases.txt') }}
+          key: ci-${{ steps.dotnet.outputs.dotnet-version }}-${{ hashFiles('src/Cli/packages.lock.json', 'src/Cli/*.csproj', 'Directory.Build.*', 'deploy/releases.txt') }}
           restore-keys: ci-
       # The image test uses this machine's /usr as its base image, and expects dotnet in /usr/bin.
       - run: ln -s "$DOTNET_ROOT/dotnet" /usr/bin/dotnet && .ci/run
