@@ -21,6 +21,7 @@ public sealed class OutageMonitorTests : IDisposable
     private readonly List<ulong> _reads = [];
     private readonly Outages _outages;
     private readonly OutageMonitor _monitor;
+    private SiloReport[] _silos = [];
     private Task _ping = Task.CompletedTask;
 
     public OutageMonitorTests()
@@ -28,7 +29,8 @@ public sealed class OutageMonitorTests : IDisposable
         GatewaySettings settings = new() { Chains = [.. Specs.Select(static s => new GatewayChain($"chain-{s.ChainId}", s))] };
         IGrainFactory grains = StubProxy.Of<IGrainFactory>((method, args) => method.ReturnType == typeof(IBlockReaderGrain)
             ? Reader((ulong)(long)args[0]!)
-            : StubProxy.Of<IHealthMonitorGrain>(static (_, _) => Task.FromResult(new HealthSummary { Troubles = [] })));
+            : StubProxy.Of<IHealthMonitorGrain>(
+                (_, _) => Task.FromResult(new HealthSummary { Troubles = [], Silos = _silos })));
         GatewayChains chains = new(StubProxy.Of<IOptionsMonitor<GatewaySettings>>((_, _) => settings));
         _outages = new Outages(_time);
         _monitor = new OutageMonitor(_outages, chains, grains, _time, NullLogger<OutageMonitor>.Instance);
@@ -49,6 +51,22 @@ public sealed class OutageMonitorTests : IDisposable
 
         Assert.Equal([Ids[2]], await ProbeAsync());
         Assert.Null(_outages.Current);
+    }
+
+    [Fact]
+    public async Task Silo_without_the_database_is_avoided_although_another_silo_reads_its_chains()
+    {
+        _faults[Ids[0]] = Failure;
+        _silos =
+        [
+            new SiloReport { Name = "a", Address = "a:11111", GatewayAddress = "a:30000", State = SiloState.NoDatabase },
+            new SiloReport { Name = "b", Address = "b:11111", GatewayAddress = "b:30000", State = SiloState.Active },
+        ];
+
+        await ProbeAsync();
+
+        Assert.Null(_outages.Current);
+        Assert.Equal("a:30000", Assert.Single(_outages.SilosWithoutDatabase));
     }
 
     [Fact]

@@ -31,18 +31,20 @@ internal sealed class OutageMonitor(
     internal async Task ProbeAsync()
     {
         if (chains.All is not [_, ..] all) return;
-        outages.Record(await FindUnavailableAsync(all));
-        if (outages is { Current.What: UnavailableComponent.Database } or { SilosWithoutDatabase.Count: > 0 })
-        {
-            await RespondsAsync(FindSilosWithoutDatabaseAsync);
-        }
-    }
-
-    private async Task<UnavailableComponent> FindUnavailableAsync(IReadOnlyList<GatewayChain> all)
-    {
         int first = _next % all.Count;
         _next = first + 1;
-        if (await CanReadAnyAsync(all, [first])) return UnavailableComponent.Nothing;
+        bool canRead = await CanReadAnyAsync(all, [first]);
+        UnavailableComponent unavailable = canRead ? UnavailableComponent.Nothing : await FindUnavailableAsync(all, first);
+        outages.Record(unavailable);
+
+        // A chain's silo may have lost the database although another silo can read the other chains.
+        bool hasSiloFailedToRead = !canRead && unavailable != UnavailableComponent.Silos;
+        if (hasSiloFailedToRead || outages.SilosWithoutDatabase.Count > 0) await RespondsAsync(FindSilosWithoutDatabaseAsync);
+    }
+
+    /// <param name="first">Index of the chain whose read has failed.</param>
+    private async Task<UnavailableComponent> FindUnavailableAsync(IReadOnlyList<GatewayChain> all, int first)
+    {
         if (!await RespondsAsync(grains.GetReader(all[first].ChainId).Ping)) return UnavailableComponent.Silos;
 
         // During an outage the chains take turns, so that the reads of many chains do not pile up in the silos.
