@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 
 namespace OpSync.Contracts.Heads;
 
@@ -66,4 +67,10 @@ public sealed record SourceUpdate(
 
     /// <summary>True if its own derivation pipeline has reached its safe head; false from older silos.</summary>
     [Id(43)] public bool HasDerivedSafe { get; init; }
+
+    /// <summary>The L1 block of its <c>optimism_safeHeadAtL1Block</c> at a finalized height; null if it serves none.</summary>
+    [Id(44)] public BlockId? ProofL1Block { get; init; }
+
+    /// <summary>The safe head that it had derived at <see cref="ProofL1Block"/>; or null.</summary>
+    [Id(45)] public BlockId? ProofSafeHead { get; init; }
 }

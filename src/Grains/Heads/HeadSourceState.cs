@@ -209,6 +209,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         L1FinalizedTime = update.L1FinalizedTime,
         EarlyFinalized = update.EarlyFinalized,
         HasDerivedSafe = update.HasDerivedSafe,
+        Proof = update is { ProofL1Block: { } l1, ProofSafeHead: { } safeHead } ? new SafeHeadRecord(l1, safeHead) : null,
         SkipsParentCheck = update.SkipsParentCheck ?? true,
         HasUnknownImplementation = update.Kind == SourceKind.Execution || update.LacksHardforkTimes,
         HasInterop = update.HasInterop,

@@ -13,7 +13,7 @@ namespace OpSync.Silo.Heads;
 
 /// <summary>Polls one trusted source for its heads, and detects the source's kind if it is not configured.</summary>
 /// <param name="spec">The chain to poll, because an op-supernode serves several.</param>
-/// <param name="l1">L1 endpoint used to check finality if the source does not report L1 heads, or null.</param>
+/// <param name="l1">L1 endpoint used to check an execution client's finality and a consensus client's proof, or null.</param>
 internal sealed class TrustedSourceClient(
     JsonRpcClient client, SourceEndpoint endpoint, IOptionsMonitor<ChainSpec> spec, TimeProvider time, Uri? l1 = null)
 {
@@ -32,6 +32,7 @@ internal sealed class TrustedSourceClient(
     private const ulong EstimateLeadSecondsMax = 3_600;
 
     private readonly SourceConfigCheck _config = new(client, spec, time);
+    private readonly SafeHeadReader _safeHeads = new(client, time, l1);
     private long? _probedAt;   // null after a failed poll: the source may have restarted with another version
     private SyncStatus? _previous;
 
@@ -137,8 +138,13 @@ internal sealed class TrustedSourceClient(
         // Earlier reports may be from another branch, so only the current response determines finality.
         SourceHeads heads = SourceHeads.From(reported, spec.CurrentValue);
         L2BlockRef? localSafe = SyncStatus.IsKnown(reported.LocalSafeL2) ? reported.LocalSafeL2 : null;
+        SafeHeadRecord? proof = SafeHeadRecord.FindL1Height(reported, spec.CurrentValue) is { } height
+            ? await _safeHeads.ReadAsync(_target, height, cancellationToken).ConfigureAwait(false)
+            : null;
         SourceUpdate update = ToUpdate(heads) with
         {
+            ProofL1Block = proof?.L1Block,
+            ProofSafeHead = proof?.SafeHead,
             StatusJson = json.WrittenSpan.ToArray(),
             LocalSafe = FinalityCheck.Of(reported, spec.CurrentValue).Derived(localSafe),
         };

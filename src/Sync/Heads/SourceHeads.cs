@@ -37,6 +37,9 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// </summary>
     public bool HasDerivedSafe { get; init; }
 
+    /// <summary>Its record at the height of <see cref="SafeHeadRecord.FindL1Height"/>; null if it serves none.</summary>
+    public SafeHeadRecord? Proof { get; init; }
+
     /// <summary>True if it may derive batches without checking their parent hash, as kona-node does.</summary>
     public bool SkipsParentCheck { get; init; }
 

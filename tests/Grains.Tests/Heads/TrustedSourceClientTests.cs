@@ -364,6 +364,46 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.NotNull((await poll.PollAsync(Token)).Update.Unsafe);
     }
 
+    [Theory]
+    [InlineData(21, 15, null, true)]
+    [InlineData(21, 15, 15, true)]
+    [InlineData(21, 15, 16, false)]     // L1 has another block at that height
+    [InlineData(21, 21, null, false)]   // above the requested height
+    [InlineData(20, 15, null, false)]   // the source has not read past finalized L1
+    public async Task Proof_is_reported_if_its_L1_block_is_finalized_and_canonical(
+        int currentL1, int recordL1, int? hashOnL1, bool isReported)
+    {
+        ServeProof((ulong)currentL1, (ulong)recordL1);
+        _endpoint.OfL1 = new JsonObject { ["number"] = $"0x{recordL1:x}", ["hash"] = Hash((ulong)(hashOnL1 ?? 0)).ToString() };
+        Uri? l1 = hashOnL1 is null ? null : new Uri("http://l1.example");
+
+        SourceUpdate update = (await Poll(SourceKind.OpNode, l1).PollAsync(Token)).Update;
+
+        Assert.Equal(isReported ? new BlockId(15, Hash(15)) : null, update.ProofL1Block);
+        Assert.Equal(isReported ? new BlockId(2, Hash(2)) : null, update.ProofSafeHead);
+    }
+
+    [Fact]
+    public async Task Failed_proof_leaves_the_heads_and_is_requested_again_after_30_seconds_or_for_a_new_height()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        ServeProof(currentL1: 30, recordL1: 15);
+        _endpoint.FailingMethod = "optimism_safeHeadAtL1Block";
+        (SourceUpdate update, CallProblem? problem) = await poll.PollAsync(Token);
+        Assert.Null(problem);
+        Assert.Equal((4UL, null), (update.Safe!.Value.Id.Number, update.ProofSafeHead));
+        Assert.Contains("[\"0x14\"]", _endpoint.Asked, StringComparison.Ordinal);
+
+        _endpoint.FailingMethod = null;
+        Assert.Null((await poll.PollAsync(Token)).Update.ProofSafeHead);
+        _time.Advance(TimeSpan.FromSeconds(30));
+        Assert.NotNull((await poll.PollAsync(Token)).Update.ProofSafeHead);
+
+        _endpoint.Result!["finalized_l1"]!["number"] = 21;
+        await poll.PollAsync(Token);
+        Assert.Contains("[\"0x15\"]", _endpoint.Asked, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Source_with_another_genesis_reports_no_heads()
     {
@@ -375,6 +415,19 @@ public sealed class TrustedSourceClientTests : IDisposable
     [Fact]
     public void Built_in_signer_of_Unichain_is_the_key_in_use_since_November_2026() =>
         Assert.Equal("0xfaaca0a10e4a23c5e01485de07767547d4d8056d", $"{Networks.SignerOf(130)}", ignoreCase: true);
+
+    /// <summary>Finalized L1 is at height 20, and the record is of the finalized block 2.</summary>
+    private void ServeProof(ulong currentL1, ulong recordL1)
+    {
+        _endpoint.Result = Status(5, 4, 2);
+        _endpoint.Result["finalized_l1"]!["number"] = 20;
+        _endpoint.Result["current_l1"]!["number"] = currentL1;
+        _endpoint.ByMethod["optimism_safeHeadAtL1Block"] = new JsonObject
+        {
+            ["l1Block"] = new JsonObject { ["hash"] = Hash(recordL1).ToString(), ["number"] = recordL1 },
+            ["safeHead"] = new JsonObject { ["hash"] = Hash(2).ToString(), ["number"] = 2 },
+        };
+    }
 
     private TrustedSourceClient Poll(SourceKind? kind, Uri? l1 = null) =>
         PollOf(new SourceEndpoint(new Uri("http://source.example"), kind, []), l1);

@@ -64,6 +64,16 @@ public sealed class ProfileMatrixTests
     }
 
     [Fact]
+    public async Task New_installation_between_rare_batches_finalizes_by_proof_within_30_seconds()
+    {
+        using ProfileWorld world = new(ChainProfile.Small, ProfileSource.OpNode, hasGossip: true);
+        world.Source.HasSafeHeadDatabase = true;
+        while (world.Elapsed < TimeSpan.FromSeconds(30)) await world.StepAsync();
+
+        Assert.Equal(world.Source.Finalized, world.Heads.Finalized?.Id.Number);
+    }
+
+    [Fact]
     public async Task New_installation_without_a_supernode_backfills_the_interop_delay_at_its_start()
     {
         using ProfileWorld world = new(ChainProfile.OpMainnet, ProfileSource.OpNode, hasGossip: true);

@@ -18,6 +18,9 @@ internal sealed class ProfileRpcHandler(ProfileChain chain, ProfileSource kind, 
 
     private readonly string _rollupConfig = Encoding.UTF8.GetString(RollupConfig.Write(chain.Spec));
 
+    /// <summary>True if it serves the proof of finality, as an op-supernode always does.</summary>
+    public bool HasSafeHeadDatabase { get; set; } = kind == ProfileSource.Supernode;
+
     public ulong Safe => chain.SafeAt(DerivedUntil);
 
     public ulong Finalized => chain.FinalizedAt(DerivedUntil);
@@ -49,6 +52,8 @@ internal sealed class ProfileRpcHandler(ProfileChain chain, ProfileSource kind, 
             (true, "eth_chainId") => $"\"0x{chain.Spec.ChainId:x}\"",
             (true, "eth_getBlockByNumber") => WriteBlock(call.GetProperty("params")[0].GetString()),
             (false, "optimism_syncStatus") => WriteStatus(),
+            (false, "optimism_safeHeadAtL1Block") when HasSafeHeadDatabase =>
+                WriteSafeHead(Convert.ToUInt64(call.GetProperty("params")[0].GetString(), 16)),
             (false, "optimism_rollupConfig") => _rollupConfig,
             (false, "optimism_version") => "\"v1.19.0\"",
             (false, "optimism_dependencySet") when chain.Profile.HasInterop => """{"dependencies":{"901":{},"902":{}}}""",
@@ -66,6 +71,16 @@ internal sealed class ProfileRpcHandler(ProfileChain chain, ProfileSource kind, 
         });
         return WriteHeader(block.Id, block.ParentHash, block.Timestamp);
     }
+
+    private string WriteSafeHead(ulong l1Height)
+    {
+        DateTimeOffset l1Time = chain.Spec.TimeOf(0).AddTicks(chain.Profile.L1BlockTime.Ticks * (long)l1Height);
+        BlockId l1Block = chain.L1BlockAt(l1Time).Id;
+        BlockId safeHead = chain.Block(chain.SafeAt(l1Time)).Id;
+        return $"{{\"l1Block\":{WriteId(l1Block)},\"safeHead\":{WriteId(safeHead)}}}";
+    }
+
+    private static string WriteId(BlockId id) => $"{{\"hash\":\"{id.Hash}\",\"number\":{id.Number}}}";
 
     private static string WriteHeader(BlockId id, Hash32 parent, ulong timestamp) =>
         $$"""{"number":"0x{{id.Number:x}}","hash":"{{id.Hash}}","parentHash":"{{parent}}","timestamp":"0x{{timestamp:x}}"}""";

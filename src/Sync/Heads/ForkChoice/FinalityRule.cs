@@ -21,6 +21,7 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
 
     private readonly AncestryIndex _ancestry = context.Ancestry;
     private readonly InteropDelay _interop = new(context, chain, voters);
+    private readonly IFinalityEvidence[] _evidence = [new InferredEvidence(context), new SafeHeadProof(context, chain)];
 
     /// <summary>The latest of our clock, the sources' L1 heads and our head, because our clock may be behind.</summary>
     private readonly ulong _now = context.Sources.Reports.Select(static r => r.L1Time)
@@ -90,13 +91,14 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         bool hasBatchAbove = final?.Number < report.Safe?.Id.Number;
         if (final == context.Chain.Genesis) return final;
         if (!context.NeedsProof) return hasBatchAbove ? final : report.EarlierFinalized.Last;
-        if (final is not null && (final == report.ConfirmedClaim || final == context.Finalized)) return final;
+        BlockId? highest = null;
+        foreach (IFinalityEvidence evidence in _evidence)
+        {
+            BlockId? confirmed = evidence.FindConfirmed(report);
+            if (highest is null || confirmed?.Number > highest.Value.Number) highest = confirmed;
+        }
 
-        // Some mocks always report their finalized block as safe. So does a node after execution-layer sync, and two such nodes
-        // behind one URL look like one advance. A block below our finalized head may be pruned, and could not be linked.
-        BlockId? steady = hasBatchAbove ? null : report.EarlierFinalized.BeforeLast;
-        if (report.ConfirmedClaim?.Number > Math.Max(context.FinalizedHeight, steady?.Number ?? 0)) return report.ConfirmedClaim;
-        return steady?.Number >= context.FinalizedHeight ? steady : null;
+        return highest;
     }
 
     /// <summary>F1: returns the condition that a report lacks to claim a block.</summary>

@@ -29,6 +29,7 @@ internal sealed class DerivationScenario
         _rollup.OverlapChance = Pick(0, 0.1, 0.6);
         _world.Options = _world.Options with { Signer = Roll(0.5) ? default(Address) : null, Depth = Pick(0UL, 0UL, 100UL) };
         _world.Clients = [.. Enumerable.Range(0, Pick(0, 2, 3)).Select(_ => Roll(0.25))];
+        _world.HasL1Endpoint = hasSlowNodes && Roll(0.5);
         _world.Sources.AddRange(Enumerable.Range(0, Pick(1, 1, 1, 2, 3)).Select(CreateSource));
         _world.Restart(Pick(0, 0, _random.Next(FaultSlots)));
         if (profile is not null) _world.FinalizedL1Lag = Pick(0, 0, epoch, 50);
@@ -71,7 +72,7 @@ internal sealed class DerivationScenario
     public static ChainProfile? ProfileOf(int seed) => Profiles[seed % Profiles.Length];
 
     /// <param name="hasSlowNodes">
-    /// True to add light nodes, heads that change one at a time, and slow restarts. That changes the meaning of a seed.
+    /// True to add light nodes, heads that change one at a time, slow restarts and proofs. That changes the meaning of a seed.
     /// </param>
     /// <returns>The violated check, or null.</returns>
     public static string? Run(int seed, ChainProfile? profile, bool hasSlowNodes)
@@ -116,7 +117,11 @@ internal sealed class DerivationScenario
         // An execution client reports neither a dependency set nor its consensus client. kona-node is safe only with gossip.
         bool isExecution = !plan.HasInterop && Roll(0.3);
         bool isKona = !isSupernode && !isExecution && _world.Options.Signer is not null && Roll(0.3);
-        IEnumerable<DerivingNode> nodes = Enumerable.Range(0, Pick(1, 1, 2)).Select(_ => new DerivingNode(_rollup)
+        int count = Pick(1, 1, 2);
+
+        // Assumption 6 of ADR 10: without an L1 endpoint, a proof comes from the node whose L1 position was reported.
+        bool mayProve = _hasSlowNodes && (_world.HasL1Endpoint || (count == 1 && !isKona));
+        IEnumerable<DerivingNode> nodes = Enumerable.Range(0, count).Select(_ => new DerivingNode(_rollup)
         {
             IsSupernode = isSupernode,
             SkipsParentCheck = isKona,
@@ -130,6 +135,7 @@ internal sealed class DerivationScenario
             IsLight = _hasSlowNodes && Roll(0.4),
             StartDelay = _hasSlowNodes ? Pick(0, 0, 3) : 0,
             L1Speed = _hasSlowNodes ? Pick(4, int.MaxValue) : int.MaxValue,
+            HasSafeHeadDatabase = mayProve && Roll(0.7),
         });
         return new DerivingSource($"{index}", [.. nodes], isExecution, ServesConfig: Roll(0.3));
     }

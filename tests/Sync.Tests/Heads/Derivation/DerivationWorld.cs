@@ -54,6 +54,9 @@ internal sealed class DerivationWorld
 
     public int SkewSeconds { get; set; }
 
+    /// <summary>True if the L1 block of a proof is compared with L1.</summary>
+    public bool HasL1Endpoint { get; set; }
+
     /// <summary>
     /// Slots by which the finalized L1 block in a report trails the one that the node used, as with a light op-node, or with an
     /// execution client and no L1 endpoint.
@@ -175,10 +178,10 @@ internal sealed class DerivationWorld
     private SourceHeads? PollConsensusClient(DerivingSource source, DerivingNode[] nodes)
     {
         DerivingNode node = Pick(nodes);
-        using JsonDocument response = _responses.SyncStatus(node, Math.Max(0, node.FinalizedL1 - FinalizedL1Lag));
-        if (SyncStatus.Read(response.RootElement, out SyncStatus? status) is not null) return null;
-        return SourceHeads.From(status!, Rollup.Chain) with
+        if (ReadStatus(node) is not { } status) return null;
+        return SourceHeads.From(status, Rollup.Chain) with
         {
+            Proof = Array.Exists(nodes, static n => n.HasSafeHeadDatabase) ? ReadProof(Pick(nodes), status) : null,
             TrustedBefore = node.IsOutdated && source.ServesConfig ? Rollup.Chain.TimestampOf((ulong)Rollup.Plan.Hardfork) : null,
             IsSupernode = node.IsSupernode,
             SkipsParentCheck = node.SkipsParentCheck,
@@ -194,6 +197,21 @@ internal sealed class DerivationWorld
         if (finalized.Id.Number > safe.Id.Number) return null;
         ulong finalizedL1Time = Rollup.Chain.TimestampOf((ulong)Math.Max(0, Rollup.FinalizedL1 - FinalizedL1Lag));
         return SourceHeads.FromExecution(ReadBlock(Pick(nodes).Executed), safe, finalized, finalizedL1Time, Rollup.Chain);
+    }
+
+    private SyncStatus? ReadStatus(DerivingNode node)
+    {
+        using JsonDocument response = _responses.SyncStatus(node, Math.Max(0, node.FinalizedL1 - FinalizedL1Lag));
+        return SyncStatus.Read(response.RootElement, out SyncStatus? status) is null ? status : null;
+    }
+
+    private SafeHeadRecord? ReadProof(DerivingNode node, SyncStatus status)
+    {
+        if (SafeHeadRecord.FindL1Height(status, Rollup.Chain) is not { } height) return null;
+        if (node.FindSafeHead((int)height) is not { } entry) return null;
+        using JsonDocument response = _responses.SafeHead(entry.L1, entry.Block);
+        if (SafeHeadRecord.Read(response.RootElement, height) is not { } record) return null;
+        return !HasL1Endpoint || Rollup.L1[(int)record.L1Block.Number].Id == record.L1Block ? record : null;
     }
 
     private L2BlockRef ReadBlock(RollupBlock block)

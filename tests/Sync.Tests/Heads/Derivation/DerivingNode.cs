@@ -10,6 +10,8 @@ internal sealed class DerivingNode(Rollup rollup)
     private readonly Queue<RollupBlock[]> _batches = [];
     private readonly Queue<RollupBlock> _span = [];
     private readonly Queue<(int L1, RollupBlock Block)> _derived = [];
+    private readonly List<(L1Block L1, RollupBlock Block)> _safeHeads = [];
+    private List<(L1Block L1, RollupBlock Block)> _safeHeadsAtRestart = [];
     private (RollupBlock Block, int Until)? _finalizedBeforeMark;
     private int _idleUntil;
 
@@ -25,6 +27,9 @@ internal sealed class DerivingNode(Rollup rollup)
 
     /// <summary>True for a light node together with the node that it follows, which does the derivation.</summary>
     public bool IsLight { get; init; }
+
+    /// <summary>True if it serves <c>optimism_safeHeadAtL1Block</c>.</summary>
+    public bool HasSafeHeadDatabase { get; init; }
 
     /// <summary>Polls that see the mark of execution-layer sync as safe, but not yet as finalized.</summary>
     public int MarkDelay { get; set; }
@@ -81,18 +86,32 @@ internal sealed class DerivingNode(Rollup rollup)
 
     private bool IsMarking => rollup.Slot <= _finalizedBeforeMark?.Until;
 
+    /// <summary>Returns the last entry of the safe head database at or below an L1 height; null for an error.</summary>
+    /// <remarks>A light op-node records each copied head without an L1 block.</remarks>
+    public (L1Block? L1, RollupBlock Block)? FindSafeHead(int l1Height)
+    {
+        if (!HasSafeHeadDatabase) return null;
+        if (IsLight && !SkipsParentCheck) return (null, Safe);
+        List<(L1Block L1, RollupBlock Block)> entries = IsStarting ? _safeHeadsAtRestart : _safeHeads;
+        int index = entries.FindLastIndex(e => e.L1.Number <= l1Height);
+        if (index < 0) return null;
+        return (entries[index].L1, entries[index].Block);
+    }
+
     /// <summary>Ends execution-layer sync: the block becomes the safe head, and then the finalized head.</summary>
     public void CompleteElSync(RollupBlock mark)
     {
         (RollupBlock, int) before = (Finalized, rollup.Slot + MarkDelay);
         Restore(mark);
         _finalizedBeforeMark = before;
+        if (SkipsParentCheck) _safeHeads.Add((mark.Origin, mark));
     }
 
     /// <summary>Starts from a snapshot: the block becomes all three heads.</summary>
     public void Restore(RollupBlock block)
     {
         _finalizedBeforeMark = null;
+        _safeHeads.Clear();
         Executed = block;
         Finalized = block;
         Reset();
@@ -100,6 +119,7 @@ internal sealed class DerivingNode(Rollup rollup)
 
     public void Restart()
     {
+        if (!IsStarting) _safeHeadsAtRestart = [.. _safeHeads];
         HeadL1 = 0;
         FinalizedL1 = 0;
         _idleUntil = rollup.Slot + StartDelay;
@@ -154,6 +174,7 @@ internal sealed class DerivingNode(Rollup rollup)
         _batches.Clear();
         _span.Clear();
         _derived.Clear();
+        _safeHeads.RemoveAll(e => e.Block.Number > Safe.Number);
     }
 
     private void FollowL1()
@@ -173,6 +194,7 @@ internal sealed class DerivingNode(Rollup rollup)
         {
             Safe = block;
             _derived.Enqueue((CurrentL1.Number, block));
+            if (HasSafeHeadDatabase) _safeHeads.Add((IsLight ? block.Origin : CurrentL1, block));
             if (!Executed.Contains(block)) Execute(block);
         }
     }

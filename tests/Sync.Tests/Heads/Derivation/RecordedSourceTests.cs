@@ -125,7 +125,7 @@ public sealed class RecordedSourceTests
 
     /// <param name="afterPoll">Receives the follower and the Unix time after each poll of the source.</param>
     /// <returns>The finalized head at the end.</returns>
-    private static BlockId? Replay(
+    internal static BlockId? Replay(
         SyncStatusRecording recording, string name, string source, FollowOptions options, int start,
         Action<Follower, long>? afterPoll = null)
     {
@@ -134,7 +134,7 @@ public sealed class RecordedSourceTests
         foreach ((L2BlockRef block, BlockContent content) in recording.Blocks) follower.SetContent(block.Id.Hash, content);
         long startedAt = recording.Polls[start].Time;
         follower.Start(options, (Instant)DateTimeOffset.FromUnixTimeSeconds(startedAt), source);
-        foreach ((long time, string node, SyncStatus status) in recording.Polls.Skip(start))
+        foreach ((long time, string node, SyncStatus status, SafeHeadRecord? proof) in recording.Polls.Skip(start))
         {
             Instant now = (Instant)DateTimeOffset.FromUnixTimeSeconds(time);
             if (node == "sequencer" && options.Signer is not null && recording.Tree.Find(status.UnsafeL2.Id.Hash) is { } signed)
@@ -146,6 +146,7 @@ public sealed class RecordedSourceTests
             bool isOutdated = name == Kona && time < Math.Max(startedAt + 10, (long)hardfork + 30);
             SourceHeads heads = SourceHeads.From(status, chain) with
             {
+                Proof = proof,
                 IsSupernode = node == "supernode",
                 HasInterop = name is Interop or Pool,
                 SkipsParentCheck = name == Kona,

@@ -32,6 +32,23 @@ public sealed class SourceResponseTests
         }
     }
 
+    [Theory]
+    [InlineData("source", false)]
+    [InlineData("light", true)]
+    public void Simulated_record_has_the_recorded_members_and_that_of_a_light_node_is_no_proof(string name, bool isLight)
+    {
+        JsonElement recorded = SyncStatusRecording.ReadLines("restarts", "safe-head")
+            .Last(l => l.Member("node").Text() == name).Member("safeHeadAtL1Block").Member("result");
+        DerivingNode node = Run(new DerivingNode(_rollup) { IsLight = isLight, HasSafeHeadDatabase = true });
+        (L1Block? l1Block, RollupBlock safeHead) = node.FindSafeHead(node.FinalizedL1)!.Value;
+
+        using JsonDocument simulated = new SourceResponses(_rollup).SafeHead(l1Block, safeHead);
+
+        Assert.Equal(ListMembers(recorded), ListMembers(simulated.RootElement));
+        foreach (JsonElement json in (JsonElement[])[recorded, simulated.RootElement])
+            Assert.Equal(isLight, SafeHeadRecord.Read(json, ulong.MaxValue) is null);
+    }
+
     [Fact]
     public void Finalized_block_without_a_timestamp_is_not_older_than_finalized_L1()
     {

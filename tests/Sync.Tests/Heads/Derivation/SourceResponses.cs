@@ -29,6 +29,17 @@ internal sealed class SourceResponses(Rollup rollup)
         WriteL2(json, "local_safe_l2", node.Safe);
     });
 
+    /// <summary>Returns the result of <c>optimism_safeHeadAtL1Block</c>. It is valid until the next call.</summary>
+    public JsonDocument SafeHead(L1Block? l1Block, RollupBlock safeHead) => Write(json =>
+    {
+        json.WriteStartObject("l1Block");
+        WriteId(json, l1Block?.Id ?? default);
+        json.WriteEndObject();
+        json.WriteStartObject("safeHead");
+        WriteId(json, safeHead.Ref.Id);
+        json.WriteEndObject();
+    });
+
     /// <summary>Returns the members of <c>eth_getBlockByNumber</c> that OpSync reads. It is valid until the next call.</summary>
     public JsonDocument Block(RollupBlock block) => Write(json =>
     {

@@ -1,26 +1,29 @@
 using System.IO.Compression;
 using System.Text.Json;
+using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Following;
+using OpSync.Sync.Heads;
 using OpSync.Sync.Heads.ForkChoice;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 
-/// <summary>A file of tests/Vectors/sync-status, whose README describes the format.</summary>
+/// <summary>A file of tests/Vectors/sync-status or tests/Vectors/safe-head, whose READMEs describe the format.</summary>
 internal sealed class SyncStatusRecording
 {
     private readonly L2BlockRef _canonicalTip;
 
     /// <param name="window">The sequencing window in L1 blocks.</param>
     /// <param name="reference">The node whose last block defines the canonical chain.</param>
-    public SyncStatusRecording(string name, ulong window, string reference = "sequencer")
+    public SyncStatusRecording(
+        string name, ulong window, string reference = "sequencer", string folder = "sync-status", ulong altDaWindow = 0)
     {
-        foreach (JsonElement line in ReadLines(name))
+        JsonElement[] lines = [.. ReadLines(name, folder)];
+        foreach (JsonElement line in lines)
         {
             if (line.TryGetProperty("block", out JsonElement block)) AddBlock(block);
-            else AddPoll(line);
         }
 
         L2BlockRef genesis = Blocks.Keys.Single(static b => b.Id.Number == 0);
@@ -28,10 +31,12 @@ internal sealed class SyncStatusRecording
             new(901, genesis.Id, genesis.Timestamp, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000))
             {
                 BatchWindow = window,
-                SequencingWindow = window,
+                SequencingWindow = Math.Max(window, altDaWindow),
+                AltDaWindow = altDaWindow,
             };
         Tree = new BlockTree(chain);
         foreach (L2BlockRef block in Blocks.Keys) Tree.Add(block);
+        foreach (JsonElement line in lines) AddPoll(line);
         _canonicalTip = Polls.FindLast(p => p.Node == reference).Status.UnsafeL2;
     }
 
@@ -39,11 +44,11 @@ internal sealed class SyncStatusRecording
 
     public Dictionary<L2BlockRef, BlockContent> Blocks { get; } = [];
 
-    public List<(long Time, string Node, SyncStatus Status)> Polls { get; } = [];
+    public List<(long Time, string Node, SyncStatus Status, SafeHeadRecord? Proof)> Polls { get; } = [];
 
-    public static IEnumerable<JsonElement> ReadLines(string name)
+    public static IEnumerable<JsonElement> ReadLines(string name, string folder = "sync-status")
     {
-        string path = RepositoryRoot.Combine("tests", "Vectors", "sync-status", $"{name}.jsonl.gz");
+        string path = RepositoryRoot.Combine("tests", "Vectors", folder, $"{name}.jsonl.gz");
         using StreamReader reader = new(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
         while (reader.ReadLine() is { } text) yield return JsonElement.Parse(text);
     }
@@ -58,12 +63,21 @@ internal sealed class SyncStatusRecording
             json.GetProperty("transactions").GetInt32() == 1 ? BlockContent.Deposits : BlockContent.Transactions;
         if (json.TryGetProperty("executingMessage", out JsonElement flag) && flag.GetBoolean())
             content = BlockContent.ExecutingMessage;
-        Blocks[new L2BlockRef(id, parent, json.GetProperty("timestamp").GetUInt64(), null, 0)] = content;
+        BlockId? origin = json.Member("l1Origin").Number() is { } number ? new BlockId(number, default) : null;
+        Blocks[new L2BlockRef(id, parent, json.GetProperty("timestamp").GetUInt64(), origin, 0)] = content;
     }
 
     private void AddPoll(JsonElement json)
     {
-        if (SyncStatus.Read(json.GetProperty("syncStatus"), out SyncStatus? status) is null && status!.HasHeads)
-            Polls.Add((json.GetProperty("time").GetInt64(), json.GetProperty("node").GetString()!, status));
+        if (SyncStatus.Read(json.Member("syncStatus"), out SyncStatus? status) is not null || !status!.HasHeads) return;
+        SafeHeadRecord? proof = null;
+        if (json.TryGetProperty("safeHeadAtL1Block", out JsonElement call)
+            && SafeHeadRecord.FindL1Height(status, Tree.Chain) is { } height)
+        {
+            Assert.Equal(height, call.GetProperty("height").GetUInt64());
+            proof = SafeHeadRecord.Read(call.Member("result"), height);
+        }
+
+        Polls.Add((json.GetProperty("time").GetInt64(), json.GetProperty("node").GetString()!, status, proof));
     }
 }
