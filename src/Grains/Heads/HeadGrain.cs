@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
@@ -29,6 +30,7 @@ internal sealed class HeadGrain(
 {
     private const string OfferKey = "opsync.heads.offer";
     private const string ResponsesKey = "opsync.heads.responses";
+    private const string InferenceKey = "opsync.heads.inference.1";
 
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(250);
 
@@ -67,6 +69,7 @@ internal sealed class HeadGrain(
     private PersistedHeadState _written = null!;
     private GatewaySourceConfig? _offer;
     private SourceUpdate[]? _migratedResponses;
+    private Dictionary<string, InferenceState>? _migratedInference;
     private Task _reconciling = Task.CompletedTask;
     private (long Since, TimeSpan For) _offersAwaited;
     private long? _failedAt;   // when the last reconcile pass failed; null after a success
@@ -84,7 +87,8 @@ internal sealed class HeadGrain(
         _isServed = true;
         _inbox = new HeadInbox(ChainId, log);
         _ranges = new BackfillRanges(ChainId, GrainFactory, poller, time, log);
-        Follow(chain, followOptions);
+        Follow(chain, followOptions, _migratedInference ?? []);
+        _migratedInference = null;
         if (_offer is not null) _source.Offer(_offer);
         foreach (SourceUpdate response in _migratedResponses ?? []) _source.Apply(response);
         _timer = this.RegisterGrainTimer(
@@ -92,27 +96,33 @@ internal sealed class HeadGrain(
         return Task.CompletedTask;
     }
 
-    /// <summary>Carries what is not persisted, so that the sources do not appear to be down after a migration.</summary>
+    /// <summary>Carries what is not persisted, so that a migration neither hides the sources nor delays finality.</summary>
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
         if (!_isServed) return;
         if (_source.Offered.Count > 0) dehydrationContext.TryAddValue(OfferKey, _offer);
         dehydrationContext.TryAddValue(ResponsesKey, _source.GetFreshResponses());
+        byte[] inference =
+            JsonSerializer.SerializeToUtf8Bytes(_reconciler.Sources.SaveInference(), MigrationJson.Default.Inference);
+        dehydrationContext.TryAddValue(InferenceKey, inference);
     }
 
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
         rehydrationContext.TryGetValue(OfferKey, out _offer);
         rehydrationContext.TryGetValue(ResponsesKey, out _migratedResponses);
+        if (rehydrationContext.TryGetValue(InferenceKey, out byte[]? inference) && inference is not null)
+            _migratedInference = JsonSerializer.Deserialize(inference, MigrationJson.Default.Inference);
     }
 
     /// <summary>Starts following from the persisted state. The cores keep their rules and options until the next call.</summary>
-    private void Follow(ChainSpec chain, FollowOptions followOptions)
+    private void Follow(ChainSpec chain, FollowOptions followOptions, Dictionary<string, InferenceState> inference)
     {
         _chain = chain;
         _written = Document.ToRecord();
         HeadGrainStore store = new(stores.Find(ChainId)!, chain, GrainFactory, () => _isDeactivated);
         _reconciler = new HeadReconciler(chain, followOptions, store, _ranges, WriteAsync, _written, _steady.Now);
+        _reconciler.Sources.RestoreInference(inference);
         _confirmation = new HeadConfirmation(stores.Find(ChainId)!, chain.Genesis, time);
         _signers = new HeadSigners(followOptions, Document, time);
         _source = new HeadSourceState(followOptions, _reconciler.Sources, _steady)
@@ -284,7 +294,7 @@ internal sealed class HeadGrain(
                 && (chain != _chain || !followOptions.IsEquivalentTo(_signers.Options)))
             {
                 await WriteAsync(_reconciler.Record);   // persist first, so that nothing published can be lost
-                Follow(chain, followOptions);
+                Follow(chain, followOptions, _reconciler.Sources.SaveInference());
             }
 
             _reconciler.ClockAdjustment = _steady.ClockAdjustment;

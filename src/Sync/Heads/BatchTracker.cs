@@ -16,7 +16,25 @@ internal sealed class BatchTracker
     private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
 
     private readonly List<SafeHead> _unfinalized = [];
-    private readonly List<Confirmation> _awaited = [];
+    private readonly List<PendingConfirmation> _awaited = [];
+
+    public (SavedSafeHead[] SafeHeads, PendingConfirmation[] Confirmations) Save()
+    {
+        IEnumerable<SavedSafeHead> safeHeads = _unfinalized.Select(
+            static s => new SavedSafeHead(s.Block, s.FirstTime, s.L1FinalizedTime, s.DerivedAt, s.LastSeenAt - s.FirstSeenAt));
+        return ([.. safeHeads], [.. _awaited]);
+    }
+
+    /// <summary>The time since the state was saved is unknown. It counts as a gap in the reports, and adds to no wait.</summary>
+    public void Restore(InferenceState state, Instant now)
+    {
+        _awaited.AddRange(state.Confirmations);
+        _unfinalized.AddRange(state.SafeHeads.Select(s => new SafeHead(s.Block, s.FirstTime, s.L1FinalizedTime, now - s.SeenFor)
+        {
+            DerivedAt = s.DerivedAt,
+            LastSeenAt = now - Timeouts.ReportLifetime,
+        }));
+    }
 
     /// <summary>Records a safe head that is above the source's finalized block.</summary>
     public void OnSafe(SourceHeads heads, BlockId safe, Instant now)
@@ -53,36 +71,36 @@ internal sealed class BatchTracker
         _awaited.RemoveAll(c => IsDue(c) && !LacksBatchAbove(c));
         return heights;
 
-        bool IsDue(Confirmation confirmation) => confirmation.L1Time <= heads.L1FinalizedTime;
+        bool IsDue(PendingConfirmation confirmation) => confirmation.L1Time <= heads.L1FinalizedTime;
 
-        bool LacksBatchAbove(Confirmation confirmation) =>
+        bool LacksBatchAbove(PendingConfirmation confirmation) =>
             confirmation.NeedsBatchAbove && (heads.Safe is not { } safeHead || safeHead.Id.Number <= confirmation.Height);
     }
 
     /// <summary>Returns what a safe head confirms once the source has finalized it; null if it may be a mark.</summary>
-    private static Confirmation? Evaluate(SafeHead safe, SourceHeads heads, BlockId finalized, Instant now)
+    private static PendingConfirmation? Evaluate(SafeHead safe, SourceHeads heads, BlockId finalized, Instant now)
     {
         ulong height = safe.Block.Number;
         bool hasBatchAbove = heads.Safe?.Id.Number > finalized.Number;
 
         // A finalized block without a batch above it may be a mark that has skipped a lost batch.
         if (safe.Block != finalized)
-            return hasBatchAbove ? new Confirmation(height - 1, safe.FirstTime, IsProvisional: true) : null;
+            return hasBatchAbove ? new PendingConfirmation(height - 1, safe.FirstTime, IsProvisional: true) : null;
 
         // On a halted chain, EL sync can end at a tip that was already derived.
         bool hasMoved = heads.Tip?.Number > height || heads.L1FinalizedTime > safe.L1FinalizedTime;
         if (safe.DerivedAt is { } derivedAt && (hasMoved || heads.HasOnlyFinalizedBatches))
-            return new Confirmation(height, EarliestInclusion(derivedAt));
+            return new PendingConfirmation(height, EarliestInclusion(derivedAt));
 
         // A mark is finalized before L1 can have finalized its batch. A gap in the reports would hide that.
         if (safe.FirstTime <= heads.L1FinalizedTime && now - safe.LastSeenAt < Timeouts.ReportLifetime)
-            return new Confirmation(height, 0, NeedsBatchAbove: true);
+            return new PendingConfirmation(height, 0, NeedsBatchAbove: true);
 
         // The reported L1 finality may be outdated or estimated.
         if (safe.LastSeenAt - safe.FirstSeenAt >= Timeouts.FinalizedAge)
-            return new Confirmation(height, EarliestInclusion(safe.FirstTime), NeedsBatchAbove: true);
+            return new PendingConfirmation(height, EarliestInclusion(safe.FirstTime), NeedsBatchAbove: true);
 
-        return hasBatchAbove ? new Confirmation(height - 1, heads.Time, IsProvisional: true) : null;
+        return hasBatchAbove ? new PendingConfirmation(height - 1, heads.Time, IsProvisional: true) : null;
     }
 
     /// <summary>A source and the poll see a batch late, so L1 may finalize it in an earlier epoch than the report's.</summary>
@@ -112,10 +130,4 @@ internal sealed class BatchTracker
         /// <summary>When the source last reported it as safe, but not as finalized.</summary>
         public Instant LastSeenAt { get; set; }
     }
-
-    /// <summary>The source's finalized blocks up to a height are confirmed once finalized L1 has reached a Unix time.</summary>
-    /// <param name="NeedsBatchAbove">True if the block at that height also needs a higher safe head.</param>
-    /// <param name="IsProvisional">True if it rests on a higher safe head, which may still turn out to be a mark.</param>
-    private readonly record struct Confirmation(
-        ulong Height, ulong L1Time, bool NeedsBatchAbove = false, bool IsProvisional = false);
 }

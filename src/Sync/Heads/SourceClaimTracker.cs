@@ -18,6 +18,26 @@ internal sealed class SourceClaimTracker
     private ulong? _firstSafe;
     private (Candidate Block, ulong L1FinalizedTime)? _lastAdvance;   // below the first safe head
 
+    public static SourceClaimTracker Restore(InferenceState state, Instant now)
+    {
+        SourceClaimTracker tracker = new() { _firstSafe = state.FirstSafe };
+        tracker._batches.Restore(state, now);
+        tracker._candidates.AddRange(state.Candidates.Select(
+            static c => new Candidate(c.Block) { IsConfirmed = c.IsConfirmed, HasBatchAbove = c.HasBatchAbove }));
+        if (state.LastAdvance is { } block && tracker.Find(block) is { } advance)
+            tracker._lastAdvance = (advance, state.LastAdvanceL1Time);
+        return tracker;
+    }
+
+    public InferenceState Save()
+    {
+        (SavedSafeHead[] safeHeads, PendingConfirmation[] confirmations) = _batches.Save();
+        SavedCandidate[] candidates =
+            [.. _candidates.Select(static c => new SavedCandidate(c.Block, c.IsConfirmed, c.HasBatchAbove))];
+        return new InferenceState(
+            candidates, _firstSafe, _lastAdvance?.Block.Block.Id, _lastAdvance?.L1FinalizedTime ?? 0, safeHeads, confirmations);
+    }
+
     /// <summary>Records a report, and returns it with the highest confirmed block that it can claim.</summary>
     public SourceHeads Annotate(SourceHeads heads, ChainSpec chain, Instant now)
     {

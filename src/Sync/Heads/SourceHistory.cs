@@ -5,7 +5,8 @@ using OpSync.Sync.Heads.ForkChoice;
 namespace OpSync.Sync.Heads;
 
 /// <summary>The recent reports and the health of one trusted source. Several nodes may respond behind its URL.</summary>
-internal sealed class SourceHistory(Instant start)
+/// <param name="inference">The state from before a reload or a move, or null.</param>
+internal sealed class SourceHistory(Instant start, InferenceState? inference = null)
 {
     private const int ReportsMax = 64;
 
@@ -13,7 +14,7 @@ internal sealed class SourceHistory(Instant start)
 
     private readonly List<(SourceHeads Heads, Instant At)> _reports = [];
     private readonly List<(ulong Height, Instant Since)> _missed = [];   // safe heights of others that it has not reached
-    private readonly SourceClaimTracker _claims = new();
+    private readonly SourceClaimTracker _claims = inference is null ? new() : SourceClaimTracker.Restore(inference, start);
     private Instant _movedAt = start;
     private Instant _derivedAt = start;
     private bool _isWrongChain;
@@ -56,6 +57,8 @@ internal sealed class SourceHistory(Instant start)
         _reports.Add((heads, now));
         return hasMoved;
     }
+
+    public InferenceState SaveInference() => _claims.Save();
 
     /// <summary>Returns the reports that still count, oldest first.</summary>
     public SourceHeads[] RecentAt(Instant now) =>

@@ -28,6 +28,16 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         }
     }
 
+    /// <summary>Returns each source's evidence of finality, which its next reports would not repeat.</summary>
+    public Dictionary<string, InferenceState> SaveInference() =>
+        _sources.ToDictionary(static s => s.Key, static s => s.Value.SaveInference(), StringComparer.Ordinal);
+
+    /// <summary>Continues with the evidence of a previous quorum. Call it before the first response.</summary>
+    public void RestoreInference(IReadOnlyDictionary<string, InferenceState> saved)
+    {
+        foreach ((string name, InferenceState state) in saved) _sources[name] = new SourceHistory(_start, state) { Group = name };
+    }
+
     /// <summary>Records a source's response; null if the poll failed.</summary>
     public void OnResponse(string name, SourceHeads? heads, Instant now)
     {

@@ -147,6 +147,60 @@ public sealed class HeadGrainTests
         listener.Start();
         await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Silos = 2 });
         await Heads(world).OfferSource(new GatewaySourceConfig($"http://{listener.LocalEndpoint}/", SourceKind.OpNode, []));
+
+        await MigrateAsync(world);
+
+        Assert.NotNull((await Heads(world).GetReport()).Source);
+    }
+
+    /// <summary>Only the first report shows that the source has derived block 280, which it finalizes in the second.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Evidence_of_finality_survives_a_migration_and_a_reload(bool migrates)
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        FollowOptions following = Signed.Following with { Finality = FinalityMode.Proven };
+        await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Following = following, Silos = migrates ? 2 : 1 });
+        await Heads(world).OfferSource(new GatewaySourceConfig($"http://{listener.LocalEndpoint}/", SourceKind.OpNode, []));
+        await ReportAsync(finalized: 260, l1Finalized: 270);
+        HeadsReport before = await UntilAsync(world, static r => r.Sources is [{ Safe: not null }]);
+
+        // After a failure, a migration does not repeat the last response.
+        await Heads(world).ReportSourceHeads(new SourceUpdate(null, null, null, null, "timed out"));
+        if (migrates)
+        {
+            await MigrateAsync(world);
+        }
+        else
+        {
+            ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
+            chain.Reload(chain.Spec, chain.Options with { Following = following with { Signer = default(Address) } });
+            await UntilAsync(world, r => r.Signer != before.Signer);
+        }
+
+        await ReportAsync(finalized: 280, l1Finalized: 300);
+        await UntilAsync(world, static r => r.ClaimedFinalized == TestChain.Right.IdAt(280));
+
+        Task ReportAsync(ulong finalized, ulong l1Finalized) => Heads(world).ReportSourceHeads(
+            new SourceUpdate(RefOf(300), RefOf(280), RefOf(finalized), null)
+            {
+                HasDerivedSafe = true,
+                L1Time = RefOf(l1Finalized + 20).Timestamp,
+                L1DerivedTime = RefOf(l1Finalized + 20).Timestamp,
+                L1FinalizedTime = RefOf(l1Finalized).Timestamp,
+            });
+
+        static L2BlockRef RefOf(ulong number)
+        {
+            BlockInfo facts = TestChain.Right[number];
+            return new L2BlockRef(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
+        }
+    }
+
+    private static async Task MigrateAsync(SiloWorld world)
+    {
         IManagementGrain management = world.Grains.GetGrain<IManagementGrain>(0);
         SiloAddress? before = await management.GetActivationAddress(Heads(world));
         SiloAddress other = (await management.GetHosts(onlyActive: true)).Keys.Single(s => !s.Equals(before));
@@ -157,7 +211,6 @@ public sealed class HeadGrainTests
 
         await SiloWorld.UntilAsync(
             async () => other.Equals(await management.GetActivationAddress(Heads(world))), "Not migrated.");
-        Assert.NotNull((await Heads(world).GetReport()).Source);
     }
 
     private static IHeadGrain Heads(SiloWorld world) => world.Grains.GetHeads(TestChain.Id);

@@ -20,6 +20,7 @@ internal sealed class DerivationWorld
     private readonly SourceResponses _responses;
     private readonly List<string> _trace = [];
     private RollupBlock _finalized;
+    private Dictionary<string, InferenceState> _inference = [];
     private int _startsAt = 1;
     private bool _isRepaired;
 
@@ -72,7 +73,19 @@ internal sealed class DerivationWorld
     private Instant Now => (Instant)Rollup.Chain.TimeOf((ulong)Rollup.Slot);
 
     /// <summary>Kills OpSync, and starts it again after some slots.</summary>
-    public void Restart(int downtime = 0) => _startsAt = Rollup.Slot + 1 + downtime;
+    public void Restart(int downtime = 0)
+    {
+        _inference = [];
+        _startsAt = Rollup.Slot + 1 + downtime;
+    }
+
+    /// <summary>Restarts fork choice with the sources' evidence, as a reload or a move to another silo does.</summary>
+    public void Reload()
+    {
+        if (Rollup.Slot < _startsAt) return;
+        Restart();
+        _inference = Follower.Reconciler.Sources.SaveInference();
+    }
 
     public void Run(int slots)
     {
@@ -131,7 +144,11 @@ internal sealed class DerivationWorld
         foreach (DerivingNode node in Nodes) node.Step(signed);
         Require(!_finalized.Diverges(Rollup.Reference.Finalized), "dead block finalized");
         if (Rollup.Slot < _startsAt) return;
-        if (Rollup.Slot == _startsAt) Follower.Start(Options, Now, [.. Sources.Select(static s => s.Name)]);
+        if (Rollup.Slot == _startsAt)
+        {
+            Follower.Start(Options, Now, [.. Sources.Select(static s => s.Name)]);
+            Follower.Reconciler.Sources.RestoreInference(_inference);
+        }
 
         Follower.Reconciler.ClockAdjustment = TimeSpan.FromSeconds(SkewSeconds);
         bool hasGossip = Options.Signer is not null && Rollup.Slot >= NoGossipUntil && SkewSeconds is >= -5 and <= 60;

@@ -51,6 +51,19 @@ public sealed class FinalityEvidenceTests
         Assert.InRange(MeasureNextDelay(world, node), 0, Epoch + 2);
     }
 
+    [Theory]
+    [InlineData(Kind.OpNode, 0)]
+    [InlineData(Kind.OpNode, 600)]
+    [InlineData(Kind.LightOpNode, 0)]
+    [InlineData(Kind.Execution, 0)]
+    public void Reload_or_move_to_another_silo(Kind kind, int challengeWindow)
+    {
+        (DerivationWorld world, DerivingNode node) = Create(kind, FrequentBatches, challengeWindow);
+        world.RunUntil(challengeWindow + 300);
+        world.Reload();
+        Assert.InRange(MeasureNextDelay(world, node), 0, 2);
+    }
+
     /// <summary>The L1 position of a light op-node is that of another node, and explains none of its heads.</summary>
     [Theory]
     [InlineData(Kind.OpNode, 2)]
