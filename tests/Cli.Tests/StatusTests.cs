@@ -5,6 +5,8 @@ using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Nodes;
 using OpSync.Cli.Server;
 using OpSync.Cli.Status;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
@@ -108,6 +110,28 @@ public sealed class StatusTests
 
         Assert.Equal(
             (level, level is not null), (trial.Level, trial.FullText.Contains("op-supernode", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Status_shows_the_evidence_of_each_source_and_doctor_advises_the_safe_head_database()
+    {
+        SourceReport proving = new(SourceKind.OpNode, "a:9545", null, null) { HasProof = true };
+        HeadsReport heads = HeadsReport.Of(10, 1, FollowState.Live) with
+        {
+            Sources = [proving, proving with { Host = "b:9545", HasProof = false, LacksSafeHeadDatabase = true }],
+        };
+        (StatusJson status, NodeReport[] nodes) = Read();
+        SourceJson[] sources = status.Chains[0].WithHeads(heads, Networks.OpMainnet, Now).Sources!;
+        status = status with { Chains = [status.Chains[0] with { Sources = sources }] };
+        ChainDetailJson detail = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples") with { Sources = sources };
+
+        Assert.Contains(
+            "samples: finality by proof from a:9545, inference from b:9545 (no --safedb.path).",
+            StatusView.Draw(status, nodes, new StatusLayout(null)));
+        CheckResult advice = Assert.Single(
+            ServiceChecks.Evaluate(status, nodes, [detail]),
+            static t => t.FullText.Contains("--safedb.path", StringComparison.Ordinal));
+        Assert.Equal(("source b:9545", Severity.Notice), (advice.About, advice.Level));
     }
 
     [Fact]

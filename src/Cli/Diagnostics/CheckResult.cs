@@ -35,6 +35,14 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
     public bool IsSupersededBy(CheckResult other) =>
         Level is null && other.NeedsAction && other.Nodes.Any(name => About == $"node {name}");
 
+    /// <summary>Adds a notice that a trusted op-node runs without its safe head database.</summary>
+    public CheckResult NoSafeHeadDatabase() => this with
+    {
+        Level = Level ?? Severity.Notice,
+        Text = $"{Text} It cannot prove its finalized head, so finality waits for a later batch after each start of OpSync.",
+        Advice = $"{Advice} Start the op-node with --safedb.path=DIRECTORY.".TrimStart(),
+    };
+
     /// <summary>
     /// Adds a notice that a trusted source is not an op-supernode, if its chain has or will have interop. It is only a notice,
     /// because the source may follow an op-supernode, which cannot be detected.

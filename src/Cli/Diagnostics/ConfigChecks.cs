@@ -257,6 +257,7 @@ internal sealed class ConfigChecks(
         }
 
         CheckResult check = await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);
+        if (await prober.LacksSafeHeadDatabaseAsync(found, cancellationToken)) check = check.NoSafeHeadDatabase();
         bool mayMiss = kind != SourceKind.Supernode && found.Fault is null && found.ChainId == chain
             && SetupAdvice.MayHaveInterop(spec);
         return mayMiss && !await prober.IsSupernodeAsync(url, cancellationToken) ? check.NoSupernode(spec) : check;

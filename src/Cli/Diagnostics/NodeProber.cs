@@ -10,6 +10,7 @@ using OpSync.Libp2p.Multiaddrs;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Http;
 using OpSync.Silo.Nodes;
+using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 
 namespace OpSync.Cli.Diagnostics;
@@ -57,6 +58,15 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
         return (await root.CallAsync(TrustedSourceClient.SupernodeMethod, "[]")).Error is null;
     }
 
+    /// <summary>Returns whether a node is an op-node that would serve a proof of finality with <c>--safedb.path</c>.</summary>
+    public async Task<bool> LacksSafeHeadDatabaseAsync(ProbedNode node, CancellationToken cancellationToken)
+    {
+        if (!node.DerivesBlocks) return false;
+        SafeHeadReader reader = new(rpc, time, l1: null) { CallTimeout = TimeSpan.FromSeconds(10) };
+        await reader.ReadAsync(new SourceEndpoint(node.Url, SourceKind.OpNode, []), height: 0, cancellationToken);
+        return reader.LacksDatabase;
+    }
+
     /// <summary>Returns the number of an execution client's latest block, or null if the call fails.</summary>
     public async Task<ulong?> ReadHeadAsync(Uri url, JwtSecret? secret, CancellationToken cancellationToken)
     {
@@ -78,6 +88,8 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
 
     private NodeRpc Connect(Uri url, JwtSecret? secret, CancellationToken cancellationToken) =>
         new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret) { IsReadOnly = isReadOnly(url) }, time, cancellationToken);
+
+    private static bool DerivesBlocks(SyncStatus? heads) => heads is not null && SyncStatus.IsKnown(heads.PendingSafeL2);
 
     private bool IsWaitingForBatch(SyncStatus? heads) => heads is { HasHeads: true }
         && heads.UnsafeL2.Id.Number <= Math.Max(heads.SafeL2.Id.Number, heads.LocalSafeL2.Id.Number)
@@ -147,6 +159,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
         {
             Software = "op-node",
             Head = HeadOf(heads),
+            DerivesBlocks = DerivesBlocks(heads),
             HasOnlyBatchedBlocks = IsWaitingForBatch(heads),
             HidesChain = true,
             Fault = "The op-node does not report its chain. Allow optimism_rollupConfig in the proxy in front of it.",
@@ -181,6 +194,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
             Rollup = isRead ? RollupWarnings.NameUnplanned(rollup, chain!) : null,
             SystemConfig = config.Member("l1_system_config_address").Text(),
             Head = HeadOf(heads),
+            DerivesBlocks = DerivesBlocks(heads),
             AcceptsPayloads = closed?.Status != NodeStatusCode.NoMethod,
             IsSupernode = isSupernode,
             HasOnlyBatchedBlocks = self.ValueKind != JsonValueKind.Object && IsWaitingForBatch(heads),

@@ -54,6 +54,9 @@ internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
     /// <summary>True for a source without P2P, and for its execution client. Their head advances once per batch.</summary>
     public bool HasOnlyBatchedBlocks { get; init; }
 
+    /// <summary>True for a consensus client whose status shows that it derives blocks from L1 itself.</summary>
+    public bool DerivesBlocks { get; init; }
+
     /// <summary>For the root URL of an op-supernode: the IDs of its chains, each of which is served at /ID.</summary>
     public IReadOnlyList<ulong> SupernodeChains { get; init; } = [];
 

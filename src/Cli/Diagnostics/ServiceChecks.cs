@@ -76,6 +76,7 @@ internal static class ServiceChecks
         if (source.Problem is { } problem)
             return new CheckResult(about, Severity.Warning, $"The source reports no heads: {problem}.");
         CheckResult check = new(about, null, $"The source reports the safe and finalized heads of {chain.Name}.");
+        if (source.LacksSafeHeadDatabase) check = check.NoSafeHeadDatabase();
         bool isSupernode = source.Kind == EnumText<SourceKind>.Of(SourceKind.Supernode);
         return Networks.HasInterop(chain.ChainId, now) && !isSupernode ? check.NoSupernode(chain.ChainId) : check;
     }

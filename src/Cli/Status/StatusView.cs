@@ -234,9 +234,20 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
             Add($"{chain.Name}: {good.Length} of {sources.Length} trusted sources are in the quorum{which}.");
         }
 
+        AddEvidence(chain);
         if (chain is { Safe: { } safe, LocalSafe: { } derived } && derived.Number > safe.Number)
             Add($"{chain.Name}: L1 has blocks up to {derived.Number}; those above {safe.Number} wait for other chains.");
         if (chain.StateSync is { } state) Add($"{chain.Name}: {StatePrinter.Describe(state)}");
+    }
+
+    /// <summary>Adds each source's evidence of finality, unless all of them can only be used by inference.</summary>
+    private void AddEvidence(ChainJson chain)
+    {
+        SourceJson[] sources = Array.FindAll(chain.Sources ?? [], static s => s.Evidence is not null);
+        if (!sources.Any(static s => s.Evidence == SourceJson.ProofEvidence || s.LacksSafeHeadDatabase)) return;
+        IEnumerable<string> each = sources.Select(
+            static s => $"{s.Evidence} from {s.Host}" + (s.LacksSafeHeadDatabase ? " (no --safedb.path)" : ""));
+        Add($"{chain.Name}: finality by {string.Join(", ", each)}.");
     }
 
     /// <summary>Adds the problems, most severe first. If the service is healthy, notices precede the summary line.</summary>

@@ -73,4 +73,7 @@ public sealed record SourceUpdate(
 
     /// <summary>The safe head that it had derived at <see cref="ProofL1Block"/>; or null.</summary>
     [Id(45)] public BlockId? ProofSafeHead { get; init; }
+
+    /// <inheritdoc cref="SourceReport.LacksSafeHeadDatabase"/>
+    [Id(46)] public bool LacksSafeHeadDatabase { get; init; }
 }

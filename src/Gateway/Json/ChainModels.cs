@@ -121,6 +121,9 @@ internal sealed record ChainDetailJson
 /// <summary>A trusted source of a chain.</summary>
 internal sealed record SourceJson
 {
+    public const string ProofEvidence = "proof";
+    public const string InferenceEvidence = "inference";
+
     /// <summary>The type of this entry.</summary>
     [AllowedValues("opNode", "execution", "supernode")]
     public required string Kind { get; init; }
@@ -133,6 +136,17 @@ internal sealed record SourceJson
 
     /// <summary>The safe head that the source reports; omitted if it is unknown.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public BlockId? Safe { get; init; }
+
+    /// <summary>
+    /// How its finalized head is confirmed: by its <c>optimism_safeHeadAtL1Block</c>, or from the history of its reports. Omitted
+    /// until it has responded.
+    /// </summary>
+    [AllowedValues(ProofEvidence, InferenceEvidence)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Evidence { get; init; }
+
+    /// <summary>True for an op-node that would serve a proof with <c>--safedb.path</c>; otherwise omitted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool LacksSafeHeadDatabase { get; init; }
 }
 
 /// <summary>The latest trusted block.</summary>

@@ -76,7 +76,17 @@ internal static class JsonMapper
     [
         .. report.Sources.Select(static s => new SourceJson
         {
-            Kind = EnumText<SourceKind>.Of(s.Kind), Host = s.Host, Problem = s.Problem, Safe = s.Safe,
+            Kind = EnumText<SourceKind>.Of(s.Kind),
+            Host = s.Host,
+            Problem = s.Problem,
+            Safe = s.Safe,
+            Evidence = s.HasProof switch
+            {
+                true => SourceJson.ProofEvidence,
+                false => SourceJson.InferenceEvidence,
+                null => null,
+            },
+            LacksSafeHeadDatabase = s.LacksSafeHeadDatabase,
         }),
     ];
 

@@ -26,6 +26,7 @@ internal sealed class HeadPublisher(
 
     private readonly CatchUpDetector _catchUp = new(StallThresholdMin);
     private readonly AsyncSignal _changed = new();
+    private readonly long _startedAt = time.GetTimestamp();
     private (FollowState, BlockId?, BlockId?, BlockId?, BlockId?, long, bool) _published;
     private long _finalityMovedAt = time.GetTimestamp();   // or when it last had no reason to wait
     private BlockId[]? _excluded;
@@ -154,7 +155,8 @@ internal sealed class HeadPublisher(
             || time.GetElapsedTime(_finalityMovedAt) >= StallThresholdMin;
         if (!isLasting || !source.HasSources) return null;
         bool isRecent = time.GetElapsedTime(_finalityMovedAt) < FinalityAdviceDelay;
-        if (View.ProofMissing == 0 && isRecent) return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait, isLive);
+        bool isNormalStart = isLive && time.GetElapsedTime(_startedAt) < FinalityAdviceDelay;
+        if (View.ProofMissing == 0 && isRecent) return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait, isNormalStart);
         if (View.ProofMissing == 0) return ForkChoiceTexts.Describe(choice.FinalityWait);
         string backfill = ForkChoiceTexts.Describe(FinalityWait.Link)!;
         return string.Create(CultureInfo.InvariantCulture, $"{backfill} The backfill has {View.ProofMissing:N0} blocks left.");

@@ -125,20 +125,27 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     }
 
     /// <summary>Returns the status of each trusted source, for display.</summary>
-    public SourceReport[] ReportEach() => [.. Endpoints.Select(e =>
+    public SourceReport[] ReportEach() => [.. Endpoints.Select(Report)];
+
+    private SourceReport Report(SourceEndpoint endpoint)
     {
-        Response? response = _responses.GetValueOrDefault(e.Key);
-        (string? code, string? problem) = Explain(e, response);
-        BlockId? safe = problem is null ? response?.Last?.Safe?.Id : null;
-        return new SourceReport(
-            response?.Last?.Kind ?? e.Kind ?? SourceKind.OpNode, e.DisplayAddress, problem, null, safe, code,
-            HealthOf(e) == SourceHealth.Unresponsive ? ReceivedAt(response) : null)
+        Response? response = _responses.GetValueOrDefault(endpoint.Key);
+        (string? code, string? problem) = Explain(endpoint, response);
+        SourceReport report = new(
+            endpoint.Kind ?? SourceKind.OpNode, endpoint.DisplayAddress, problem, null, null, code,
+            HealthOf(endpoint) == SourceHealth.Unresponsive ? ReceivedAt(response) : null);
+        if (response?.Last is not { } last) return report;
+        return report with
         {
-            HardforkMismatch = response?.Last?.HardforkMismatch,
-            HardforkTime = response?.Last?.HardforkTime,
-            LacksHardforkTimes = response?.Last?.LacksHardforkTimes == true,
+            Kind = last.Kind ?? report.Kind,
+            Safe = problem is null ? last.Safe?.Id : null,
+            HardforkMismatch = last.HardforkMismatch,
+            HardforkTime = last.HardforkTime,
+            LacksHardforkTimes = last.LacksHardforkTimes,
+            HasProof = last.ProofSafeHead is not null,
+            LacksSafeHeadDatabase = last.LacksSafeHeadDatabase,
         };
-    })];
+    }
 
     /// <summary>Returns the combined status of the trusted sources, for display and for the gateways.</summary>
     /// <param name="hasSafe">True if the sources' last vote produced a safe head.</param>

@@ -19,12 +19,15 @@ internal sealed class SafeHeadReader(JsonRpcClient client, TimeProvider time, Ur
     /// </summary>
     private static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(30);
 
-    /// <summary>Shorter than a poll interval, because the source's heads wait for these calls.</summary>
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
-
     private (ulong Height, long At)? _requested;
     private SafeHeadRecord? _record;
     private BlockId? _verifiedL1Block;
+
+    /// <summary>The default is shorter than a poll interval, because the source's heads wait for these calls.</summary>
+    public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>True if the last response was the error of an op-node that runs without <c>--safedb.path</c>.</summary>
+    public bool LacksDatabase { get; private set; }
 
     /// <summary>Returns the source's record at a finalized L1 height; null if it serves no valid one.</summary>
     public async Task<SafeHeadRecord?> ReadAsync(SourceEndpoint source, ulong height, CancellationToken cancellationToken)
@@ -32,8 +35,9 @@ internal sealed class SafeHeadReader(JsonRpcClient client, TimeProvider time, Ur
         if (_requested is { } last && last.Height == height && time.GetElapsedTime(last.At) < RepeatPeriod) return _record;
         _requested = (height, time.GetTimestamp());
         _record = null;
-        (JsonElement result, _) =
+        (JsonElement result, CallProblem? problem) =
             await CallAsync(source, Method, $"[{Quantity(height)}]", cancellationToken).ConfigureAwait(false);
+        LacksDatabase = problem?.Mentions("safe head database not enabled") == true;
         if (SafeHeadRecord.Read(result, height) is not { } record) return null;
         if (await IsOnL1Async(record.L1Block, cancellationToken).ConfigureAwait(false)) _record = record;
         return _record;

@@ -145,6 +145,7 @@ internal sealed class TrustedSourceClient(
         {
             ProofL1Block = proof?.L1Block,
             ProofSafeHead = proof?.SafeHead,
+            LacksSafeHeadDatabase = _safeHeads.LacksDatabase && SyncStatus.IsKnown(reported.PendingSafeL2),
             StatusJson = json.WrittenSpan.ToArray(),
             LocalSafe = FinalityCheck.Of(reported, spec.CurrentValue).Derived(localSafe),
         };

@@ -10,15 +10,17 @@ public static class ForkChoiceTexts
 
     private const string ForMocks = " For a static chain or a mock, set chains[].follow.finality to source.";
 
-    /// <summary>Like <see cref="Describe"/>, but without advice for the waits that follow every start.</summary>
-    /// <param name="isLive">False if no new blocks arrive. The wait then does not end, so it is not called normal.</param>
-    public static string? DescribeBriefly(FinalityWait wait, bool isLive)
+    private const string ForProof = " An op-node with --safedb.path avoids this wait once it has recorded a finalized batch.";
+
+    /// <summary>Like <see cref="Describe"/>, but without the diagnosis for waits that usually end by themselves.</summary>
+    /// <param name="isNormalStart">True shortly after a start, if new blocks arrive. Otherwise the wait may not end.</param>
+    public static string? DescribeBriefly(FinalityWait wait, bool isNormalStart)
     {
-        string ending = isLive ? ", which is normal after a start." : ".";
+        string ending = isNormalStart ? ", which is normal after a start." : ".";
         return wait switch
         {
-            FinalityWait.LaterBatch => "Finality waits for another batch" + ending,
-            FinalityWait.Confirmation => "Finality waits for the next finalized batch" + ending,
+            FinalityWait.LaterBatch => "Finality waits for another batch" + ending + ForProof,
+            FinalityWait.Confirmation => "Finality waits for the next finalized batch" + ending + ForProof,
             FinalityWait.Growth => "Finality waits for new blocks or batches" + ending,
             _ => Describe(wait),
         };
@@ -38,13 +40,12 @@ public static class ForkChoiceTexts
             + "check the source's L1 endpoint. After a start, this wait also lasts 10 minutes if optimism_rollupConfig fails."
             + ForMocks,
         FinalityWait.LaterBatch =>
-            "Finality waits until the trusted source derives another batch on top of its finalized block. On a running chain, "
-            + "this is normal after a start, and with an execution client as source. Some chains post a batch only every few "
-            + "hours." + ForMocks,
+            "Finality waits until the trusted source derives another batch, because it has not shown that its finalized block "
+            + "came from L1. Some chains post a batch only every few hours. If other nodes have a higher safe head, check the "
+            + "source's L1 and beacon endpoints." + ForProof + ForMocks,
         FinalityWait.Confirmation =>
-            "Finality waits until the trusted source finalizes its next batch. On a running chain, this is normal after a "
-            + "start, and after the source's execution-layer sync. If it takes more than 20 minutes, check the source's L1 "
-            + "endpoint." + ForMocks,
+            "Finality waits until the trusted source finalizes its next batch, because it has not shown that its finalized "
+            + "block came from L1. If that takes more than 20 minutes, check the source's L1 endpoint." + ForProof + ForMocks,
         FinalityWait.RecentBatch =>
             "Finality waits until the trusted source's safe block is less than half a sequencing window old. Unless the source "
             + "is catching up, check that it has not diverged, and check the batcher and this machine's clock." + ForMocks,

@@ -23,6 +23,9 @@ internal sealed class ScriptedSourceHandler : HttpMessageHandler
     /// <summary>A method that returns a server error, or null.</summary>
     public string? FailingMethod { get; set; }
 
+    /// <summary>The message of that error.</summary>
+    public string FailureMessage { get; set; } = "unavailable";
+
     /// <summary>A method that returns HTTP 429, or null.</summary>
     public string? LimitedMethod { get; set; }
 
@@ -89,7 +92,8 @@ internal sealed class ScriptedSourceHandler : HttpMessageHandler
         result = ByMethod.GetValueOrDefault(method, result);
         string text = Known?.Contains($"{Path} {method}") == false
             ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}"""
-            : method == FailingMethod ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32000,"message":"unavailable"}}"""
+            : method == FailingMethod
+            ? $$$"""{"jsonrpc":"2.0","id":1,"error":{"code":-32000,"message":"{{{FailureMessage}}}"}}"""
             : Answer
             ?? new JsonObject { ["jsonrpc"] = "2.0", ["id"] = 1, ["result"] = result?.DeepClone() }.ToJsonString();
         return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(text) };

@@ -404,6 +404,21 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.Contains("[\"0x15\"]", _endpoint.Asked, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("failed to get safe head at l1 block 0x14: safe head database not enabled", false, true)]
+    [InlineData("failed to get safe head at l1 block 0x14: safe head database not enabled", true, false)]
+    [InlineData("not found", false, false)]
+    public async Task Safe_head_database_is_reported_as_missing_only_if_it_would_give_a_proof(
+        string error, bool isLight, bool expected)
+    {
+        ServeProof(currentL1: 30, recordL1: 15);
+        if (isLight) _endpoint.Result!["pending_safe_l2"]!["hash"] = Hash(0).ToString();
+        _endpoint.FailingMethod = "optimism_safeHeadAtL1Block";
+        _endpoint.FailureMessage = error;
+
+        Assert.Equal(expected, (await Poll(SourceKind.OpNode).PollAsync(Token)).Update.LacksSafeHeadDatabase);
+    }
+
     [Fact]
     public async Task Source_with_another_genesis_reports_no_heads()
     {

@@ -60,7 +60,12 @@ public sealed class ProfileMatrixTests
         while (world.Elapsed < TimeSpan.FromMinutes(5)) await world.StepAsync();
 
         Assert.Equal(("Healthy.", null), (world.Health.DisplayText, world.Heads.Finalized));
-        Assert.Contains("batch", world.Heads.FinalityWait ?? world.Heads.FinalityNotice, StringComparison.Ordinal);
+        Assert.Matches("another batch, which is normal after a start.*--safedb.path", world.Heads.FinalityNotice);
+        Assert.False(Assert.Single(world.Heads.Sources).HasProof);
+
+        while (world.Elapsed < TimeSpan.FromMinutes(13)) await world.StepAsync();
+        Assert.Matches("has not shown that its finalized block came from L1.*--safedb.path", world.Heads.FinalityNotice);
+        Assert.DoesNotContain("normal", world.Heads.FinalityNotice, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -71,6 +76,7 @@ public sealed class ProfileMatrixTests
         while (world.Elapsed < TimeSpan.FromSeconds(30)) await world.StepAsync();
 
         Assert.Equal(world.Source.Finalized, world.Heads.Finalized?.Id.Number);
+        Assert.True(Assert.Single(world.Heads.Sources).HasProof);
     }
 
     [Fact]
