@@ -17,10 +17,9 @@ public readonly record struct SafeHeadRecord(BlockId L1Block, BlockId SafeHead)
         // With Alt-DA, the record is of the commitment's inclusion, which a challenge can still void.
         ulong finalized = status.FinalizedL1.Id.Number;
         if (finalized <= chain.AltDaWindow) return null;
-        ulong height = finalized - chain.AltDaWindow;
 
-        // Until the source has read past that height, it may still have records of a reorged L1.
-        return status.CurrentL1.Id.Number > height ? height : null;
+        // Until the source has read past finalized L1, it may have records of a reorged L1, or not have seen such a challenge.
+        return status.CurrentL1.Id.Number > finalized ? finalized - chain.AltDaWindow : null;
     }
 
     /// <summary>Parses the result for an L1 height.</summary>

@@ -1,4 +1,7 @@
+using System.Text.Json;
+using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 
@@ -56,6 +59,23 @@ public sealed class SafeHeadProofTests
         node.Restart();
         node.CompleteElSync(Rollup.Tip);
         RunWithoutEarlyFinality(until: 145);
+    }
+
+    /// <summary>The Alt-DA windows are 60 L1 blocks, and finalized L1 ends at 184.</summary>
+    [Theory]
+    [InlineData(150, null)]
+    [InlineData(190, 124UL)]
+    public void Record_is_not_requested_from_a_source_that_stopped_within_the_Alt_DA_windows(int stoppedAt, ulong? height)
+    {
+        _world = Create(Plan with { ChallengeWindow = 30 });
+        DerivingNode node = AddSource(new DerivingNode(Rollup));
+        _world.RunUntil(stoppedAt);
+        node.L1Speed = 0;
+        _world.RunUntil(200);
+
+        using JsonDocument response = new SourceResponses(Rollup).SyncStatus(node, node.FinalizedL1);
+        Assert.Null(SyncStatus.Read(response.RootElement, out SyncStatus? status));
+        Assert.Equal(height, SafeHeadRecord.FindL1Height(status!, Rollup.Chain));
     }
 
     /// <summary>Without an L1 endpoint, this breaks assumption 6 of ADR 10.</summary>
