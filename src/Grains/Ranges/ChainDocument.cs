@@ -30,8 +30,8 @@ internal sealed class ChainDocument : IDocument
     /// <summary>Ended user-requested ranges, oldest first.</summary>
     public List<string> Ended { get; set; } = [];
 
-    /// <summary>Holds of completed ranges.</summary>
-    public List<ReadHold> ReadHolds { get; set; } = [];
+    /// <summary>Holds of completed ranges; null if there are none, as in a document of 0.5.0.</summary>
+    public List<ReadHold>? ReadHolds { get; set; }
 
     /// <summary>Null unless completed ranges are delaying automatic pruning.</summary>
     public PruningDelay? DelayedPruning { get; set; }

@@ -39,6 +39,7 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
     public void Add(ulong first, DateTimeOffset until)
     {
         RemoveExpired();
+        document.ReadHolds ??= [];
         List<ChainDocument.ReadHold> holds = document.ReadHolds;
         holds.Add(new ChainDocument.ReadHold(first, until));
         if (holds.Count <= HoldsMax) return;
@@ -56,7 +57,7 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
         (DateTimeOffset?, ulong?) before = (Limit, document.PruningBelow);
         RemoveExpired();
         ulong end = due.Last + 1;
-        ulong held = document.ReadHolds.Select(static h => h.First).Append(end).Min();
+        ulong held = document.ReadHolds?.Select(static h => h.First).Append(end).Min() ?? end;
 
         // While draining, ignore blocks that became due since. A reader that follows the oldest blocks would always hold some.
         ulong below = IsDraining ? Math.Min(end, document.DelayedPruning!.Below) : end;
@@ -95,9 +96,11 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
     /// <summary>Also shortens the holds that were added while the clock was ahead.</summary>
     private void RemoveExpired()
     {
+        if (document.ReadHolds is null) return;
         DateTimeOffset now = time.GetUtcNow();
         DateTimeOffset latest = now + ReadHoldPolicy.Duration;
-        document.ReadHolds =
+        List<ChainDocument.ReadHold> current =
             [.. document.ReadHolds.Where(h => h.Until > now).Select(h => h.Until > latest ? h with { Until = latest } : h)];
+        document.ReadHolds = current.Count > 0 ? current : null;
     }
 }
