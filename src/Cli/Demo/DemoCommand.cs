@@ -23,7 +23,7 @@ namespace OpSync.Cli.Demo;
 /// <summary><c>opsync demo</c>: syncs a range from peers in separate processes, then runs <see cref="FleetDemo"/>.</summary>
 internal static class DemoCommand
 {
-    /// <summary>Suggests observe mode, in which OpSync cannot change a newcomer's nodes.</summary>
+    /// <summary>Suggests observe mode, in which OpSync cannot change a new user's nodes.</summary>
     internal const string NextSteps =
         "Next: 'opsync init --observe http://YOUR-OP-NODE:9545' configures OpSync for your nodes, and 'opsync up' starts it.";
 
