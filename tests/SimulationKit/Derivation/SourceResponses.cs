@@ -3,9 +3,9 @@ using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 
-namespace OpSync.Sync.Tests.Heads.Derivation;
+namespace OpSync.SimulationKit.Derivation;
 
-/// <summary>Writes the JSON of the real programs. <see cref="SourceResponseTests"/> compares it with their recordings.</summary>
+/// <summary>Writes the JSON of the real programs. <c>SourceResponseTests</c> compares it with their recordings.</summary>
 internal sealed class SourceResponses(Rollup rollup)
 {
     private readonly ArrayBufferWriter<byte> _buffer = new();

@@ -1,6 +1,4 @@
-using OpSync.SimulationKit;
-
-namespace OpSync.Sync.Tests.Heads.Derivation;
+namespace OpSync.SimulationKit.Derivation;
 
 /// <summary>The parameters of a simulated rollup. All durations are in slots of 12 s.</summary>
 /// <param name="Epoch">L1 finalizes two epochs back.</param>

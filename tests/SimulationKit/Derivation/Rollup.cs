@@ -2,9 +2,8 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Following;
 using OpSync.Sync.Heads.ForkChoice;
-using OpSync.Sync.Tests.Ranges;
 
-namespace OpSync.Sync.Tests.Heads.Derivation;
+namespace OpSync.SimulationKit.Derivation;
 
 /// <summary>Simulates L1, the sequencer and the batcher. Time advances in L1 slots, with one L2 block per slot.</summary>
 internal sealed class Rollup
@@ -22,7 +21,7 @@ internal sealed class Rollup
         Plan = plan;
         _random = random;
         Chain = new ChainSpec(
-            1, new BlockId(0, TestChain.Hash(0)),
+            1, new BlockId(0, FakeHash.Of(0)),
             1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 12_000))
         {
             BatchWindow = (ulong)plan.Window,

@@ -1,4 +1,4 @@
-namespace OpSync.Sync.Tests.Heads.Derivation;
+namespace OpSync.SimulationKit.Derivation;
 
 /// <summary>
 /// A consensus node and its execution client, with Holocene derivation. After a divergence it finishes its span batch, stalls,

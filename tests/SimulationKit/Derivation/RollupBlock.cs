@@ -1,9 +1,8 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads.ForkChoice;
-using OpSync.Sync.Tests.Ranges;
 
-namespace OpSync.Sync.Tests.Heads.Derivation;
+namespace OpSync.SimulationKit.Derivation;
 
 /// <summary>A simulated L2 block with constant-time ancestry checks. There is one object per hash.</summary>
 internal sealed class RollupBlock
@@ -50,7 +49,7 @@ internal sealed class RollupBlock
 /// <param name="reorg">Distinguishes the blocks of one height.</param>
 internal sealed class L1Block(int number, RollupBlock[][] batches, int reorg = 0)
 {
-    public BlockId Id { get; } = new((ulong)number, TestChain.Hash((ulong)number, fork: 1 + (ulong)reorg));
+    public BlockId Id { get; } = new((ulong)number, FakeHash.Of((ulong)number, fork: 1 + (ulong)reorg));
 
     public int Number => number;
 
