@@ -72,7 +72,7 @@ public sealed record SyncStatus
             // This is evidence of finality, so it has no substitute. kona-node and base-consensus omit it.
             PendingSafeL2 = reader.Has("pending_safe_l2") ? reader.L2("pending_safe_l2") : default,
 
-            // Older releases lack these. Without interop each equals the head that it refines. Fork choice reads neither.
+            // Older releases lack these. Without interop each equals the head that it refines.
             CrossUnsafeL2 = reader.Has("cross_unsafe_l2") ? reader.L2("cross_unsafe_l2") : unsafeL2,
             LocalSafeL2 = reader.Has("local_safe_l2") ? reader.L2("local_safe_l2") : safeL2,
         };

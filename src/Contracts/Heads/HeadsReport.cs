@@ -117,6 +117,9 @@ public sealed record HeadsReport
     /// <summary>True if the safe head is held above the sources' reports, as during their restart; false up to 0.4.0.</summary>
     [Id(84)] public bool IsSafeHeld { get; init; }
 
+    /// <summary>How far the sources have derived, for the hold of a client's safe head; null up to 0.5.0.</summary>
+    [Id(95)] public SourceProgress[]? SourceProgress { get; init; }
+
     /// <summary>
     /// True if the store had <see cref="Safe"/> and <see cref="Finalized"/> with their ranks in the last 3 s; false up to 0.4.0.
     /// </summary>

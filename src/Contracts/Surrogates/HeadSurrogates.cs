@@ -47,3 +47,18 @@ internal sealed class ReorgConverter : IConverter<Reorg, ReorgSurrogate>
     public ReorgSurrogate ConvertToSurrogate(in Reorg value) =>
         new(value.Sequence, value.First, value.Left, value.Taken, value.At);
 }
+
+[GenerateSerializer, Immutable, Alias("opsync.source-progress")]
+internal readonly record struct SourceProgressSurrogate(
+    [property: Id(0)] int Weight, [property: Id(1)] ulong Height, [property: Id(2)] ulong? ReadBefore,
+    [property: Id(3)] bool NeedsTimeout, [property: Id(4)] bool IsDiverged);
+
+[RegisterConverter]
+internal sealed class SourceProgressConverter : IConverter<SourceProgress, SourceProgressSurrogate>
+{
+    public SourceProgress ConvertFromSurrogate(in SourceProgressSurrogate surrogate) =>
+        new(surrogate.Weight, surrogate.Height, surrogate.ReadBefore, surrogate.NeedsTimeout, surrogate.IsDiverged);
+
+    public SourceProgressSurrogate ConvertToSurrogate(in SourceProgress value) =>
+        new(value.Weight, value.Height, value.ReadBefore, value.NeedsTimeout, value.IsDiverged);
+}

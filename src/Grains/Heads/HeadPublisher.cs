@@ -107,6 +107,7 @@ internal sealed class HeadPublisher(
             Reorganisations = [.. reconciler.Record.Reorgs],
             IsUnsure = View.IsUnconfirmed,
             IsSafeHeld = View.ForkChoice is { IsSafeHeld: true },
+            SourceProgress = [.. choice.SourceProgress],
             LocalSafe = choice is { HasSafeMajority: true, Divergence.Since: null } ? source.FindLocalSafe(View.Safe?.Id) : null,
             ClockProblem = silos.ClockProblem,
             FinalityHold = source.DescribeHold(choice.Hold),

@@ -209,6 +209,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     private static SourceHeads ToHeads(SourceUpdate update) => new(update.Unsafe, update.Safe, update.Finalized, update.L1)
     {
         IsSupernode = update.Kind == SourceKind.Supernode,
+        LocalSafe = update.LocalSafe?.Id,
         TrustedBefore = update.TrustedBefore,
         L1Time = update.L1Time,
         L1DerivedTime = update.L1DerivedTime,

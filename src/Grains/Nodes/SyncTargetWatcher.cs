@@ -179,7 +179,16 @@ public sealed class SyncTargetWatcher(
                 : links.FindTipAsync(id, now.Stored, safe, finalized, default));
             if (found is not { } tip) return null;
             if (now.AreRanksConfirmed) tip = tip with { Safe = safe, Finalized = finalized };
-            tip = tip with { IsSafeHeld = now.IsSafeHeld, UnconfirmedHeight = FindUnconfirmedHeight(now) };
+
+            // Each report has a new array, which alone must not wake the nodes.
+            SourceProgress[]? previous = _target?.Sources;
+            tip = tip with
+            {
+                IsSafeHeld = now.IsSafeHeld,
+                Sources = previous.AsSpan().SequenceEqual(now.SourceProgress) ? previous : now.SourceProgress,
+                HeadTime = now.Unsafe?.Block.Timestamp ?? 0,
+                UnconfirmedHeight = FindUnconfirmedHeight(now),
+            };
 
             // The chain's head may not be stored yet, in which case the previous one still serves.
             _aboveGap = await ConfirmAsync(now.Unsafe?.Id)

@@ -13,6 +13,9 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>True if the source is or follows an op-supernode.</summary>
     public bool IsSupernode { get; init; }
 
+    /// <summary>Its latest block derived from L1, or null. With interop, the safe head also waits for other chains.</summary>
+    public BlockId? LocalSafe { get; init; }
+
     /// <summary>The Unix time from which its hardfork schedule differs from ours; null if it does not.</summary>
     public ulong? TrustedBefore { get; init; }
 
@@ -66,6 +69,15 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>The Unix time by the source's own blocks: its L1 head, or the latest block of an execution client.</summary>
     internal ulong Time => Math.Max(Safe?.Timestamp ?? 0, MayMixNodes ? Unsafe?.Timestamp ?? 0 : L1Time);
 
+    /// <summary>
+    /// False if <see cref="L1DerivedTime"/> may not show how far it has derived. An execution client reports none. kona-node
+    /// reports its L1 head instead, and behind a proxy only <see cref="HasDerivedSafe"/> rules that program out.
+    /// </summary>
+    internal bool ReportsDerivation => !MayMixNodes && !SkipsParentCheck && (HasDerivedSafe || !HasUnknownImplementation);
+
+    /// <summary>False if it has no view of L1. An op-node that reports zero has only not started to derive.</summary>
+    internal bool HasL1Position => ReportsDerivation || (!MayMixNodes && L1Time > 0);
+
     /// <summary>The source's previous two finalized blocks, as far as they rose steadily to this one.</summary>
     internal (BlockId? Last, BlockId? BeforeLast) EarlierFinalized { get; init; }
 
@@ -86,6 +98,7 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
         FinalityCheck check = FinalityCheck.Of(status, chain);
         return new(Known(status.UnsafeL2), check.Derived(Known(status.SafeL2)), check.Final(Known(status.FinalizedL2)))
         {
+            LocalSafe = check.Derived(Known(status.LocalSafeL2))?.Id,
             L1 = status.HeadL1.Id.Number,
             L1Time = Math.Max(status.HeadL1.Timestamp, status.CurrentL1.Timestamp),
             L1DerivedTime = status.CurrentL1.Timestamp,

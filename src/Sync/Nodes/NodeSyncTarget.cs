@@ -18,6 +18,12 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
     /// </summary>
     public bool IsSafeHeld { get; init; }
 
+    /// <summary>How far the trusted sources have derived. While that is unknown, a client keeps a higher safe head.</summary>
+    public SourceProgress[]? Sources { get; init; }
+
+    /// <summary>Unix time of the chain's head; 0 if unknown.</summary>
+    public ulong HeadTime { get; init; }
+
     /// <summary>
     /// Height of the stored chain if neither a source nor a current signed block confirms it; otherwise null. Another driver may
     /// then know of a reorg that OpSync has missed.
@@ -45,6 +51,8 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
         return new NodeSyncTarget(block, Lower(Safe, TrustRank.Safe), Lower(Finalized, TrustRank.Finalized))
         {
             IsSafeHeld = IsSafeHeld,
+            Sources = Sources,
+            HeadTime = HeadTime,
             UnconfirmedHeight = UnconfirmedHeight,
         };
 

@@ -191,12 +191,32 @@ public sealed class HeadGrainTests
                 L1DerivedTime = RefOf(l1Finalized + 20).Timestamp,
                 L1FinalizedTime = RefOf(l1Finalized).Timestamp,
             });
+    }
 
-        static L2BlockRef RefOf(ulong number)
+    [Fact]
+    public async Task Report_has_the_local_safe_head_and_the_L1_position_of_a_source()
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        await using SiloWorld world = await SiloWorld.StartAsync(Signed);
+        await Heads(world).OfferSource(new GatewaySourceConfig($"http://{listener.LocalEndpoint}/", SourceKind.OpNode, []));
+        L2BlockRef localSafe = RefOf(280);
+        await Heads(world).ReportSourceHeads(new SourceUpdate(RefOf(300), RefOf(260), RefOf(200), null, LocalSafe: localSafe)
         {
-            BlockInfo facts = TestChain.Right[number];
-            return new L2BlockRef(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
-        }
+            SkipsParentCheck = false,
+            L1Time = RefOf(300).Timestamp,
+            L1DerivedTime = localSafe.Timestamp,
+        });
+
+        HeadsReport report = await UntilAsync(world, static r => r.SourceProgress is [{ Height: > 0 }]);
+        SourceProgress source = report.SourceProgress![0];
+        Assert.Equal((280UL, localSafe.Timestamp, false), (source.Height, source.ReadBefore, source.NeedsTimeout));
+    }
+
+    private static L2BlockRef RefOf(ulong number)
+    {
+        BlockInfo facts = TestChain.Right[number];
+        return new L2BlockRef(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
     }
 
     private static async Task MigrateAsync(SiloWorld world)

@@ -55,6 +55,22 @@ public sealed class SyncTargetWatcherTests
         Assert.Equal((isHeld, isHeld), (target?.Safe == Id(90), target?.IsSafeHeld));
     }
 
+    [Fact]
+    public async Task Target_has_the_progress_of_the_sources_and_the_time_of_the_head()
+    {
+        HeadsReport report = HeadsReport.Of(Scenario.ChainId, 1, FollowState.Live) with
+        {
+            Unsafe = new Head(new L2BlockRef(Id(100), Id(99).Hash, 1_200, null, 0), HeadSource.Signature, default),
+            SourceProgress = [new SourceProgress(1, 90, 1_100, NeedsTimeout: false, IsDiverged: false)],
+        };
+        using SyncTargetWatcher watcher = Watch(
+            StubProxy.Of<IHeadGrain>((_, _) => Task.FromResult(report)), stored: new NodeSyncTarget(Id(100)));
+
+        NodeSyncTarget? target = (await watcher.FindAsync(Scenario.ChainId)).Tip;
+        Assert.Equal(report.SourceProgress, target?.Sources);
+        Assert.Equal(1_200UL, target?.HeadTime);
+    }
+
     /// <summary>A head grain of version 0.4.0 confirms nothing.</summary>
     [Theory]
     [InlineData(true)]

@@ -54,8 +54,12 @@ public sealed class ClientFeed(GossipWorld world, FollowNode node, FollowClient 
         if (_isListening) Continue(_awaited);
     }
 
-    async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken cancellationToken) =>
-        client.Stored is { } top ? await _steps.FindTipAsync(top, node.Heads.Safe?.Id, node.Heads.Finalized?.Id) : null;
+    async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken cancellationToken)
+    {
+        if (client.Stored is not { } top) return null;
+        NodeSyncTarget target = await _steps.FindTipAsync(top, node.Heads.Safe?.Id, node.Heads.Finalized?.Id);
+        return target with { Sources = node.Heads.ForkChoice?.SourceProgress.ToArray() };
+    }
 
     Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken cancellationToken) => wait.Timeout >= TimeSpan.Zero
         ? PassAsync(wait.Timeout, wait.WakesOnUpdate) : throw new SimulationException($"No timer takes {wait}");

@@ -36,6 +36,9 @@ internal sealed class EngineWorld : ListStore
     /// <inheritdoc cref="NodeSyncTarget.IsSafeHeld"/>
     public bool IsSafeHeld { get; set; }
 
+    /// <summary>Returns how far the sources have derived. The default is null, as from a head grain of version 0.5.0.</summary>
+    public Func<SourceProgress[]?> Sources { get; set; } = static () => null;
+
     /// <summary>False if the source reports a safe head but no finalized head.</summary>
     public bool HasFinalized { get; set; } = true;
 
@@ -70,6 +73,7 @@ internal sealed class EngineWorld : ListStore
         HasFinalized && SafeLag is { } twice ? At(Top - Math.Min(Top, 2 * twice)) : null)
     {
         IsSafeHeld = IsSafeHeld,
+        Sources = Sources(),
     };
 
     public void RunUntilTip()

@@ -11,22 +11,61 @@ public sealed class TakeoverSafeHeadTests
     [InlineData(ClientKind.Reth, true)]
     [InlineData(ClientKind.Reth, false)]
     [InlineData(ClientKind.Nethermind, true)]
-    public void Higher_safe_head_is_kept_for_a_minute_while_the_other_heads_advance(ClientKind kind, bool isHandover)
+    public void Higher_safe_head_is_kept_until_the_source_has_passed_it_while_the_other_heads_advance(
+        ClientKind kind, bool isHandover)
     {
         EngineWorld world = new(new EngineDriverOptions { WasActive = isHandover }, kind) { Top = 405, SafeLag = 25 };
+        world.Sources = () => [Source(world, lateSeconds: 180)];
         DriveExternally(world, head: 400, safe: 381, finalized: 300);
 
-        world.RunFor(TimeSpan.FromSeconds(59));
+        world.RunFor(TimeSpan.FromSeconds(30));
         Assert.Equal(
             (world.At(405), world.At(381), world.At(355)), (world.Engine.Head, world.Engine.Safe, world.Engine.Finalized));
+        world.RunFor(TimeSpan.FromSeconds(150));
+        Assert.Equal(world.At(381), world.Engine.Safe);
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(world.At(380), world.Engine.Safe);
+    }
+
+    [Theory]
+    [InlineData(0, 0, 381UL)]   // a head grain of version 0.5.0
+    [InlineData(1, 1, 381UL)]
+    [InlineData(1, 2, 381UL)]
+    [InlineData(2, 1, 380UL)]
+    public void Only_a_majority_releases_a_higher_safe_head(int passed, int late, ulong expected)
+    {
+        EngineWorld world = TakeOver();
+        SourceProgress frozen = Source(world);
+        if (passed > 0) world.Sources = () => [.. Enumerable.Repeat(Source(world), passed), .. Enumerable.Repeat(frozen, late)];
+        world.RunFor(TimeSpan.FromMinutes(15));
+        Assert.Equal(world.At(expected), world.Engine.Safe);
+    }
+
+    [Fact]
+    public void Supernode_whose_local_safe_head_has_reached_a_higher_safe_head_does_not_release_it()
+    {
+        EngineWorld world = TakeOver();
+        world.Sources = () => [Source(world) with { Height = 381 }];
+        world.RunFor(TimeSpan.FromMinutes(15));
+        Assert.Equal(world.At(381), world.Engine.Safe);
+    }
+
+    [Fact]
+    public void Execution_client_releases_a_higher_safe_head_after_10_minutes()
+    {
+        EngineWorld world = TakeOver();
+        world.Sources = () => [Source(world) with { ReadBefore = null, NeedsTimeout = true }];
+        world.RunFor(TimeSpan.FromSeconds(599));
+        Assert.Equal(world.At(381), world.Engine.Safe);
         world.RunFor(TimeSpan.FromSeconds(30));
         Assert.Equal(world.At(380), world.Engine.Safe);
     }
 
     [Fact]
-    public void Minute_starts_again_at_each_failover()
+    public void Safe_head_that_another_driver_sets_later_is_held_again()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 300 };
+        world.Sources = () => [Source(world, lateSeconds: 180)];
         world.RunUntilTip();
         while (world.Top < 400)
         {
@@ -38,7 +77,7 @@ public sealed class TakeoverSafeHeadTests
         Assert.Equal(NodeState.Standby, world.Driver.Status.State);
         world.Top++;
         world.RunUntil(() => world.IsAtTip);
-        world.RunFor(TimeSpan.FromSeconds(55));
+        world.RunFor(TimeSpan.FromSeconds(150));
         Assert.Equal(world.At(382), world.Engine.Safe);
     }
 
@@ -83,10 +122,25 @@ public sealed class TakeoverSafeHeadTests
         world.RunUntilTip();
         Assert.Equal(world.At(expected), world.Engine.Safe);
 
-        // The source has nearly caught up, so the minute starts now.
+        // The source has reached OpSync's safe head, but not yet that of the other driver.
         world.IsSafeHeld = false;
+        world.Sources = () => [Source(world, lateSeconds: 600)];
         world.RunFor(TimeSpan.FromSeconds(59));
         Assert.Equal(world.At(expected), world.Engine.Safe);
+    }
+
+    private static EngineWorld TakeOver()
+    {
+        EngineWorld world = new(new EngineDriverOptions { WasActive = true }, ClientKind.Reth) { Top = 405, SafeLag = 25 };
+        DriveExternally(world, head: 400, safe: 381, finalized: 300);
+        return world;
+    }
+
+    /// <summary>Returns the progress of an op-node that reports the chain's safe head.</summary>
+    private static SourceProgress Source(EngineWorld world, int lateSeconds = 0)
+    {
+        long position = world.Now.TimeOfDay(TimeSpan.Zero).ToUnixTimeSeconds() - lateSeconds;
+        return new SourceProgress(1, world.Top - world.SafeLag!.Value, (ulong)position, NeedsTimeout: false, IsDiverged: false);
     }
 
     private static void DriveExternally(EngineWorld world, ulong head, ulong safe, ulong finalized)

@@ -29,6 +29,9 @@ public sealed record ForkChoiceResult
     /// <summary>True if the safe head is held above the majority's, while the sources derive it again.</summary>
     public bool IsSafeHeld { get; private init; }
 
+    /// <summary>How far the sources have derived. It decides whether a client's higher safe head may fall.</summary>
+    public IReadOnlyList<SourceProgress> SourceProgress { get; private init; } = [];
+
     /// <inheritdoc cref="ForkChoiceContext.NeedsProof"/>
     public bool NeedsProof { get; private init; }
 
@@ -132,6 +135,7 @@ public sealed record ForkChoiceResult
             HasSafeMajority = hasMajority,
             IsSafeHeld = isHeld,
             SafeHold = safeRule.TrackHold(voters, safe),
+            SourceProgress = safeRule.MeasureProgress(),
             HighestReportedSafe = safeRule.FindHighestVote(voters),
             Finalized = finality.Finalized,
             FinalityWait = finality.Wait,

@@ -38,7 +38,7 @@ public sealed record ForkChoiceTimeouts
     /// <summary>How long the vote waits for a lagging source: some op-nodes wait for 10 L1 confirmations.</summary>
     public TimeSpan SourceLag { get; } = TimeSpan.FromMinutes(3);
 
-    /// <summary>How long the safe head is held above that of an execution client, whose op-node may be restarting.</summary>
+    /// <summary>How long a safe head is held above that of a source that does not report how far it has derived.</summary>
     public TimeSpan SafeHeadHold { get; } = TimeSpan.FromMinutes(10);
 
     /// <summary>How long a vote is awaited: of a client right below a rejected block, or of an absent source (F5).</summary>

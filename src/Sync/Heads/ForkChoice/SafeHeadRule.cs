@@ -52,30 +52,31 @@ internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chai
     {
         SafeHeadHold? hold = context.Inputs.SafeHold;
         if (!voters.Reports.Any()) return hold;
-        ulong? reportedAt = voters.Reports.Where(HasReached).Max(static r => (ulong?)L1TimeOf(r));
+        ulong? reportedAt = voters.Reports.Where(HasReached).Max(r => (ulong?)TimeOf(r));
 
-        // Any later L1 head will do if the right one is unknown, as in the documents of 0.4.0.
-        ulong l1Time = reportedAt ?? hold?.L1Time ?? voters.Reports.Max(L1TimeOf);
-        return new SafeHeadHold(l1Time, voters.Latest.Any(HasReached) ? null : hold?.Since ?? context.Now);
+        // No batch precedes its block, so such a time is from a source that did not know its L1 head yet, or from a mock.
+        bool isTimeKnown = safe is { } block && block == _previous && hold?.L1Time >= context.TimestampOf(block);
+
+        // Any later time will do if the right one is unknown, as in the documents of 0.4.0.
+        ulong seenAt = isTimeKnown ? hold!.L1Time : reportedAt ?? hold?.L1Time ?? voters.Reports.Max(TimeOf);
+        return new SafeHeadHold(seenAt, voters.Latest.Any(HasReached) ? null : hold?.Since ?? context.Now);
 
         bool HasReached(SourceHeads report) => report.Safe?.Id.Number >= safe?.Number && !chain.Excludes(report.Safe?.Id);
 
-        // An execution client reports no L1 head, but the batch was posted before its latest block.
-        static ulong L1TimeOf(SourceHeads report) => report.MayMixNodes ? report.Time : report.L1Time;
+        // Without gossip, the latest block of an execution client is its safe head, and so precedes the batch.
+        ulong TimeOf(SourceHeads report) =>
+            report.HasL1Position ? report.L1Time : Math.Max(report.Time, (ulong)context.WallClock.ToUnixTimeSeconds());
     }
+
+    /// <summary>S4: returns how far the sources have derived the chain, for the safe heads of clients.</summary>
+    public SourceProgress[] MeasureProgress() => context.Sources.MeasureProgress(r => chain.Excludes(r.Safe?.Id));
 
     /// <summary>Returns the highest safe height that any voter reports on the chain, or null.</summary>
     public ulong? FindHighestVote(SourceBallots voters) => voters.Reports.Max(r => VoteOf(r)?.Number);
 
     /// <summary>S4: true if a majority has passed the batch of the safe head without deriving it, or contradicts it.</summary>
-    /// <remarks>A restarting source is absent, then slow. It still votes, because others may have missed the batch.</remarks>
-    private bool IsReleased(BlockId safe)
-    {
-        if (context.Inputs.SafeHold is not { } hold) return false;
-        bool awaitsAbsent = context.Sources.Reports.Any(static r => !r.MayMixNodes);
-        return context.Sources.WithSources(b => b.Reports.Length > 0 || (b.IsAbsent && awaitsAbsent)).HasMajority(
-            b => Array.TrueForAll(b.Reports, r => hold.IsReleasedBy(r, context.Now) || _ancestry.Diverge(r.Tip, safe)));
-    }
+    private bool IsReleased(BlockId safe) => context.Inputs.SafeHold is { } hold
+        && hold.IsReleased(safe.Number, context.Sources.MeasureProgress(r => _ancestry.Diverge(r.Tip, safe)), context.Now);
 
     /// <summary>S3: false after execution-layer sync, and past a mismatched hardfork unless the sequencer is signing.</summary>
     private bool Counts(SourceHeads report)

@@ -77,5 +77,32 @@ public sealed class SourceBallots(SourceBallot[] all)
     public bool Outvote(BlockId? block, AncestryIndex ancestry) =>
         HasMajority(b => Array.TrueForAll(b.Reports, r => ancestry.Diverge(r.Safe?.Id, block)));
 
+    /// <summary>Returns how far each source has derived, for <see cref="SafeHeadHold"/>.</summary>
+    /// <remarks>A restarting source is absent, then slow. It still votes, because others may have missed the batch.</remarks>
+    public SourceProgress[] MeasureProgress(Predicate<SourceHeads> isDiverged)
+    {
+        bool awaitsAbsent = Reports.Any(static r => !r.MayMixNodes);
+        SourceBallots voters = WithSources(b => b.Reports.Length > 0 || (b.IsAbsent && awaitsAbsent));
+        return [.. voters.All.Select(b => MeasureProgress(b, voters.WeightOf(b), isDiverged))];
+    }
+
+    /// <summary>Several nodes may respond behind a URL, so the report that holds a safe head the longest counts.</summary>
+    private static SourceProgress MeasureProgress(SourceBallot ballot, int weight, Predicate<SourceHeads> isDiverged)
+    {
+        SourceHeads[] reports = Array.FindAll(ballot.Reports, r => !isDiverged(r));
+        if (reports is []) return new SourceProgress(weight, 0, 0, NeedsTimeout: false, IsDiverged: ballot.Reports.Length > 0);
+        ulong height = reports.Max(static r => Math.Max(r.Safe?.Id.Number ?? 0, r.LocalSafe?.Number ?? 0));
+        bool needsTimeout = Array.Exists(reports, static r => !r.ReportsDerivation);
+        return new SourceProgress(weight, height, reports.Min(ReadBefore), needsTimeout, IsDiverged: false);
+    }
+
+    private static ulong? ReadBefore(SourceHeads report)
+    {
+        if (!report.HasL1Position) return null;
+
+        // A source at its L1 head counts as having read that block too, because a mock's L1 may never advance.
+        return report.L1DerivedTime == report.L1Time ? report.L1DerivedTime + 1 : report.L1DerivedTime;
+    }
+
     private int WeightOf(SourceBallot ballot) => Vote / all.Count(b => b.Group == ballot.Group);
 }

@@ -6,18 +6,17 @@ namespace OpSync.Sync.Nodes.Engine;
 internal sealed class ForkchoicePlanner(ClientHeads heads)
 {
     /// <summary>
-    /// The client keeps a higher safe head from another driver for this long. That driver has its own view of the trusted
-    /// source, which may be a few polls ahead, and proxyd bans a backend whose safe head falls.
+    /// A client whose tags cannot be read gets none for this long, because they may be higher than the chain's. A query that
+    /// fails for longer is of a pruned block, which only new tags replace.
     /// </summary>
-    private static readonly TimeSpan TakeoverHold = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan UnreadableTagsWait = TimeSpan.FromMinutes(1);
 
     /// <summary>Time for which new blocks take priority over an update of the safe and finalized heads.</summary>
     private static readonly TimeSpan TagDelayMax = TimeSpan.FromSeconds(10);
 
     private readonly SafeFinalizedTracker _confirmations = new();
-    private BlockId? _acceptedSafe;   // the last safe block that this driver has set
-    private BlockId? _seenSafe;
-    private Instant? _takenOverAt;    // since when only this driver has had a safe head for the client
+    private readonly ClientSafeHead _safeHead = new();
+    private Instant? _hasTagsSince;   // since when this driver has had a safe head for the client
     private Instant? _tagsCheckedAt;
     private BlockId? _tagsCheckedFor;
 
@@ -28,7 +27,8 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
         NodeHeads known = heads.Known!;
         bool isBatch = state.Blocks.SinceForkchoice > 0;
         bool isCurrent = !isBatch && known.Unsafe == head;
-        TrackTakeover(known.Safe, target, now);
+        _safeHead.Observe(known.Safe, target, now);
+        if (target is { Safe: not null, IsSafeHeld: false }) _hasTagsSince ??= now;
 
         // op-reth ignores the tags of an update to an ancestor of its head.
         bool mayCarryTags = isBatch || (isCurrent && state is DriverState.Following);
@@ -63,7 +63,7 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
     /// <summary>Records that the client accepted an update.</summary>
     public void OnAccepted(NodeStep.UpdateForkchoice sent)
     {
-        _acceptedSafe = sent.Safe ?? _acceptedSafe;
+        if (sent.Safe is { } safe) _safeHead.OnAccepted(safe);
         if ((sent.Safe ?? sent.Finalized) is not null) _confirmations.OnAccepted();
     }
 
@@ -76,27 +76,18 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
     /// <summary>Records that another driver may have the client, so driving it again is a takeover.</summary>
     public void OnStandby()
     {
-        _takenOverAt = null;
-        _acceptedSafe = null;
+        _safeHead.OnStandby();
+        _hasTagsSince = null;
         _tagsCheckedAt = null;
     }
 
     /// <inheritdoc cref="SafeFinalizedTracker.Reset"/>
     public void OnPositionLost() => _confirmations.Reset();
 
-    private void TrackTakeover(BlockId? safe, NodeSyncTarget target, Instant now)
-    {
-        // An op-node that has returned sets the safe head before this driver yields to it.
-        if (safe != _seenSafe && safe != _acceptedSafe) _takenOverAt = null;
-        _seenSafe = safe;
-        if (target is { Safe: not null, IsSafeHeld: false }) _takenOverAt ??= now;
-    }
-
     /// <summary>Drops the tags that would lower one that the client must keep.</summary>
     private HeadTags Limit(HeadTags tags, DriverState state, NodeSyncTarget target, Instant now)
     {
-        bool isTakingOver = now - _takenOverAt < TakeoverHold;
-        bool mayHaveHigherTags = (isTakingOver || target.IsSafeHeld) && !heads.WereTagsKnown;
+        bool mayHaveHigherTags = !heads.WereTagsKnown && (now - _hasTagsSince < UnreadableTagsWait || target.IsSafeHeld);
         if (mayHaveHigherTags && heads.Traits.ZeroHash != ZeroHashEffect.Stored) return default;
 
         // A more recent driver may have set that block.
@@ -108,7 +99,6 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
         if (safe.Number >= own.Number || isReplaced || heads.IsSafeOffChain) return tags;
 
         // Only the chain's safe head can lower a canonical one. A substitute for it, such as the finalized block, cannot.
-        bool isHeld = target.IsSafeHeld || (isTakingOver && own != _acceptedSafe);
-        return safe == target.Safe && !isHeld ? tags : tags with { Safe = null };
+        return safe == target.Safe && !_safeHead.IsHeld(target, now) ? tags : tags with { Safe = null };
     }
 }

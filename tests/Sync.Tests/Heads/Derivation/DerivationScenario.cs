@@ -72,8 +72,8 @@ internal sealed class DerivationScenario
     public static ChainProfile? ProfileOf(int seed) => Profiles[seed % Profiles.Length];
 
     /// <param name="hasSlowNodes">
-    /// True to add light nodes, heads that change one at a time, slow restarts, proofs and reloads. That changes the
-    /// meaning of a seed.
+    /// True to add light nodes, heads that change one at a time, slow restarts, proofs, reloads and the replica's
+    /// op-node. That changes the meaning of a seed.
     /// </param>
     /// <returns>The violated check, or null.</returns>
     public static string? Run(int seed, ChainProfile? profile, bool hasSlowNodes)
@@ -105,6 +105,7 @@ internal sealed class DerivationScenario
 
             if (Roll(0.003)) Erase(0);
             if (_hasSlowNodes && Roll(0.005)) _world.Reload();
+            if (_hasSlowNodes && Roll(0.02)) _world.OpNodeRunsUntil = slot + Pick(2, 10, 30);
             _world.Run(1);
         }
 

@@ -4,6 +4,7 @@ using OpSync.Codec.Primitives;
 using OpSync.SimulationKit;
 using OpSync.SimulationKit.Following;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 
@@ -18,6 +19,7 @@ internal sealed class DerivationWorld
 
     private readonly Random _random;
     private readonly SourceResponses _responses;
+    private readonly SafeHeadOracle _safeHeads;
     private readonly List<string> _trace = [];
     private RollupBlock _finalized;
     private Dictionary<string, InferenceState> _inference = [];
@@ -32,11 +34,18 @@ internal sealed class DerivationWorld
         Follower = new Follower(Rollup.Tree, Serve);
         Rollup.OnBuilt = block => Follower.SetContent(block.Ref.Id.Hash, block.Transactions.Content);
         _finalized = Rollup.Tip;
+        _safeHeads = new SafeHeadOracle(Rollup, Sources);
+        Replica = new DrivenReplica((tip, block) => Find(tip)!.Contains(Find(block)!));
     }
 
     public Rollup Rollup { get; }
 
     public Follower Follower { get; }
+
+    public DrivenReplica Replica { get; }
+
+    /// <summary>Before this slot, a healthy op-node drives the replica instead of OpSync.</summary>
+    public int OpNodeRunsUntil { get; set; }
 
     public List<DerivingSource> Sources { get; } = [];
 
@@ -75,6 +84,7 @@ internal sealed class DerivationWorld
     /// <summary>Kills OpSync, and starts it again after some slots.</summary>
     public void Restart(int downtime = 0)
     {
+        Replica.RestartDriver();
         _inference = [];
         _startsAt = Rollup.Slot + 1 + downtime;
     }
@@ -83,7 +93,7 @@ internal sealed class DerivationWorld
     public void Reload()
     {
         if (Rollup.Slot < _startsAt) return;
-        Restart();
+        _startsAt = Rollup.Slot + 1;
         _inference = Follower.Reconciler.Sources.SaveInference();
     }
 
@@ -100,7 +110,7 @@ internal sealed class DerivationWorld
         RollupPlan plan = Rollup.Plan;
         (Rollup.HaltedUntil, Rollup.BatcherDownUntil, Rollup.L1StalledUntil, Rollup.IgnoresL1Until) = (0, 0, 0, 0);
         (Rollup.NextTransactions, Rollup.OverlapChance) = (null, 0);
-        (SkewSeconds, NoGossipUntil) = (0, 0);
+        (SkewSeconds, NoGossipUntil, OpNodeRunsUntil) = (0, 0, 0);
         _startsAt = Math.Min(_startsAt, Rollup.Slot + 1);
         for (int settled = Rollup.Slot + plan.BatchBacklog + 10; Rollup.Reference.Safe.Number < settled;) Step();
 
@@ -131,6 +141,7 @@ internal sealed class DerivationWorld
         RollupBlock safe = Rollup.Reference.Safe.At(Rollup.Reference.Safe.Number - plan.BatchInterval - 8);
         Require(Find(Follower.Heads.Safe?.Id)?.Contains(safe) == true, "safe head stalls");
         Require(Find(Follower.Heads.ContiguousHead)?.Contains(safe) == true, "unsafe head stalls");
+        Require(Find(Replica.Tags.Safe)?.Contains(safe) == true, "safe head of the replica stalls");
     }
 
     public void Note(string text)
@@ -143,7 +154,28 @@ internal sealed class DerivationWorld
         RollupBlock? signed = Rollup.Step();
         foreach (DerivingNode node in Nodes) node.Step(signed);
         Require(!_finalized.Diverges(Rollup.Reference.Finalized), "dead block finalized");
-        if (Rollup.Slot < _startsAt) return;
+        _safeHeads.OnSlot();
+        if (Rollup.Slot >= _startsAt) RunForkChoice(signed);
+        DriveReplica();
+    }
+
+    private void DriveReplica()
+    {
+        HeadTags before = Replica.Tags;
+        if (Rollup.Slot < OpNodeRunsUntil) Replica.FollowOpNode(Rollup.Reference.Safe.Ref.Id, Rollup.Reference.Finalized.Ref.Id);
+        else if (Rollup.Slot >= _startsAt) Replica.Drive(Follower.Heads, Now);
+        if (Replica.Tags == before) return;
+
+        (BlockId? safe, BlockId? finalized) = Replica.Tags;
+        if (IsTracing) Note($"replica {Names(safe, finalized)}");
+        bool isAccepted = Find(safe) is not { } block || _safeHeads.Accept(block);
+        if (Rollup.Slot < OpNodeRunsUntil) return;
+        Require(isAccepted, "safe head of the replica falls");
+        Require(!(finalized?.Number < before.Finalized?.Number), "finalized head of the replica falls");
+    }
+
+    private void RunForkChoice(RollupBlock? signed)
+    {
         if (Rollup.Slot == _startsAt)
         {
             Follower.Start(Options, Now, [.. Sources.Select(static s => s.Name)]);

@@ -26,7 +26,10 @@ public sealed class RecordedProofTests
         { "replaced-block", "plain", 0 },
         { "supernode-cold-start", "supernode", 272 },
         { "alt-da", "sequencer", 201 },
-        { "late-source", "source", 97 },   // it has no safe head database
+
+        // It has no safe head database. It reports 97 as finalized below a safe 99 that it derived from finalized L1 blocks.
+        // It reports 100 and 103 only as both safe and finalized, like marks, and then stops.
+        { "late-source", "source", 97 },
     };
 
     [Long]

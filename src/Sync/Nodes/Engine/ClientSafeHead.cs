@@ -1,0 +1,53 @@
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Sync.Nodes.Engine;
+
+/// <summary>Applies <see cref="SafeHeadHold"/> to a safe head that another driver has set on one client.</summary>
+/// <remarks>That driver, an op-node or the other instance of an HA pair, may be far ahead of this instance's sources.</remarks>
+internal sealed class ClientSafeHead
+{
+    private BlockId? _block;
+    private SafeHeadHold? _hold;   // null if fork choice has selected the block, and so applies the rule itself
+
+    /// <summary>Records the client's safe head and the chain's.</summary>
+    public void Observe(BlockId? safe, NodeSyncTarget target, Instant now)
+    {
+        if (safe != _block)
+        {
+            _block = safe;
+            _hold = new SafeHeadHold(FindLatestBatchTime(target, now));
+        }
+
+        if (safe == target.Safe) _hold = null;
+        if (_hold is { Since: null } && target.Safe?.Number < safe?.Number) _hold = _hold with { Since = now };
+    }
+
+    /// <summary>Records that the client accepted a safe head from this driver.</summary>
+    public void OnAccepted(BlockId safe)
+    {
+        _block = safe;
+        _hold = null;
+    }
+
+    /// <summary>Records that another driver may have the client. Its sources may still derive what ours have given up.</summary>
+    public void OnStandby() => _block = null;
+
+    /// <summary>True if the client keeps its safe head, although the chain's is lower.</summary>
+    public bool IsHeld(NodeSyncTarget target, Instant now)
+    {
+        if (target.IsSafeHeld) return true;
+        return _block is { } block && _hold?.IsReleased(block.Number, target.Sources ?? [], now) == false;
+    }
+
+    /// <summary>Returns a Unix time that is not before any batch so far. The local clock alone may be behind.</summary>
+    private static ulong FindLatestBatchTime(NodeSyncTarget target, Instant now)
+    {
+        ulong clock = (ulong)Math.Max(0, now.TimeOfDay(TimeSpan.Zero).ToUnixTimeSeconds());
+        ulong position = target.Sources?.Max(static s => s.ReadBefore) ?? 0;
+
+        // The other driver may already have the next L1 block.
+        return Math.Max(clock, Math.Max(target.HeadTime, position)) + (ulong)SequencingWindows.EthereumBlockSeconds;
+    }
+}
