@@ -15,19 +15,19 @@ internal sealed class Service : IAsyncDisposable
     private bool _isDisposed;
 
     private Service(Process process, string address)
-        : this(address)
+        : this(address, new SocketsHttpHandler())
     {
         _process = process;
         _errors = process.StandardError.ReadToEndAsync();
     }
 
     private Service(InProcessCommand command)
-        : this(command.Address) => _command = command;
+        : this(command.Address, new NoMetricsHandler()) => _command = command;
 
-    private Service(string address)
+    private Service(string address, HttpMessageHandler handler)
     {
         Address = address;
-        Http = new HttpClient { BaseAddress = new Uri(address), Timeout = TestTime.Max };
+        Http = new HttpClient(handler) { BaseAddress = new Uri(address), Timeout = TestTime.Max };
     }
 
     /// <summary>The base URL.</summary>
@@ -62,7 +62,11 @@ internal sealed class Service : IAsyncDisposable
     {
         string[] quiet = role == "sidecar" || arguments.Contains("--log-level") ? [] : ["--log-level", "error"];
         string[] command = [role, .. quiet, .. arguments];
-        if (role == "up" && InProcessAttribute.Applies) return new Service(await InProcessCommand.StartAsync(command));
+        if (role == "up" && InProcessAttribute.Applies)
+        {
+            if (arguments.Contains("--otlp-endpoint")) throw NoProcess();
+            return new Service(await InProcessCommand.StartAsync(command));
+        }
 
         Process process = Opsync.Start(command);
         string? address = await process.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max);
@@ -126,4 +130,11 @@ internal sealed class Service : IAsyncDisposable
     }
 
     private static InvalidOperationException NoProcess() => new("This test needs a separate process. Remove its [InProcess].");
+
+    /// <summary>Meters are process-wide, so a scrape would include the services of concurrent tests.</summary>
+    private sealed class NoMetricsHandler() : DelegatingHandler(new SocketsHttpHandler())
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            request.RequestUri?.AbsolutePath == "/metrics" ? throw NoProcess() : base.SendAsync(request, cancellationToken);
+    }
 }

@@ -20,7 +20,6 @@ namespace OpSync.EndToEnd.Lifecycle;
 /// Stops each background component of a service, one at a time. The process must exit with an error that names the component, and
 /// the next process must bring the clients to the tip.
 /// </summary>
-[Collection("In-process servers")]   // meters are process-wide, so these servers must not overlap
 public sealed class BackgroundServiceTests : IDisposable
 {
     private readonly TempDirectory _temp = new();

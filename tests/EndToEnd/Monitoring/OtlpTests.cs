@@ -1,12 +1,6 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Builder;
 using OpSync.EndToEnd.Kit;
-using OpSync.Hosting;
-using OpSync.Hosting.Configuration;
-using OpSync.Hosting.Stores;
-using OpSync.Libp2p.Identity;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
@@ -14,7 +8,6 @@ using Xunit;
 namespace OpSync.EndToEnd.Monitoring;
 
 /// <summary>Metrics and traces over OTLP, with a working and a failing collector.</summary>
-[Collection("In-process servers")]   // meters are process-wide, so these servers must not overlap
 public sealed class OtlpTests(SharedChains chains)
 {
     [Long]
@@ -56,12 +49,17 @@ public sealed class OtlpTests(SharedChains chains)
     [Fact]
     public async Task Range_span_ends_as_interrupted_on_shutdown_and_the_next_silo_reports_a_new_span()
     {
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         ServedChain chain = await chains.SmallAsync();
         using TempDirectory temp = new();
+        await using PostgresServer postgres = await PostgresServer.StartAsync();
         await using OtlpReceiver collector = await OtlpReceiver.StartAsync();
-        string[] slow = ["--data-dir", temp["data"], "--set", $"chains[0].dataDir={temp["blocks"]}", "--p2p-peer-rate", "20"];
-        await using Service service = await Service.StartAsync(
-            [.. chain.Names, .. slow, "--peer", chain.Server.Address, "--otlp-endpoint", collector.Address]);
+        string[] common =
+        [
+            .. chain.Names, "--data-dir", temp["data"], "--postgres", await postgres.CreateDatabaseAsync(),
+            "--peer", chain.Server.Address, "--p2p-peer-rate", "20", "--otlp-endpoint", collector.Address,
+        ];
+        await using Service service = await Service.StartAsync(common);
         string range = await service.PostRangeAsync(chain.First, chain.Last, chain.LastHash);
         long stored = (long)(await service.UntilAsync(range, static r => (long)r["stored"]! > 0))["stored"]!;
         await collector.FirstSpans;
@@ -71,9 +69,8 @@ public sealed class OtlpTests(SharedChains chains)
         OtlpReceiver.Span life = Assert.Single(collector.Spans, static s => s.Name == "range");
         Assert.Equal(("Interrupted", 1), (life.Attributes["opsync.end"].Text(1), life.Attributes["opsync.generation"].Whole(3)));
         Assert.InRange(life.Attributes["opsync.stored"].Whole(3), stored, (long)chain.Last - 1);
-        long before = await StoreWatch.CountAsync(temp["blocks"]);
         collector.Units.Clear();
-        await RunSiloAsync(chain, temp, collector.Address, before);
+        await RunSiloAsync(common);
 
         // The silo may post ranges of its own.
         string id = life.Attributes["opsync.range"].Text(1);
@@ -102,26 +99,19 @@ public sealed class OtlpTests(SharedChains chains)
         Assert.Equal(0, await service.StopAsync());
     }
 
-    /// <summary>Runs a single process in the silo role until it has stored another block.</summary>
-    private static async Task RunSiloAsync(ServedChain chain, TempDirectory temp, string collector, long before)
+    /// <summary>Runs a silo without a gateway until it has stored another block.</summary>
+    private static async Task RunSiloAsync(string[] common)
     {
-        SettingValues values = new();
-        foreach ((string path, string value) in new[]
-        {
-            ("dataDir", temp["data"]), ("chains[0].rollup", chain.Names[1]),
-            ("chains[0].dataDir", temp["blocks"]), ("chains[0].peers", chain.Server.Address),
-            ("p2p.listen", "none"), ("p2p.peerRate", "100"), ("health.listen", "127.0.0.1:0"),
-            ("postgres", "Host=unused"), ("log.level", "error"), ("otlp.endpoint", collector),
-        }) values.AddText(path, value, "test");
-        ServiceConfig? config = new ServiceConfigParser(values, Role.Silo).Parse();
-        Assert.True(config is not null, string.Join('\n', values.Problems));
-        config = config with { Postgres = null, Silo = config.Silo with { Cluster = null } };
-        await using ServerStores stores = await ServerStores.OpenAsync(config, TestContext.Current.CancellationToken);
-        using PeerIdentity identity = IdentityFile.LoadOrCreate(config.KeyFile);
-        await using WebApplication silo = ServerHost.Build(config, OpSync.Cli.Server.HostConsole.Instance, stores, identity);
-        await silo.StartAsync(TestContext.Current.CancellationToken);
-        await StoreWatch.UntilAsync(temp["blocks"], before + 1, Process.GetCurrentProcess());
-        await silo.StopAsync(TestContext.Current.CancellationToken);
+        await using Service silo = await Service.StartAsAsync(
+            "silo",
+            [
+                .. common, "--p2p-listen", "none", "--health-listen", "127.0.0.1:0", "--cluster-address", "127.0.0.1",
+                "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
+            ]);
+        await TestTime.UntilAsync(
+            () => silo.Http.GetStringAsync("/metrics", TestContext.Current.CancellationToken),
+            static metrics => metrics.Contains("opsync_storage_blocks_total", StringComparison.Ordinal));
+        Assert.Equal(0, await silo.StopAsync());
     }
 
     private static Task<Service> StartAsync(ServedChain chain, TempDirectory temp, string collector) =>
