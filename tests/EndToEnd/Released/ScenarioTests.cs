@@ -16,6 +16,7 @@ public sealed class ScenarioTests
     [InlineData("b6754b9c")]
     [InlineData("3a1ee15b")]
     [InlineData("69b92daa")]
+    [InlineData("c0b8694a")]
     public async Task Script_written_for_a_release_still_works(string release)
     {
         Skip.UnlessLinux();

@@ -60,6 +60,7 @@ public sealed class StoredKeysTests
     [InlineData("69b92daa")]
     [InlineData("a860ec58")]
     [InlineData("e7153fa0")]
+    [InlineData("c0b8694a")]
     public void Documents_of_a_release_keep_every_value_when_read_and_written_again(string release)
     {
         string file = RepositoryRoot.Combine("tests", "Vectors", "released", release, "documents.txt");
