@@ -87,31 +87,6 @@ public sealed class StatusTests
         Assert.Single(checks, static t => t.About.Contains("node-2", StringComparison.Ordinal));
     }
 
-    /// <summary>The source kind is not an error, so it is reported as a notice. It is irrelevant before Lagoon.</summary>
-    [Theory]
-    [InlineData(10, "opNode", 60, Severity.Notice)]
-    [InlineData(10, "opNode", 0, null)]
-    [InlineData(10, "supernode", 60, null)]
-    [InlineData(901, "opNode", 60, null)]
-    public void Doctor_advises_an_op_supernode_for_an_op_node_source_only_once_interop_is_active(
-        ulong chainId, string kind, int days, Severity? level)
-    {
-        (StatusJson status, NodeReport[] nodes) = Read();
-        status = status with { Now = Now.AddDays(days) };
-        ChainDetailJson detail = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples");
-        detail = detail with
-        {
-            Chain = detail.Chain with { ChainId = chainId },
-            Sources = [new SourceJson { Kind = kind, Host = "10.0.0.7:9545", Problem = null }],
-        };
-
-        CheckResult trial = Assert.Single(
-            ServiceChecks.Evaluate(status, nodes, [detail]), static t => t.About == "source 10.0.0.7:9545");
-
-        Assert.Equal(
-            (level, level is not null), (trial.Level, trial.FullText.Contains("op-supernode", StringComparison.Ordinal)));
-    }
-
     [Fact]
     public void Status_shows_the_evidence_of_each_source_and_doctor_advises_the_safe_head_database()
     {

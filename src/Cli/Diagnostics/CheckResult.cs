@@ -44,28 +44,29 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
     };
 
     /// <summary>
-    /// Adds a notice that a trusted source is not an op-supernode, if its chain has or will have interop. It is only a notice,
+    /// Adds a notice that a trusted source is not an op-supernode, on a chain that may have interop. It is only a notice,
     /// because the source may follow an op-supernode, which cannot be detected.
     /// </summary>
-    public CheckResult NoSupernode(ulong chainId) => Networks.InteropTime(chainId) is not { } activation ? this : this with
-    {
-        Level = Level ?? Severity.Notice,
-        Text = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{Text} The source is not an op-supernode. From {activation:yyyy-MM-dd}, other chains can invalidate blocks that "
-                + $"it reports as safe.").TrimStart(),
-        Advice = $"{Advice} Use an op-supernode. {SetSourceKind}".TrimStart(),
-    };
-
-    /// <summary>Adds that notice also for a custom chain that may have interop.</summary>
     public CheckResult NoSupernode(ChainSpec chain)
     {
-        if (Networks.InteropTime(chain.ChainId) is not null) return NoSupernode(chain.ChainId);
+        if (Networks.InteropTime(chain) is not { } activation)
+        {
+            return this with
+            {
+                Level = Level ?? Severity.Notice,
+                Text = $"{Text} If the chain has interop from Lagoon on, its source must be an op-supernode.".TrimStart(),
+                Advice = $"{Advice} {SetSourceKind}".TrimStart(),
+            };
+        }
+
         return this with
         {
             Level = Level ?? Severity.Notice,
-            Text = $"{Text} If the chain has interop from Lagoon on, its source must be an op-supernode.".TrimStart(),
-            Advice = $"{Advice} {SetSourceKind}".TrimStart(),
+            Text = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{Text} The source is not an op-supernode. From {activation:yyyy-MM-dd}, other chains can invalidate blocks "
+                    + $"that it reports as safe.").TrimStart(),
+            Advice = $"{Advice} Use an op-supernode. {SetSourceKind}".TrimStart(),
         };
     }
 }

@@ -2,8 +2,6 @@ using System.Globalization;
 using OpSync.Cli.Nodes;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
-using OpSync.Codec.OpStack;
-using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
@@ -48,7 +46,7 @@ internal static class ServiceChecks
             ChainJson chain = detail.Chain;
             bool hasProblem = problems.Any(t => t.ChainId == chain.ChainId && t.Node is null);
             checks.AddRange(
-                detail.Sources.Where(s => s.Problem is null || !hasProblem).Select(s => EvaluateSource(s, chain, status.Now)));
+                detail.Sources.Where(s => s.Problem is null || !hasProblem).Select(s => EvaluateSource(s, chain)));
             if (!hasProblem) checks.AddRange(EvaluateChain(chain));
         }
 
@@ -70,15 +68,13 @@ internal static class ServiceChecks
         return new CheckResult($"node {node.Name}", level, state, node.Note);
     }
 
-    private static CheckResult EvaluateSource(SourceJson source, ChainJson chain, DateTimeOffset now)
+    private static CheckResult EvaluateSource(SourceJson source, ChainJson chain)
     {
         string about = $"source {source.Host}";
         if (source.Problem is { } problem)
             return new CheckResult(about, Severity.Warning, $"The source reports no heads: {problem}.");
         CheckResult check = new(about, null, $"The source reports the safe and finalized heads of {chain.Name}.");
-        if (source.LacksSafeHeadDatabase) check = check.NoSafeHeadDatabase();
-        bool isSupernode = source.Kind == EnumText<SourceKind>.Of(SourceKind.Supernode);
-        return Networks.HasInterop(chain.ChainId, now) && !isSupernode ? check.NoSupernode(chain.ChainId) : check;
+        return source.LacksSafeHeadDatabase ? check.NoSafeHeadDatabase() : check;
     }
 
     private static IEnumerable<CheckResult> EvaluateChain(ChainJson chain)

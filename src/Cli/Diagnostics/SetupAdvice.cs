@@ -32,7 +32,7 @@ internal static class SetupAdvice
             "Set chains[].l1 (or run 'opsync init --l1 URL'). Otherwise gossip is rejected once the sequencer rotates its key.");
 
     /// <summary>True for a built-in network with interop, and for a custom chain that schedules Lagoon.</summary>
-    public static bool MayHaveInterop(ChainSpec chain) => Networks.InteropTime(chain.ChainId) is not null
+    public static bool MayHaveInterop(ChainSpec chain) => Networks.InteropTime(chain) is not null
         || (chain.Forks[Fork.Lagoon] is not null && ValueParser.NetworkOf(chain.ChainId) is null);
 
     /// <summary>Returns the probe result of a trusted source, or null. The root URL of an op-supernode has no heads.</summary>

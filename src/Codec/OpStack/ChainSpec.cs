@@ -78,6 +78,9 @@ public sealed class ChainSpec
     /// <summary>Fork times.</summary>
     public ForkSchedule Forks { get; }
 
+    /// <summary>True if the rollup config has an explicit null for Lagoon. A missing key may be an oversight.</summary>
+    public bool IsLagoonWithdrawn { get; init; }
+
     /// <summary>When Denim becomes active, in seconds since 1970; null where it is not planned. Only Base has it.</summary>
     public ulong? DenimTime
     {
@@ -124,7 +127,8 @@ public sealed class ChainSpec
     }
 
     /// <summary>Returns true if the other spec has the same rules at all times.</summary>
-    public bool HasSameRules(ChainSpec other) => DiffersOnlyInFutureForks(other, ulong.MaxValue);
+    public bool HasSameRules(ChainSpec other) =>
+        DiffersOnlyInFutureForks(other, ulong.MaxValue) && IsLagoonWithdrawn == other.IsLagoonWithdrawn;
 
     /// <summary>The latest fork that is active at a time.</summary>
     public Fork ForkAt(ulong timestamp) => Forks.At(timestamp);

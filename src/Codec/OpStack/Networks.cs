@@ -21,14 +21,17 @@ public static class Networks
     /// True if interop is active, so that other chains can invalidate this chain's safe blocks: OP Mainnet, Unichain and their
     /// testnets from Lagoon on. Only an op-supernode, or a node that follows one, detects this.
     /// </summary>
-    public static bool HasInterop(ulong chainId, DateTimeOffset now) => now >= InteropTime(chainId);
+    public static bool HasInterop(ChainSpec chain, DateTimeOffset now) => now >= InteropTime(chain);
 
     /// <summary>Returns when interop activates on a built-in network, or null if it is not scheduled.</summary>
-    public static DateTimeOffset? InteropTime(ulong chainId)
+    /// <remarks>A rollup file can postpone or withdraw it. Without a key for Lagoon, the built-in time applies.</remarks>
+    public static DateTimeOffset? InteropTime(ChainSpec chain)
     {
         // Both chains of a pair begin in the same second.
-        ChainSpec? first = chainId switch { 10 or 130 => OpMainnet, 1_301 or 11_155_420 => OpSepolia, _ => null };
-        return first?.Forks[Fork.Lagoon] is { } begin ? DateTimeOffset.FromUnixTimeSeconds((long)begin) : null;
+        ChainSpec? first = chain.ChainId switch { 10 or 130 => OpMainnet, 1_301 or 11_155_420 => OpSepolia, _ => null };
+        if (chain.IsLagoonWithdrawn || first?.Forks[Fork.Lagoon] is not { } builtIn) return null;
+        ulong activation = Math.Clamp(chain.Forks[Fork.Lagoon] ?? builtIn, builtIn, RollupConfig.TimeMax);
+        return DateTimeOffset.FromUnixTimeSeconds((long)activation);
     }
 
     private static ChainSpec Get(string name) => SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _)

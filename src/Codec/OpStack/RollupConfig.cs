@@ -191,6 +191,7 @@ public static class RollupConfig
             SequencingWindow = Math.Max(file.SeqWindowSize ?? ChainSpec.SequencingWindowDefault, file.AltDa ?? 0),
             BatchWindow = file.SeqWindowSize ?? ChainSpec.SequencingWindowDefault,
             AltDaWindow = file.AltDa ?? 0,
+            IsLagoonWithdrawn = file.IsLagoonWithdrawn,
             DenimTime = file.Base?.Denim,
             BaseForks = (file.Base?.Azul, file.Base?.Beryl, file.Base?.Cobalt),
             Network = network,

@@ -8,6 +8,8 @@ namespace OpSync.Codec.OpStack;
 /// </remarks>
 internal sealed class RollupConfigFile
 {
+    private bool _hasLagoonKey;
+
     public RollupConfigGenesis? Genesis { get; set; }
 
     public ulong? BlockTime { get; set; }
@@ -53,7 +55,18 @@ internal sealed class RollupConfigFile
     public ulong? KarstTime { get; set; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
-    public ulong? LagoonTime { get; set; }
+    public ulong? LagoonTime
+    {
+        get;
+        set
+        {
+            field = value;
+            _hasLagoonKey = true;
+        }
+    }
+
+    /// <inheritdoc cref="ChainSpec.IsLagoonWithdrawn"/>
+    internal bool IsLagoonWithdrawn => _hasLagoonKey && GetTime(Fork.Lagoon) is null;
 
     /// <summary>What <see cref="LagoonTime"/> was called before; read and never written.</summary>
     public ulong? InteropTime { get; set; }

@@ -53,7 +53,7 @@ public sealed record SourceUpdate(
     /// <summary>True if it may derive batches without checking their parent hash; null from older silos.</summary>
     [Id(18)] public bool? SkipsParentCheck { get; init; }
 
-    /// <summary>True if its dependency set has several chains.</summary>
+    /// <summary>True if its dependency set has several chains, or it has activated interop that our config withdraws.</summary>
     [Id(19)] public bool HasInterop { get; init; }
 
     /// <summary>The block that it reports as finalized, if that is ahead of finalized L1; otherwise null.</summary>

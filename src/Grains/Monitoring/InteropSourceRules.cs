@@ -15,7 +15,7 @@ internal static class InteropSourceRules
 
     public static IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, DateTimeOffset now)
     {
-        if (Networks.InteropTime(snapshot.Spec.ChainId) is not { } activation || now + LeadTime < activation) yield break;
+        if (Networks.InteropTime(snapshot.Spec) is not { } activation || now + LeadTime < activation) yield break;
         IReadOnlyList<SourceReport> sources = snapshot.Heads?.Sources ?? [];
         if (sources.Any(static s => s.Kind == SourceKind.Supernode)) yield break;
 

@@ -188,7 +188,7 @@ internal sealed class HeadSourcePoller(
             if (problem is not null && source.Problem is null or "") Log.SourceFailed(log, name, chainId, problem.ForLog());
             if (problem is null && source.Problem is not null)
                 Log.SourceResponding(log, name, chainId, update.Safe?.Id.Number, update.Finalized?.Id.Number);
-            if (problem is null && !source.IsKnown && Networks.HasInterop(chainId, time.GetUtcNow()))
+            if (problem is null && !source.IsKnown && Networks.HasInterop(chain, time.GetUtcNow()))
             {
                 if (update.Kind is not SourceKind.Supernode) Log.NoSupernode(log, name, chainId);
                 source.IsKnown = true;

@@ -70,7 +70,7 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
             Finalized = IsPending ? null : update.Finalized,
             EarlyFinalized = IsPending ? null : update.EarlyFinalized,
             SkipsParentCheck = _skipsParentCheckFor > 0,
-            HasInterop = _hasInterop,
+            HasInterop = spec.CurrentValue.IsLagoonWithdrawn ? HasActivatedInterop() : _hasInterop,
         };
         if (FindMismatch(_responses.TakeLast(1)) is { } current)
         {
@@ -90,6 +90,10 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
             HardforkTime = earlier.Time,
         };
     }
+
+    /// <summary>True if the source's own rollup config has activated the interop of a built-in network.</summary>
+    private bool HasActivatedInterop() =>
+        _responses.Any(r => r.Spec.Forks[Fork.Lagoon] is not null && Networks.HasInterop(r.Spec, time.GetUtcNow()));
 
     private static bool IsTemporary(CallProblem? problem) =>
         problem is { Fault: CallFault.Limited or CallFault.Timeout or CallFault.Unreachable } or { Code: >= 500 and < 600 };

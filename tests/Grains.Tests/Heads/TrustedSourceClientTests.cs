@@ -7,6 +7,7 @@ using OpSync.Contracts.Heads;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Http;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.TestKit;
 using Xunit;
 using static OpSync.Grains.Tests.Heads.ScriptedSourceHandler;
@@ -120,15 +121,42 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Theory]
-    [InlineData(10, -1, false)]
-    [InlineData(10, 0, true)]
-    [InlineData(130, 0, true)]
-    [InlineData(57_073, 0, false)]
+    [InlineData("op-mainnet", -1, false)]
+    [InlineData("op-mainnet", 0, true)]
+    [InlineData("unichain-mainnet", 0, true)]
+    [InlineData("ink-mainnet", 0, false)]
     public void Interop_is_active_from_Lagoon_on_for_OP_Mainnet_and_Unichain_but_not_Ink(
-        ulong chain, int seconds, bool expected) =>
-        Assert.Equal(
-            expected, Networks.HasInterop(
-                chain, DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value + seconds)));
+        string network, int seconds, bool expected)
+    {
+        Assert.True(SuperchainRegistry.TryGet(network, out ChainSpec? chain, out _));
+        DateTimeOffset now = DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value + seconds);
+        Assert.Equal(expected, Networks.HasInterop(chain, now));
+    }
+
+    [Theory]
+    [InlineData("missing", false, true)]
+    [InlineData("null", false, false)]
+    [InlineData("null", true, true)]   // the file is outdated
+    [InlineData("later", false, false)]
+    public async Task Rollup_file_can_withdraw_or_postpone_the_interop_of_a_built_in_network(
+        string lagoon, bool hasSourceActivated, bool expected)
+    {
+        long builtIn = (long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value;
+        JsonObject file = JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet))!.AsObject();
+        file["lagoon_time"] = lagoon == "later" ? builtIn + 3_600 : (long?)null;
+        if (lagoon == "missing") file.Remove("lagoon_time");
+        Assert.True(RollupConfig.TryRead(JsonSerializer.SerializeToUtf8Bytes(file), out ChainSpec? chain, out _));
+        _spec.Publish(chain);
+        _endpoint.Result = Status(5, 4, 2);
+        _endpoint.Config = hasSourceActivated ? JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)) : file;
+        _time.Advance(DateTimeOffset.FromUnixTimeSeconds(builtIn) - _time.GetUtcNow());
+
+        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(Token)).Update;
+
+        SourceBallots sources = new([new SourceBallot("a", "a", []) { HasInterop = update.HasInterop }]);
+        ForkChoiceContext context = new(new(), sources, new(), chain, new(), (Instant)_time.GetUtcNow());
+        Assert.Equal(expected, context.HasInterop);
+    }
 
     /// <summary>An op-node reports such heads right after its client has completed execution-layer sync.</summary>
     [Fact]

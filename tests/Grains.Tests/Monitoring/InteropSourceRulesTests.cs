@@ -1,3 +1,5 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
 using OpSync.Grains.Monitoring;
@@ -29,5 +31,20 @@ public sealed class InteropSourceRulesTests
 
         Assert.Equal(isReported ? [Severity.Notice] : [], findings.Select(static f => f.Level));
         Assert.All(findings, static f => Assert.Contains("2027-01-11", f.Text, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Chain_whose_rollup_file_withdraws_Lagoon_needs_no_op_supernode()
+    {
+        JsonNode file = JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet))!;
+        file["lagoon_time"] = null;
+        Assert.True(RollupConfig.TryRead(JsonSerializer.SerializeToUtf8Bytes(file), out ChainSpec? chain, out _));
+        SourceReport source = new(SourceKind.OpNode, "10.0.0.7:9545", null, null);
+        ChainSnapshot snapshot = new(chain)
+        {
+            Heads = HeadsReport.Of(chain.ChainId, 1, FollowState.Live) with { Sources = [source] },
+        };
+
+        Assert.Empty(InteropSourceRules.Evaluate(snapshot, Networks.InteropTime(Networks.OpMainnet)!.Value));
     }
 }

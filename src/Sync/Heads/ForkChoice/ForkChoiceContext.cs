@@ -51,8 +51,11 @@ public sealed record ForkChoiceContext(
     public bool IsModeUndecided => Options.Finality is null && !NeedsProof && ExpectsFirstSignature;
 
     /// <summary>True if other chains can invalidate this chain's blocks.</summary>
-    public bool HasInterop => Networks.HasInterop(Chain.ChainId, WallClock)
-        || (Chain.Forks[Fork.Lagoon] <= (ulong)WallClock.ToUnixTimeSeconds() && Sources.All.Any(static b => b.HasInterop));
+    public bool HasInterop =>
+        Networks.HasInterop(Chain, WallClock) || (MayBePastLagoon && Sources.All.Any(static b => b.HasInterop));
+
+    /// <summary>A rollup file that withdraws Lagoon may be outdated, which a source can reveal.</summary>
+    private bool MayBePastLagoon => Chain.IsLagoonWithdrawn || Chain.Forks[Fork.Lagoon] <= (ulong)WallClock.ToUnixTimeSeconds();
 
     /// <summary>True unless the next block of a signed branch is overdue.</summary>
     public bool IsSigning(SignedBranch branch)
