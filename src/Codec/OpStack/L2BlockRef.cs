@@ -34,13 +34,19 @@ public readonly record struct L2BlockRef(BlockId Id, Hash32 ParentHash, ulong Ti
     }
 
     /// <summary>Reads a result of <c>eth_getBlockByNumber</c>, which has no L1 origin.</summary>
-    /// <param name="chain">Supplies a missing timestamp. Zero would make the block look older than any finalized one.</param>
+    /// <param name="chain">Supplies a missing timestamp.</param>
     /// <returns>Null if the number or the hash is missing.</returns>
     public static L2BlockRef? FromRpcBlock(JsonElement block, ChainSpec chain)
     {
         if (!HexJson.TryReadBlockId(block, out BlockId id)) return null;
         Hash32 parentHash = Hash32.TryParse(block.Member("parentHash").Text(), out Hash32 parent) ? parent : default;
-        ulong timestamp = block.Member("timestamp").Number() ?? chain.TimestampOf(id.Number);
-        return new L2BlockRef(id, parentHash, timestamp, null, 0);
+        ulong timestamp = block.Member("timestamp").Number() ?? 0;
+        return new L2BlockRef(id, parentHash, timestamp, null, 0).WithTimestamp(chain);
     }
+
+    /// <summary>
+    /// Replaces a timestamp of zero with the block's scheduled time. Zero would make the block look older than any finalized one.
+    /// </summary>
+    public L2BlockRef WithTimestamp(ChainSpec chain) =>
+        Timestamp == 0 ? this with { Timestamp = chain.TimestampOf(Id.Number) } : this;
 }

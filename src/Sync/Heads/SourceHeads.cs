@@ -108,7 +108,7 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
             HasDerivedSafe = Known(status.PendingSafeL2)?.Id.Number >= status.SafeL2.Id.Number,
         };
 
-        static L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block : null;
+        L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block.WithTimestamp(chain) : null;
     }
 
     /// <summary>Returns the heads of an execution client that pass the <see cref="FinalityCheck"/>.</summary>

@@ -233,6 +233,21 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.Null(sourceUpdate.StatusJson);
     }
 
+    [Theory]
+    [InlineData(SourceKind.Execution)]
+    [InlineData(SourceKind.OpNode)]
+    public async Task Timestamp_of_zero_is_replaced_with_the_scheduled_time(SourceKind kind)
+    {
+        JsonObject status = Status(5, 5, 5);
+        status["unsafe_l2"]!["timestamp"] = 0;
+        JsonObject block = new() { ["number"] = "0x5", ["hash"] = Hash(5).ToString(), ["timestamp"] = "0x0" };
+        _endpoint.Result = kind == SourceKind.OpNode ? status : block;
+
+        SourceUpdate update = (await Poll(kind).PollAsync(Token)).Update;
+
+        Assert.Equal(Networks.OpMainnet.TimestampOf(5), update.Unsafe!.Value.Timestamp);
+    }
+
     [Fact]
     public async Task Password_and_headers_are_sent_and_a_header_overrides_the_URL_credentials()
     {
