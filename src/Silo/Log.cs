@@ -62,6 +62,11 @@ internal static partial class Log
             + "as safe. Configure an op-supernode, or make the node follow one with --l2.follow.source")]
     public static partial void NoSupernode(ILogger logger, string source, ulong chainId);
 
+    [LoggerMessage(5170, LogLevel.Warning,
+        "Ignoring a proof of finality from trusted source {Source} of chain {ChainId}: its L1 block {L1Block} is not canonical "
+            + "at chains[].l1. Check that both use the same L1, and that the source's L1 endpoint is synced")]
+    public static partial void ProofNotOnL1(ILogger logger, string source, ulong chainId, BlockId l1Block);
+
     [LoggerMessage(5017, LogLevel.Warning, "Failed to read the signer of chain {ChainId} from {Endpoint}: {Reason}")]
     public static partial void SignerNotRead(ILogger logger, string endpoint, ulong chainId, string reason);
 

@@ -51,6 +51,9 @@ internal sealed class HeadSourcePoller(
 
         /// <summary>True once the source's kind has been checked for the op-supernode warning.</summary>
         public bool IsKnown { get; set; }
+
+        /// <summary>The last L1 block of a proof that was logged as non-canonical.</summary>
+        public BlockId? LoggedL1Block { get; set; }
     }
 
     public (ChainSpec Spec, FollowOptions Following)? Find(ulong chainId) =>
@@ -182,19 +185,7 @@ internal sealed class HeadSourcePoller(
         {
             (SourceUpdate update, CallProblem? problem) = await source.Poll.PollAsync(_stopping.Token)
                 .ConfigureAwait(false);
-            string name = NameOf(source.Poll.Endpoint.Url);
-
-            // Log only on change.
-            if (problem is not null && source.Problem is null or "") Log.SourceFailed(log, name, chainId, problem.ForLog());
-            if (problem is null && source.Problem is not null)
-                Log.SourceResponding(log, name, chainId, update.Safe?.Id.Number, update.Finalized?.Id.Number);
-            if (problem is null && !source.IsKnown && Networks.HasInterop(chain, time.GetUtcNow()))
-            {
-                if (update.Kind is not SourceKind.Supernode) Log.NoSupernode(log, name, chainId);
-                source.IsKnown = true;
-            }
-
-            source.Problem = problem?.Text;
+            LogChanges(chain, source, update, problem);
             if (problem?.Fault == CallFault.Limited) interval = source.Schedule.OnRateLimited(problem.RetryAfter);
             else if (update.Unsafe is { } head) interval = IntervalAfter(head.Id.Number, chain, polled, source.Schedule);
             await grains.GetHeads(chainId).ReportSourceHeads(update).ConfigureAwait(false);
@@ -209,6 +200,28 @@ internal sealed class HeadSourcePoller(
         {
             if (source.Schedule.OnAnnounced(await announced.ConfigureAwait(false))) return;
             announced = announcements.Next;
+        }
+    }
+
+    private void LogChanges(ChainSpec chain, PolledSource source, SourceUpdate update, CallProblem? problem)
+    {
+        ulong chainId = chain.ChainId;
+        string name = NameOf(source.Poll.Endpoint.Url);
+        if (problem is not null && source.Problem is null or "") Log.SourceFailed(log, name, chainId, problem.ForLog());
+        if (problem is null && source.Problem is not null)
+            Log.SourceResponding(log, name, chainId, update.Safe?.Id.Number, update.Finalized?.Id.Number);
+        source.Problem = problem?.Text;
+
+        if (problem is null && !source.IsKnown && Networks.HasInterop(chain, time.GetUtcNow()))
+        {
+            if (update.Kind is not SourceKind.Supernode) Log.NoSupernode(log, name, chainId);
+            source.IsKnown = true;
+        }
+
+        if (source.Poll.NonCanonicalL1Block is { } l1Block && l1Block != source.LoggedL1Block)
+        {
+            Log.ProofNotOnL1(log, name, chainId, l1Block);
+            source.LoggedL1Block = l1Block;
         }
     }
 

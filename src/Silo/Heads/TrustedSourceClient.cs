@@ -4,6 +4,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Silo.Http;
 using OpSync.Sync.Heads;
@@ -44,6 +45,9 @@ internal sealed class TrustedSourceClient(
 
     /// <summary>The polled endpoint.</summary>
     public SourceEndpoint Endpoint { get; } = endpoint;
+
+    /// <inheritdoc cref="SafeHeadReader.NonCanonicalL1Block"/>
+    public BlockId? NonCanonicalL1Block => _safeHeads.NonCanonicalL1Block;
 
     /// <summary>False if a reload has changed a setting of this source, so that it needs a new client.</summary>
     public bool HasSettings(SourceEndpoint source, Uri? l1Url) =>
@@ -145,7 +149,7 @@ internal sealed class TrustedSourceClient(
         {
             ProofL1Block = proof?.L1Block,
             ProofSafeHead = proof?.SafeHead,
-            LacksSafeHeadDatabase = _safeHeads.LacksDatabase && SyncStatus.IsKnown(reported.PendingSafeL2),
+            LacksSafeHeadDatabase = proof is null && _safeHeads.LacksDatabase && SyncStatus.IsKnown(reported.PendingSafeL2),
             StatusJson = json.WrittenSpan.ToArray(),
             LocalSafe = FinalityCheck.Of(reported, spec.CurrentValue).Derived(localSafe),
         };

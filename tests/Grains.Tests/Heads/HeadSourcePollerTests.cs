@@ -111,6 +111,45 @@ public sealed class HeadSourcePollerTests : IDisposable
     }
 
     [Fact]
+    public async Task Proof_whose_L1_block_is_not_canonical_is_logged_once()
+    {
+        _endpoint.Result = Status(5, 4, 2);
+        _endpoint.Result["current_l1"]!["number"] = 10;
+        _endpoint.ByMethod["optimism_safeHeadAtL1Block"] = new JsonObject
+        {
+            ["l1Block"] = new JsonObject { ["hash"] = Hash(8).ToString(), ["number"] = 8 },
+            ["safeHead"] = new JsonObject { ["hash"] = Hash(2).ToString(), ["number"] = 2 },
+        };
+        _endpoint.OfL1 = new JsonObject { ["number"] = "0x8", ["hash"] = Hash(7).ToString() };
+        FakeLogger<HeadSourcePoller> log = new();
+        int pollsSince = 0;
+        IHeadGrain heads = StubProxy.Of<IHeadGrain>((_, _) =>
+        {
+            if (CountWarnings() > 0) Interlocked.Increment(ref pollsSince);
+            return Task.CompletedTask;
+        });
+        FollowOptions following = new() { L1 = new Uri("http://l1.example") };
+        using HeadSourcePoller poller = new(
+            _client,
+            new ChainRegistry([new ServedChain(Networks.OpMainnet, null!) { Options = new() { Following = following } }]), null!,
+            StubProxy.Of<IGrainFactory>((_, _) => heads),
+            new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(1) }, PatientTime.Instance, log);
+
+        await SiloWorld.UntilAsync(
+            () =>
+            {
+                poller.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), SourceKind.OpNode, [])]);
+                return Task.FromResult(Volatile.Read(ref pollsSince) >= 2);
+            },
+            () => string.Join('\n', log.Messages()));
+        await poller.StopAsync(Token);
+
+        Assert.Equal(1, CountWarnings());
+
+        int CountWarnings() => log.Messages().Count(static l => l.Contains("is not canonical", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Source_is_polled_while_the_L1_endpoint_hangs()
     {
         (_endpoint.Result, _endpoint.IsL1Hanging) = (Status(5, 4, 2), true);

@@ -419,11 +419,62 @@ public sealed class TrustedSourceClientTests : IDisposable
         ServeProof((ulong)currentL1, (ulong)recordL1);
         _endpoint.OfL1 = new JsonObject { ["number"] = $"0x{recordL1:x}", ["hash"] = Hash((ulong)(hashOnL1 ?? 0)).ToString() };
         Uri? l1 = hashOnL1 is null ? null : new Uri("http://l1.example");
+        TrustedSourceClient poll = Poll(SourceKind.OpNode, l1);
 
-        SourceUpdate update = (await Poll(SourceKind.OpNode, l1).PollAsync(Token)).Update;
+        SourceUpdate update = await TestTime.UntilAsync(
+            async () => (await poll.PollAsync(Token)).Update,
+            u => l1 is null || u.ProofL1Block is not null || poll.NonCanonicalL1Block is not null);
 
         Assert.Equal(isReported ? new BlockId(15, Hash(15)) : null, update.ProofL1Block);
         Assert.Equal(isReported ? new BlockId(2, Hash(2)) : null, update.ProofSafeHead);
+    }
+
+    [Fact]
+    public async Task Heads_are_reported_without_a_proof_while_the_L1_endpoint_hangs()
+    {
+        ServeProof(currentL1: 30, recordL1: 15);
+        _endpoint.IsL1Hanging = true;
+        using JsonRpcClient withoutTimeouts = new(_time, handler: _endpoint);
+        SourceEndpoint source = new(new Uri("http://source.example"), SourceKind.OpNode, []);
+        TrustedSourceClient poll = new(withoutTimeouts, source, _spec, _time, new Uri("http://l1.example"));
+
+        for (int i = 0; i < 2; i++)
+        {
+            SourceUpdate update = (await poll.PollAsync(Token)).Update;
+            Assert.Equal((4UL, null), (update.Safe!.Value.Id.Number, update.ProofSafeHead));
+        }
+    }
+
+    [Theory]
+    [InlineData("unavailable", false)]
+    [InlineData("failed to get safe head at l1 block 0x14: safe head database not enabled", true)]
+    public async Task Proof_outlasts_errors_for_5_minutes_and_no_database_is_advised_beside_it(string error, bool lacksDatabase)
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        ServeProof(currentL1: 30, recordL1: 15);
+        _endpoint.FailureMessage = error;
+        for (int minute = 0; minute <= 5; minute++, _time.Advance(TimeSpan.FromMinutes(1)))
+        {
+            SourceUpdate update = (await poll.PollAsync(Token)).Update;
+            Assert.Equal(minute < 5, update.ProofSafeHead is not null);
+            Assert.Equal(minute == 5 && lacksDatabase, update.LacksSafeHeadDatabase);
+            _endpoint.FailingMethod = "optimism_safeHeadAtL1Block";
+        }
+
+        _endpoint.FailureMessage = "unavailable";
+        Assert.Equal(lacksDatabase, (await poll.PollAsync(Token)).Update.LacksSafeHeadDatabase);
+    }
+
+    [Fact]
+    public async Task Earlier_proof_is_not_reported_with_a_status_that_has_not_finalized_its_L1_block()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        ServeProof(currentL1: 30, recordL1: 15);
+        Assert.NotNull((await poll.PollAsync(Token)).Update.ProofSafeHead);
+
+        _endpoint.Result!["finalized_l1"]!["number"] = 14;
+
+        Assert.Null((await poll.PollAsync(Token)).Update.ProofSafeHead);
     }
 
     [Fact]
