@@ -157,8 +157,9 @@ internal sealed class HeadPublisher(
         if (!isLasting || !source.HasSources) return null;
         bool isRecent = time.GetElapsedTime(_finalityMovedAt) < FinalityAdviceDelay;
         bool isNormalStart = isLive && time.GetElapsedTime(_startedAt) < FinalityAdviceDelay;
-        if (View.ProofMissing == 0 && isRecent) return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait, isNormalStart);
-        if (View.ProofMissing == 0) return ForkChoiceTexts.Describe(choice.FinalityWait);
+        if (View.ProofMissing == 0 && isRecent)
+            return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait, isNormalStart, source.HasProofs);
+        if (View.ProofMissing == 0) return ForkChoiceTexts.Describe(choice.FinalityWait, source.HasProofs);
         string backfill = ForkChoiceTexts.Describe(FinalityWait.Link)!;
         return string.Create(CultureInfo.InvariantCulture, $"{backfill} The backfill has {View.ProofMissing:N0} blocks left.");
     }

@@ -36,6 +36,10 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     public bool HasFinalizedAllBatches => Endpoints.Where(IsResponding).Select(e => _responses.GetValueOrDefault(e.Key)?.Last)
         .All(static last => last?.Safe == last?.Finalized);
 
+    /// <summary>True if the latest response of each responding source has a proof of finality.</summary>
+    public bool HasProofs => IsAnyResponding
+        && Endpoints.Where(IsResponding).All(e => _responses.GetValueOrDefault(e.Key)?.Last?.ProofSafeHead is not null);
+
     /// <summary>Explains why a chain without a signer receives no new blocks; null while any trusted source responds.</summary>
     public string? OutageText => HasSources && Endpoints.All(e => _responses.GetValueOrDefault(e.Key) is { Problem: not null })
         ? "The chain has no signer, and its trusted source is not responding: "

@@ -10,24 +10,24 @@ public static class ForkChoiceTexts
 
     private const string ForMocks = " For a static chain or a mock, set chains[].follow.finality to source.";
 
-    private const string ForProof = " An op-node with --safedb.path avoids this wait once it has recorded a finalized batch.";
-
     /// <summary>Like <see cref="Describe"/>, but without the diagnosis for waits that usually end by themselves.</summary>
     /// <param name="isNormalStart">True shortly after a start, if new blocks arrive. Otherwise the wait may not end.</param>
-    public static string? DescribeBriefly(FinalityWait wait, bool isNormalStart)
+    /// <param name="hasProof">True if the sources already serve a proof.</param>
+    public static string? DescribeBriefly(FinalityWait wait, bool isNormalStart, bool hasProof = false)
     {
         string ending = isNormalStart ? ", which is normal after a start." : ".";
         return wait switch
         {
-            FinalityWait.LaterBatch => "Finality waits for another batch" + ending + ForProof,
-            FinalityWait.Confirmation => "Finality waits for the next finalized batch" + ending + ForProof,
+            FinalityWait.LaterBatch => "Finality waits for another batch" + ending + AdviseProof(hasProof),
+            FinalityWait.Confirmation => "Finality waits for the next finalized batch" + ending + AdviseProof(hasProof),
             FinalityWait.Growth => "Finality waits for new blocks or batches" + ending,
-            _ => Describe(wait),
+            _ => Describe(wait, hasProof),
         };
     }
 
     /// <summary>Names the condition for which finality waits, and what ends the wait; null if it does not wait.</summary>
-    public static string? Describe(FinalityWait wait) => wait switch
+    /// <param name="hasProof">True if the sources already serve a proof.</param>
+    public static string? Describe(FinalityWait wait, bool hasProof = false) => wait switch
     {
         FinalityWait.Majority =>
             "Finality waits until a majority of the trusted sources reports a safe block on this chain. Start, repair or remove "
@@ -42,10 +42,11 @@ public static class ForkChoiceTexts
         FinalityWait.LaterBatch =>
             "Finality waits until the trusted source derives another batch, because it has not shown that its finalized block "
             + "came from L1. Some chains post a batch only every few hours. If other nodes have a higher safe head, check the "
-            + "source's L1 and beacon endpoints." + ForProof + ForMocks,
+            + "source's L1 and beacon endpoints." + AdviseProof(hasProof) + ForMocks,
         FinalityWait.Confirmation =>
             "Finality waits until the trusted source finalizes its next batch, because it has not shown that its finalized "
-            + "block came from L1. If that takes more than 20 minutes, check the source's L1 endpoint." + ForProof + ForMocks,
+            + "block came from L1. If that takes more than 20 minutes, check the source's L1 endpoint."
+            + AdviseProof(hasProof) + ForMocks,
         FinalityWait.RecentBatch =>
             "Finality waits until the trusted source's safe block is less than half a sequencing window old. Unless the source "
             + "is catching up, check that it has not diverged, and check the batcher and this machine's clock." + ForMocks,
@@ -88,4 +89,7 @@ public static class ForkChoiceTexts
             hasSigner ? "" : " Check whether the source missed a hardfork. Set chains[].signer so that OpSync can detect that.";
         return rejected + "execution clients returned INVALID for it." + advice;
     }
+
+    private static string AdviseProof(bool hasProof) =>
+        hasProof ? "" : " An op-node with --safedb.path avoids this wait once it has recorded a finalized batch.";
 }

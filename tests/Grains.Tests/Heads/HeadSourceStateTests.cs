@@ -102,6 +102,26 @@ public sealed class HeadSourceStateTests
         Assert.Equal(Block(2).Id, Vote(signed: Block(2)));   // the sequencer decides
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Wait_for_a_batch_advises_the_safe_head_database_only_while_a_source_has_no_proof(bool hasSecondProof)
+    {
+        HeadSourceState sources = Create(First, Second);
+        sources.Apply(Update(First, 1) with { ProofSafeHead = Block(1).Id });
+        sources.Apply(Update(Second, 1) with { ProofSafeHead = hasSecondProof ? Block(1).Id : null });
+
+        foreach (FinalityWait wait in (FinalityWait[])[FinalityWait.LaterBatch, FinalityWait.Confirmation])
+        {
+            string?[] texts =
+            [
+                ForkChoiceTexts.Describe(wait, sources.HasProofs),
+                ForkChoiceTexts.DescribeBriefly(wait, isNormalStart: true, sources.HasProofs),
+            ];
+            Assert.All(texts, t => Assert.Equal(!hasSecondProof, t!.Contains("--safedb.path", StringComparison.Ordinal)));
+        }
+    }
+
     [Fact]
     public void Gateway_offered_source_is_dropped_when_withdrawn_and_ignored_if_one_is_configured()
     {
