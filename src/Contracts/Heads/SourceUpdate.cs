@@ -56,6 +56,9 @@ public sealed record SourceUpdate(
     /// <summary>True if its dependency set has several chains, or it has activated interop that our config withdraws.</summary>
     [Id(19)] public bool HasInterop { get; init; }
 
+    /// <summary>The resolved address of its URL; null if it has none. Sources with the same address share a vote.</summary>
+    [Id(30)] public string? Server { get; init; }
+
     /// <summary>The block that it reports as finalized, if that is ahead of finalized L1; otherwise null.</summary>
     [Id(40)] public L2BlockRef? EarlyFinalized { get; init; }
 

@@ -19,6 +19,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     private static readonly TimeSpan FreshAge = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<string, Response> _responses = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _servers = new(StringComparer.Ordinal);   // a failed lookup keeps the last
     private BlockId? _localSafe;
     private bool _waitsForOtherChains;
     private (byte[] Status, Head? Safe, Head? Finalized, byte[] Shown)? _sanitized;
@@ -74,9 +75,8 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         // removed, or not yet supplied by a gateway
         if (endpoint is null && (Endpoints.Count > 0 || update.Source is not null)) return;
         string key = endpoint?.Key ?? "";
-        quorum.SetSources(
-            endpoint is null ? [key] : [.. Endpoints.Select(static e => e.Key)],
-            name => Endpoints.FirstOrDefault(e => e.Key == name)?.DuplicateOf ?? name);
+        if (update.Server is { } server) _servers[key] = server;
+        quorum.SetSources(endpoint is null ? [key] : [.. Endpoints.Select(static e => e.Key)], FindOriginal);
         update = update with { Kind = update.Kind ?? endpoint?.Kind };
         if (update.Problem is not null)
         {
@@ -90,6 +90,15 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         _localSafe = update.LocalSafe?.Timestamp >= update.TrustedBefore ? null : update.LocalSafe?.Id;
         _waitsForOtherChains = _localSafe != update.Safe?.Id;
         quorum.OnResponse(key, ToHeads(update), steady.Now);
+    }
+
+    /// <summary>Returns the key of the first source that is the same node, by configuration or by resolved address.</summary>
+    private string FindOriginal(string key)
+    {
+        string? server = _servers.GetValueOrDefault(key);
+        SourceEndpoint? first =
+            Endpoints.FirstOrDefault(e => e.Key == key || (server is not null && _servers.GetValueOrDefault(e.Key) == server));
+        return first?.DuplicateOf ?? first?.Key ?? key;
     }
 
     /// <summary>Returns the responses that are recent enough for another activation to treat as new.</summary>

@@ -6,7 +6,10 @@ namespace OpSync.Hosting.Configuration;
 /// </summary>
 internal static class DuplicateSourceDetector
 {
-    /// <summary>Timeout for DNS lookups at startup. Sources that do not resolve in time are treated as distinct.</summary>
+    /// <summary>
+    /// Timeout for DNS lookups at startup. A duplicate that resolves later only lacks the warning, because each poll also reports
+    /// the source's address.
+    /// </summary>
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Domains of hosted RPC providers, whose nodes the operator does not run.</summary>

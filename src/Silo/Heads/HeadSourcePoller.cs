@@ -29,6 +29,7 @@ internal sealed class HeadSourcePoller(
 
     private readonly ConcurrentDictionary<ulong, PolledChain> _polled = new();
     private readonly SourcePeerReader _peers = new(client, time);
+    private readonly SourceServerResolver _servers = new(time);
     private readonly CancellationTokenSource _stopping = new();
 
     private sealed class PolledChain
@@ -46,6 +47,9 @@ internal sealed class HeadSourcePoller(
     {
         /// <summary>Completes when the next poll is due.</summary>
         public Task Pending { get; set; } = Task.CompletedTask;
+
+        /// <summary>True if another source of the chain could be the same node.</summary>
+        public bool IsOneOfSeveral { get; set; }
 
         public string? Problem { get; set; } = "";   // empty until the first result is logged
 
@@ -136,6 +140,7 @@ internal sealed class HeadSourcePoller(
                             new SourcePollSchedule(options.SourcePeriod));
                     }
 
+                    source.IsOneOfSeveral = endpoints.Count > 1;
                     if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chain.Spec, polled, source, announcements);
                 }
             }
@@ -188,6 +193,12 @@ internal sealed class HeadSourcePoller(
             LogChanges(chain, source, update, problem);
             if (problem?.Fault == CallFault.Limited) interval = source.Schedule.OnRateLimited(problem.RetryAfter);
             else if (update.Unsafe is { } head) interval = IntervalAfter(head.Id.Number, chain, polled, source.Schedule);
+            if (problem is null && source.IsOneOfSeveral)
+            {
+                string? server = await _servers.FindAsync(source.Poll.Endpoint.Url, _stopping.Token).ConfigureAwait(false);
+                update = update with { Server = server };
+            }
+
             await grains.GetHeads(chainId).ReportSourceHeads(update).ConfigureAwait(false);
         }
         catch (Exception e)

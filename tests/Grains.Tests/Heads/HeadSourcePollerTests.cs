@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Testing;
 using OpSync.Codec.OpStack;
@@ -147,6 +148,29 @@ public sealed class HeadSourcePollerTests : IDisposable
         Assert.Equal(1, CountWarnings());
 
         int CountWarnings() => log.Messages().Count(static l => l.Contains("is not canonical", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Two_names_of_one_server_are_reported_with_the_same_address()
+    {
+        _endpoint.Result = Status(5, 4, 2);
+        ConcurrentDictionary<string, string?> servers = new();
+        IHeadGrain heads = StubProxy.Of<IHeadGrain>((_, arguments) =>
+        {
+            if (arguments is [SourceUpdate update]) servers[update.Source!] = update.Server;
+            return Task.CompletedTask;
+        });
+        string[] urls = ["http://127.0.0.1:9545/", "http://localhost:9545/?key=a", "http://localhost/"];
+        using HeadSourcePoller poller = new(
+            _client, new ChainRegistry([new ServedChain(Networks.OpMainnet, null!)]), null!,
+            StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(), PatientTime.Instance,
+            new FakeLogger<HeadSourcePoller>());
+
+        poller.KeepPolling(10, [.. urls.Select(static u => new SourceEndpoint(new Uri(u), SourceKind.OpNode, []))]);
+        await TestTime.UntilAsync(() => Task.FromResult(servers.Count), count => count == urls.Length);
+        await poller.StopAsync(Token);
+
+        Assert.Equal(["127.0.0.1:9545/", "127.0.0.1:9545/", null], urls.Select(u => servers[u]));
     }
 
     [Fact]

@@ -103,6 +103,21 @@ public sealed class HeadSourceStateTests
     }
 
     [Theory]
+    [InlineData("10.0.0.7:9545/", 2)]
+    [InlineData("10.0.0.8:9545/", 1)]
+    public void Sources_that_resolve_to_one_address_share_a_vote_also_after_a_failed_lookup(string server, int expected)
+    {
+        SourceEndpoint third = First with { Url = new Uri("http://source-3.example/") };
+        HeadSourceState sources = Create(First, third, Second);
+        sources.Apply(Update(First, 1) with { Server = "10.0.0.7:9545/" });
+        sources.Apply(Update(third, 1) with { Server = server });
+        sources.Apply(Update(third, 1));
+        sources.Apply(Update(Second, 2));
+
+        Assert.Equal(expected, _quorum.GetBallots(_steady.Now).All.Count(b => b.Group == First.Key));
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void Wait_for_a_batch_advises_the_safe_head_database_only_while_a_source_has_no_proof(bool hasSecondProof)
