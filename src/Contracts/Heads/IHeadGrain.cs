@@ -139,13 +139,18 @@ public sealed record SignerSet(
 
     /// <summary>The <see cref="GossipedBlocks.Deferred"/> blocks that are stored. Null up to 0.4.0.</summary>
     [Id(4)] public BlockId[]? Stored { get; init; }
+
+    /// <summary>The previous signer, while only other nodes may still accept it; or null. Null up to 0.5.0.</summary>
+    [Id(5)] public string? Retired { get; init; }
 }
 
 /// <summary>Result of reading the signer from the L1 endpoint.</summary>
 /// <param name="Signer">Address in hex, or null if the read failed.</param>
 /// <param name="Problem">Human-readable reason for the failure.</param>
+/// <param name="L1Time">Timestamp of the L1 block at which the signer was read. Null up to 0.5.0.</param>
 [GenerateSerializer, Immutable, Alias("opsync.signer-news")]
-public sealed record SignerUpdate([property: Id(0)] string? Signer, [property: Id(1)] string? Problem = null);
+public sealed record SignerUpdate(
+    [property: Id(0)] string? Signer, [property: Id(1)] string? Problem = null, [property: Id(2)] DateTimeOffset? L1Time = null);
 
 /// <summary>Trusted sources from a gateway's configuration.</summary>
 /// <param name="Url">HTTP JSON-RPC endpoint; empty if the gateway withdraws its sources.</param>

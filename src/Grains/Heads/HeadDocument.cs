@@ -54,6 +54,10 @@ internal sealed partial class HeadDocument : IDocument
 
     public string? PreviousSigner { get; set; }
 
+    /// <summary>The previous signer, once the new one has signed. Absent up to 0.5.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? RetiredSigner { get; set; }
+
     public DateTimeOffset SignerChangedAt { get; set; }
 
     /// <summary>Block up to which the chain was contiguous and correct in the last reconcile pass.</summary>

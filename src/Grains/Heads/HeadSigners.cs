@@ -17,7 +17,8 @@ internal sealed class HeadSigners
     {
         Options = options;
         _time = time;
-        _rotation = new SignerRotation(Parse(document.Signer), Parse(document.PreviousSigner), document.SignerChangedAt);
+        _rotation = new SignerRotation(
+            Parse(document.Signer), Parse(document.PreviousSigner), document.SignerChangedAt, Parse(document.RetiredSigner));
         IsAwaited = options.L1 is not null && Configured is null;
 
         // The stored signer may come from L1. Applying an unchanged setting again would make a retired key valid.
@@ -56,7 +57,9 @@ internal sealed class HeadSigners
     }
 
     /// <summary>The accepted signers, as sent to the silos.</summary>
-    public SignerSet Set => new(Signers.Current?.ToString(), Signers.Previous?.ToString());
+    public SignerSet Set => new(Signers.Current?.ToString(), Signers.Previous?.ToString()) { Retired = Retired?.ToString() };
+
+    private Address? Retired => _rotation.RetiredAt(_time.GetUtcNow());
 
     private Address? Configured => Options.IsNetworkSigner ? null : Options.Signer;
 
@@ -67,9 +70,10 @@ internal sealed class HeadSigners
     public string? Apply(SignerUpdate update)
     {
         Problem = update.Problem;
-        if (Parse(update.Signer) is not { } signer) return null;
-        ReadAt = _time.GetUtcNow();
-        return _rotation.Set(signer, ReadAt.Value) ? update.Signer : null;
+        DateTimeOffset now = _time.GetUtcNow();
+        if (Parse(update.Signer) is not { } signer || _rotation.IsOutdated(signer, update.L1Time, now)) return null;
+        ReadAt = now;
+        return _rotation.Set(signer, now) ? update.Signer : null;
     }
 
     /// <summary>Applies a silo's report that a signer has signed a valid block.</summary>
@@ -83,6 +87,7 @@ internal sealed class HeadSigners
         document.Signer = signers.Current?.ToString();
         document.ConfiguredSigner = Configured?.ToString() ?? "";
         document.PreviousSigner = signers.Previous?.ToString();
+        document.RetiredSigner = Retired?.ToString();
         document.SignerChangedAt = _rotation.ChangedAt;
     }
 

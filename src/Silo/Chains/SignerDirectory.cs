@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
@@ -6,39 +5,44 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Silo.Chains;
 
-/// <summary>The valid signers of each chain, as last reported by its head grain. Thread-safe.</summary>
-/// <remarks>A different signer that this silo has read from L1 takes precedence until the head grain reports a change.</remarks>
-internal sealed class SignerDirectory
+/// <summary>This silo's copy of each chain's <see cref="SignerRotation"/>. Thread-safe.</summary>
+/// <remarks>
+/// The silo's own blocks and L1 reads advance the copy, so that gossip follows a rotation without the head grain. That grain's
+/// report counts only where it has changed, because it may be behind.
+/// </remarks>
+internal sealed class SignerDirectory(TimeProvider? time = null)
 {
-    private readonly ConcurrentDictionary<ulong, BlockSigners> _signers = new();
+    private readonly TimeProvider _time = time ?? TimeProvider.System;
+    private readonly Dictionary<ulong, SignerRotation> _rotations = [];
     private readonly Dictionary<ulong, BlockSigners> _reported = [];
-    private readonly Dictionary<ulong, SignerRotation> _localRotations = [];
-
-    /// <summary>The signers of each chain's latest rotation, once the new one has signed.</summary>
-    private readonly ConcurrentDictionary<ulong, BlockSigners> _confirmed = new();
     private readonly Lock _lock = new();
 
     /// <summary>The signers of a chain; none if they are not known here yet.</summary>
-    public BlockSigners Get(ulong chainId) => _signers.GetValueOrDefault(chainId);
+    public BlockSigners Get(ulong chainId)
+    {
+        lock (_lock) return _rotations.GetValueOrDefault(chainId)?.At(_time.GetUtcNow()) ?? default;
+    }
 
     /// <summary>The signers of a chain, including a retired one, which other nodes may still accept.</summary>
-    public BlockSigners GetWithRetired(ulong chainId) =>
-        _confirmed.TryGetValue(chainId, out BlockSigners both) ? both : Get(chainId);
+    public BlockSigners GetWithRetired(ulong chainId)
+    {
+        lock (_lock)
+        {
+            BlockSigners signers = Get(chainId);
+            return signers with { Previous = signers.Previous ?? FindRetired(chainId) };
+        }
+    }
 
     /// <summary>The new signer of the latest rotation, if it has signed a block; otherwise null.</summary>
-    public Address? GetConfirmed(ulong chainId) => _confirmed.GetValueOrDefault(chainId).Current;
+    public Address? GetConfirmed(ulong chainId)
+    {
+        lock (_lock) return FindRetired(chainId) is null ? null : Get(chainId).Current;
+    }
 
     /// <summary>Records a new valid block. As in op-node, the current signer's first block retires the previous signer.</summary>
     public void Confirm(ulong chainId, Address signer)
     {
-        if (Get(chainId).Previous is null) return;
-        lock (_lock)
-        {
-            BlockSigners signers = Get(chainId);
-            if (signers.Current != signer || signers.Previous is null) return;
-            _confirmed[chainId] = signers;
-            Publish(chainId, signers);
-        }
+        lock (_lock) _rotations.GetValueOrDefault(chainId)?.Confirm(signer);
     }
 
     /// <summary>Stores the signers reported by a head grain.</summary>
@@ -47,48 +51,47 @@ internal sealed class SignerDirectory
         BlockSigners reported = new(Parse(signers.Current), Parse(signers.Previous));
         lock (_lock)
         {
-            if (reported.Current != _reported.GetValueOrDefault(chainId).Current) _localRotations.Remove(chainId);
+            BlockSigners before = _reported.GetValueOrDefault(chainId);
             _reported[chainId] = reported;
-            if (!_localRotations.ContainsKey(chainId)) Publish(chainId, reported);
+            bool isConfirmed = before.Previous is not null && reported.Previous is null;
+            if (reported.Current != before.Current)
+            {
+                isConfirmed = GetConfirmed(chainId) == reported.Current;
+                _rotations[chainId] =
+                    new SignerRotation(reported.Current, reported.Previous, _time.GetUtcNow(), Parse(signers.Retired));
+            }
+
+            if (isConfirmed && reported.Current is { } current) Confirm(chainId, current);
         }
     }
 
-    /// <summary>Stores the signer that this silo has read from L1.</summary>
-    public void SetFromL1(ulong chainId, Address signer, DateTimeOffset now)
+    /// <summary>Stores the signer that this silo has read from L1. After a failed read, the known signers stay valid.</summary>
+    public void SetFromL1(ulong chainId, SignerUpdate update)
     {
+        if (Parse(update.Signer) is not { } signer) return;
         lock (_lock)
         {
-            if (!_localRotations.TryGetValue(chainId, out SignerRotation? rotation))
-            {
-                // A lagging L1 endpoint may still return the previous signer.
-                BlockSigners known = GetWithRetired(chainId);
-                if (known.Contains(signer)) return;
-                rotation = new SignerRotation(known.Current, previous: null, now);
-                _localRotations[chainId] = rotation;
-            }
-
-            rotation.Set(signer, now);
-            Publish(chainId, rotation.At(now));
+            DateTimeOffset now = _time.GetUtcNow();
+            _rotations.TryAdd(chainId, new SignerRotation(signer, previous: null, now));
+            SignerRotation rotation = _rotations[chainId];
+            if (!rotation.IsOutdated(signer, update.L1Time, now)) rotation.Set(signer, now);
         }
     }
 
     /// <summary>Returns the signature if one of the chain's signers made it; otherwise null.</summary>
     /// <param name="ssz">The payload, with its envelope from version 3 on.</param>
     /// <param name="signature">65 bytes, or null.</param>
-    public byte[]? Check(ulong chainId, ReadOnlySpan<byte> ssz, byte[]? signature)
+    public byte[]? Check(ulong chainId, ReadOnlySpan<byte> ssz, byte[]? signature) =>
+        FindSigner(chainId, ssz, signature) is null ? null : signature;
+
+    /// <summary>Like <see cref="Check"/>, but returns the signer.</summary>
+    public Address? FindSigner(ulong chainId, ReadOnlySpan<byte> ssz, byte[]? signature)
     {
         if (signature is null || Get(chainId) is not { Current: not null } signers) return null;
-        return BlockSignature.TryRecover(chainId, ssz, signature, out Address signer)
-            && signers.Contains(signer) ? signature : null;
+        return BlockSignature.TryRecover(chainId, ssz, signature, out Address signer) && signers.Contains(signer) ? signer : null;
     }
 
-    /// <summary>Omits a retired signer, which the head grain reports until it learns of the confirmation.</summary>
-    private void Publish(ulong chainId, BlockSigners signers)
-    {
-        bool isConfirmed = GetConfirmed(chainId) == signers.Current;
-        if (!isConfirmed) _confirmed.TryRemove(chainId, out _);
-        _signers[chainId] = isConfirmed ? new BlockSigners(signers.Current) : signers;
-    }
+    private Address? FindRetired(ulong chainId) => _rotations.GetValueOrDefault(chainId)?.RetiredAt(_time.GetUtcNow());
 
     private static Address? Parse(string? text) => Address.TryParse(text, out Address address) ? address : null;
 }

@@ -181,7 +181,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
                 if (_signers.Get(chain.ChainId).Current is not null
                     && await _signed.FindLatestAsync(chain.Served, _stopping.Token).ConfigureAwait(false) is { } found)
                 {
-                    await chain.ImportAsync(found.Block, found.Stored, _time.GetTimestamp()).ConfigureAwait(false);
+                    await chain.ImportAsync(found, _time.GetTimestamp()).ConfigureAwait(false);
                 }
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)

@@ -94,21 +94,21 @@ internal sealed class ChainGossip(
     /// <summary>Validates a message against all gossip rules, and stores its block if it passes.</summary>
     public async ValueTask<GossipRule> ValidateAsync(GossipMessage message)
     {
-        GossipRule rule = Validate(message, out L2BlockRef block, out StoredBlock? stored);
-        return stored is null || await ImportAsync(block, stored, message.ReceivedAt, message.From).ConfigureAwait(false)
+        GossipRule rule = Validate(message, out SignedPayload? valid);
+        return valid is null || await ImportAsync(valid, message.ReceivedAt, message.From).ConfigureAwait(false)
             ? rule : GossipRule.Unlinked;
     }
 
-    private GossipRule Validate(GossipMessage message, out L2BlockRef block, out StoredBlock? stored)
+    private GossipRule Validate(GossipMessage message, out SignedPayload? valid)
     {
-        stored = null;
+        valid = null;
         PayloadVersion version = _topics[message.Topic];
         GossipedBlockReader reader = Rent();
         try
         {
             long now = time.GetUtcNow().ToUnixTimeSeconds();
             GossipRule rule = reader.Read(
-                message.Data.Span, version, signers.Get(ChainId), now, out block, out Address signer);
+                message.Data.Span, version, signers.Get(ChainId), now, out L2BlockRef block, out Address signer);
             if (rule == GossipRule.None)
             {
                 lock (_lock) rule = _seen[version].Validate(block.Id);
@@ -116,8 +116,7 @@ internal sealed class ChainGossip(
 
             if (rule == GossipRule.None)
             {
-                signers.Confirm(ChainId, signer);
-                stored = Accept(block, reader);
+                valid = new SignedPayload(block, Accept(block, reader), signer);
             }
             else if (rule.ProvesMisbehavior())
             {
@@ -141,12 +140,14 @@ internal sealed class ChainGossip(
     }
 
     /// <summary>Stores a signed block and queues it for the head grain.</summary>
-    /// <param name="stored">The block in its stored format.</param>
     /// <param name="receivedAt">Timestamp at which it was received.</param>
     /// <param name="from">The sending peer, if it was received by gossip.</param>
     /// <returns>False if the block is not known to link to the chain. It is hidden until fork choice selects it.</returns>
-    public async ValueTask<bool> ImportAsync(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from = null)
+    public async ValueTask<bool> ImportAsync(SignedPayload payload, long receivedAt, PeerId? from = null)
     {
+        L2BlockRef block = payload.Block;
+        StoredBlock stored = payload.Stored;
+        signers.Confirm(ChainId, payload.Signer);
         tips.OnSignedBlock(chain.Spec, stored);
         long sequence = Interlocked.Increment(ref _importCount);
         bool isLinked = _links.TryAccept(block, out long version)
@@ -258,3 +259,7 @@ internal sealed class ChainGossip(
         }
     }
 }
+
+/// <summary>A new block with a valid signature, received by gossip or polled from a peer.</summary>
+/// <param name="Stored">The block in its stored format.</param>
+internal sealed record SignedPayload(L2BlockRef Block, StoredBlock Stored, Address Signer);

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Silo.Http;
@@ -42,7 +43,8 @@ internal static class L1SignerReader
             endpoint, "eth_getStorageAt", $"[\"{systemConfig}\",\"{Slot}\",\"0x{number:x}\"]", JsonValueKind.String,
             cancellationToken).ConfigureAwait(false);
         if (problem is not null) return Fail(problem);
-        if (TryRead(result.GetString(), out Address signer)) return (new SignerUpdate(signer.ToString()), null);
+        DateTimeOffset l1Time = DateTimeOffset.FromUnixTimeSeconds((long)Math.Min(timestamp, RollupConfig.TimeMax));
+        if (TryRead(result.GetString(), out Address signer)) return (new SignerUpdate(signer.ToString(), L1Time: l1Time), null);
         return Fail(new CallProblem(
             $"the contract {systemConfig} holds no signer: check that chains[].l1 is the L1 of this chain"));
     }

@@ -20,7 +20,7 @@ internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient c
     /// while the sequencer is stalled would otherwise have no sync target.
     /// </summary>
     /// <returns>The block, or null if no peer has one.</returns>
-    public async Task<(L2BlockRef Block, StoredBlock Stored)?> FindLatestAsync(
+    public async Task<SignedPayload?> FindLatestAsync(
         ServedChain chain, CancellationToken cancellationToken)
     {
         ulong chainId = chain.Spec.ChainId;
@@ -46,7 +46,7 @@ internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient c
     public async Task<BlockId?> FindAsync(ChainSpec chain, ulong number, CancellationToken cancellationToken) =>
         (await FindAsync(chain, number, links.Holding(chain.ChainId), cancellationToken).ConfigureAwait(false))?.Block.Id;
 
-    private async Task<(L2BlockRef Block, StoredBlock Stored)?> FindAsync(
+    private async Task<SignedPayload?> FindAsync(
         ChainSpec chain, ulong number, IEnumerable<PeerKey> peers, CancellationToken cancellationToken)
     {
         await foreach ((_, PeerResponse response) in client.SendAsync(
@@ -58,11 +58,11 @@ internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient c
         return null;
     }
 
-    private (L2BlockRef, StoredBlock)? Verify(CheckedBlock sent, ChainSpec chain)
+    private SignedPayload? Verify(CheckedBlock sent, ChainSpec chain)
     {
         PayloadResponseReader reader = new(chain);
         if (reader.Read(sent.Wire, sent.Id.Number, out BlockInfo facts) != PayloadFault.None
-            || signers.Check(chain.ChainId, reader.Ssz, sent.Signature) is not { } signature
+            || signers.FindSigner(chain.ChainId, reader.Ssz, sent.Signature) is not { } signer
             || ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView payload) != PayloadFault.None
             || !TimeDeposit.IsValid(chain, in payload)
             || !L2BlockRef.TryRead(payload, chain, out L2BlockRef block))
@@ -70,7 +70,7 @@ internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient c
             return null;
         }
 
-        return (block, new StoredBlock(
-            facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, sent.Wire, signature));
+        StoredBlock stored = new(facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, sent.Wire, sent.Signature);
+        return new SignedPayload(block, stored, signer);
     }
 }

@@ -49,9 +49,7 @@ internal sealed class SignerRefresher(
         try
         {
             (SignerUpdate update, _) = await L1SignerReader.ReadAsync(client, l1, contract, time, stop).ConfigureAwait(false);
-
-            // After a failure the known signers stay valid. The head grain reports L1 failures.
-            if (Address.TryParse(update.Signer, out Address signer)) signers.SetFromL1(chainId, signer, time.GetUtcNow());
+            signers.SetFromL1(chainId, update);   // the head grain reports L1 failures
         }
         catch (Exception e)
         {

@@ -52,7 +52,31 @@ public sealed class HeadSignersTests
         Assert.True(signers.Confirm($"{AddressOf(3)}"));
         signers.Save(_document);
 
-        Assert.Equal(new SignerSet($"{AddressOf(3)}"), new HeadSigners(_options, _document, _time).Set);
+        HeadSigners restarted = new(_options, _document, _time);
+        Assert.Equal(new SignerSet($"{AddressOf(3)}") { Retired = $"{OnL1}" }, restarted.Set);
+        _time.Advance(SignerRotation.Grace);
+        Assert.Equal(new SignerSet($"{AddressOf(3)}"), restarted.Set);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Previous_signer_returns_only_with_an_L1_block_after_the_change_also_after_a_restart(bool isConfirmed)
+    {
+        DateTimeOffset changedAt = _time.GetUtcNow();
+        HeadSigners signers = new(_options, _document, _time);
+        signers.Apply(new SignerUpdate($"{AddressOf(3)}", L1Time: changedAt));
+        if (isConfirmed) signers.Confirm($"{AddressOf(3)}");
+        signers.Save(_document);
+        _time.Advance(TimeSpan.FromMinutes(10));
+        signers = new HeadSigners(_options, _document, _time);
+
+        Assert.Null(signers.Apply(new SignerUpdate($"{OnL1}", L1Time: changedAt.AddSeconds(-12))));
+        Assert.False(signers.Confirm($"{OnL1}"));
+        Assert.Equal($"{AddressOf(3)}", signers.Set.Current);
+
+        signers.Apply(new SignerUpdate($"{OnL1}", L1Time: changedAt.AddSeconds(12)));
+        Assert.Equal(new SignerSet($"{OnL1}", $"{AddressOf(3)}"), signers.Set);
     }
 
     private static Address AddressOf(byte value) => new(Enumerable.Repeat(value, Address.Size).ToArray());

@@ -26,6 +26,7 @@ public sealed class L1SignerReaderTests
         (SignerUpdate update, CallProblem? problem) = await ReadAsync(slot, TimeSpan.FromSeconds(12));
         Assert.Equal(signer, update.Signer);
         Assert.Equal(signer is null, problem is not null);
+        Assert.Equal(signer is null, update.L1Time is null);
         Assert.Contains("eth_getStorageAt", _lastRequest, StringComparison.Ordinal);
         Assert.Contains("\"0x2a\"]", _lastRequest, StringComparison.Ordinal);
     }

@@ -30,7 +30,7 @@ public sealed class ChainGossipTests : IDisposable
     private readonly PeerIdentity[] _peers = [.. Enumerable.Range(0, 3).Select(_ => PeerIdentity.Create(KeyType.Ed25519))];
     private readonly FakeTime _timers = new();
     private readonly ShiftedTime _time;
-    private readonly SignerDirectory _signers = new();
+    private readonly SignerDirectory _signers;
     private readonly ByteBudget _budget = new(64 << 20);
     private readonly StoreQueue _store = new();
     private readonly List<PeerId> _blamed = [];
@@ -39,6 +39,7 @@ public sealed class ChainGossipTests : IDisposable
     public ChainGossipTests()
     {
         _time = new ShiftedTime(_timers);
+        _signers = new SignerDirectory(_time);
         _signers.Set(SampleChainOptions.DefaultChainId, new SignerSet(_sequencer.Address.ToString()));
         ServedChain served = new(Chain.Spec, new TestStore(null!)) { Options = new() { Following = new FollowOptions() } };
         _gossip = new ChainGossip(
@@ -123,13 +124,61 @@ public sealed class ChainGossipTests : IDisposable
 
         // Neither a head grain nor an L1 endpoint that lags makes it valid again.
         _signers.Set(SampleChainOptions.DefaultChainId, rotated);
-        _signers.SetFromL1(SampleChainOptions.DefaultChainId, _sequencer.Address, _time.GetUtcNow());
+        SignerUpdate lagging = new(rotated.Previous, L1Time: _time.GetUtcNow().AddMinutes(-1));
+        _signers.SetFromL1(SampleChainOptions.DefaultChainId, lagging);
         Assert.Equal(GossipRule.WrongSigner, Validate(_sequencer.ToMessage(Blocks[11])));
 
         // The peer may not have seen the new signer's block yet.
         At(Blocks[16]);
         Assert.Equal(GossipRule.None, Validate(_otherSigner.ToMessage(Blocks[16])));
         Assert.Empty(_blamed);
+    }
+
+    [Fact]
+    public async Task Polled_block_of_the_new_signer_retires_the_previous_one()
+    {
+        SignerSet rotated = new(_otherSigner.Address.ToString(), _sequencer.Address.ToString());
+        _signers.Set(SampleChainOptions.DefaultChainId, rotated);
+        BlockInfo facts = Blocks[9].Facts;
+        L2BlockRef block = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
+        StoredBlock stored = new(facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, Blocks[9].ToWire(), null);
+
+        await _gossip.ImportAsync(new SignedPayload(block, stored, _otherSigner.Address), _time.GetTimestamp());
+
+        Assert.Equal(GossipRule.WrongSigner, Validate(_sequencer.ToMessage(Blocks[10])));
+        Assert.Equal(rotated.Current, _gossip.DrainReceived(1, "silo").ConfirmedSigner);
+    }
+
+    [Theory]
+    [InlineData(179, false)]
+    [InlineData(181, true)]
+    public void Relayer_of_a_signer_that_the_head_grain_has_retired_is_penalized_only_after_3_hours(int minutes, bool isPenalized)
+    {
+        _time.SkipWall(-TimeSpan.FromMinutes(minutes));
+        SignerSet confirmed = new(_otherSigner.Address.ToString()) { Retired = _sequencer.Address.ToString() };
+        _signers.Set(SampleChainOptions.DefaultChainId, confirmed);
+        At(Blocks[10]);
+
+        Assert.Equal(GossipRule.WrongSigner, Validate(_sequencer.ToMessage(Blocks[10])));
+        At(Blocks[16]);
+        Assert.Equal(GossipRule.None, Validate(_otherSigner.ToMessage(Blocks[16])));
+
+        Assert.Equal(isPenalized, _blamed.Count > 0);
+    }
+
+    [Fact]
+    public void Confirmation_by_another_silo_retires_the_previous_signer_until_L1_returns_to_it()
+    {
+        const ulong chainId = SampleChainOptions.DefaultChainId;
+        SignerSet rotated = new(_otherSigner.Address.ToString(), _sequencer.Address.ToString());
+        _signers.Set(chainId, rotated);
+        _signers.Set(chainId, new SignerSet(rotated.Current) { Retired = rotated.Previous });
+        Assert.Equal(GossipRule.WrongSigner, Validate(_sequencer.ToMessage(Blocks[10])));
+
+        At(Blocks[16]);
+        _signers.SetFromL1(chainId, new SignerUpdate(rotated.Previous, L1Time: _time.GetUtcNow()));
+
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[16])));
     }
 
     [Fact]
@@ -268,7 +317,8 @@ public sealed class ChainGossipTests : IDisposable
         {
             _time.Skip(TimeSpan.FromMilliseconds(200));
             L2BlockRef block = new(TestChainId(n, 0), TestChainId(n - 1, 0).Hash, n, null, 0);
-            await _gossip.ImportAsync(block, new StoredBlock(n, block.Id.Hash, block.ParentHash, n, wire), _time.GetTimestamp());
+            StoredBlock stored = new(n, block.Id.Hash, block.ParentHash, n, wire);
+            await _gossip.ImportAsync(new SignedPayload(block, stored, _sequencer.Address), _time.GetTimestamp());
         }
 
         Assert.InRange((long)_store.Jobs.Count * wire.Length, 1, _budget.Capacity);
@@ -281,7 +331,7 @@ public sealed class ChainGossipTests : IDisposable
     public void Signer_from_L1_outlasts_a_stale_report_of_the_head_grain_but_not_a_change()
     {
         const ulong chainId = SampleChainOptions.DefaultChainId;
-        _signers.SetFromL1(chainId, _otherSigner.Address, _time.GetUtcNow());
+        _signers.SetFromL1(chainId, new SignerUpdate(_otherSigner.Address.ToString(), L1Time: _time.GetUtcNow()));
         _signers.Set(chainId, new SignerSet(_sequencer.Address.ToString()));
         Assert.Equal(GossipRule.None, Validate(_otherSigner.ToMessage(Blocks[9])));
 
