@@ -40,7 +40,7 @@ internal sealed class SafeHeadReader(JsonRpcClient client, TimeProvider time, Ur
     /// <summary>Returns the source's latest valid record at or below a finalized L1 height; or null.</summary>
     public async Task<SafeHeadRecord?> ReadAsync(SourceEndpoint source, ulong height, CancellationToken cancellationToken)
     {
-        CompleteCheck();
+        await CompleteCheckAsync().ConfigureAwait(false);
         bool isDue = _requested is not { } last || last.Height != height || time.GetElapsedTime(last.At) >= RepeatPeriod;
         if (isDue && _check is null && await RequestAsync(source, height, cancellationToken).ConfigureAwait(false) is { } record)
         {
@@ -65,11 +65,11 @@ internal sealed class SafeHeadReader(JsonRpcClient client, TimeProvider time, Ur
     }
 
     /// <summary>A node behind a shared URL that has not noticed an L1 reorg still serves the records of the old branch.</summary>
-    private void CompleteCheck()
+    private async Task CompleteCheckAsync()
     {
         if (_check is not { Canonical.IsCompleted: true } check) return;
         _check = null;
-        if (check.Canonical is not { IsCompletedSuccessfully: true, Result: { } canonical }) return;
+        if (await check.Canonical.ConfigureAwait(false) is not { } canonical) return;
         if (canonical == check.Record.L1Block) _proof = (check.Record, time.GetTimestamp());
         else NonCanonicalL1Block = check.Record.L1Block;
     }
