@@ -9,6 +9,7 @@
       - --node=$(POD_NAME)
       - --node=$(GROUP)-$(POD_IP)
       - --listen=:8647
+      - --token-file=/etc/opsync-token/token
       # Remove these two, and their ports below, while the pod still runs op-node.
       - --op-node-listen=:9545
       - --metrics-listen=:7300
@@ -21,8 +22,9 @@
         valueFrom: { configMapKeyRef: { name: opsync-sidecar, key: group } }
       - name: OPSYNC_GATEWAY
         valueFrom: { configMapKeyRef: { name: opsync-sidecar, key: gateways } }
-      - name: OPSYNC_TOKEN
-        valueFrom: { secretKeyRef: { name: opsync-sidecar, key: token } }
+    # A file, because a running pod sees a rotated Secret only in a volume.
+    volumeMounts:
+      - { name: opsync-token, mountPath: /etc/opsync-token, readOnly: true }
     ports:
       - { name: sidecar, containerPort: 8647 }
       - { name: op-node-rpc, containerPort: 9545 }

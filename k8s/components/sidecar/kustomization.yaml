@@ -7,6 +7,10 @@ patches:
     target:
       kind: StatefulSet|Deployment
       labelSelector: app.kubernetes.io/name=op-reth,app.kubernetes.io/component=replica
+  - path: volume.yaml
+    target:
+      kind: StatefulSet|Deployment
+      labelSelector: app.kubernetes.io/name=op-reth,app.kubernetes.io/component=replica
   # Kustomize ignores a patch that selects nothing, so each skipped workload gets an annotation with the reason.
   - path: skipped.yaml
     target: { kind: StatefulSet|Deployment, labelSelector: app.kubernetes.io/name!=op-reth }

@@ -53,7 +53,7 @@ public sealed class ChartParityTests
         JsonNode example = Yaml.Read(text, "sidecar.yaml")["extraContainers"]![0]!;
         JsonObject component = Overlay.Render(Overlay.Replicas).SelectMany(static o => o.Containers).Last();
 
-        AssertEqual(component, example, "name", "readinessProbe", "securityContext", "resources");
+        AssertEqual(component, example, "name", "volumeMounts", "readinessProbe", "securityContext", "resources");
         AssertEqual(Overlay.Render("standalone").SelectMany(static o => o.Containers).Single(), example, "image");
     }
 

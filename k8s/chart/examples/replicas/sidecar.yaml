@@ -4,14 +4,15 @@ extraContainers:
   - name: opsync-sidecar
     image: registry.example/opsync:0.5.0
     # Once the pod has no op-node, add --op-node-listen=:9545 and --metrics-listen=:7300 to keep its probes and dashboards.
-    args: [sidecar, --node=$(POD_NAME), "--listen=:8647"]
+    args: [sidecar, --node=$(POD_NAME), "--listen=:8647", --token-file=/etc/opsync-token/token]
     env:
       - name: POD_NAME
         valueFrom: { fieldRef: { fieldPath: metadata.name } }
       - name: OPSYNC_GATEWAY
         value: http://opsync:8645   # from another namespace: http://opsync.NAMESPACE.svc:8645
-      - name: OPSYNC_TOKEN
-        valueFrom: { secretKeyRef: { name: opsync-reader, key: token } }
+    # A file, because a running pod sees a rotated Secret only in a volume.
+    volumeMounts:
+      - { name: opsync-token, mountPath: /etc/opsync-token, readOnly: true }
     ports:
       - { name: sidecar, containerPort: 8647 }
     # A pod is ready only while all of its containers are, so this probe also covers the client.
@@ -31,3 +32,5 @@ extraContainers:
       readOnlyRootFilesystem: true
       capabilities: { drop: [ALL] }
       seccompProfile: { type: RuntimeDefault }
+extraVolumes:
+  - { name: opsync-token, secret: { secretName: opsync-reader } }
