@@ -21,6 +21,10 @@ config:
 # More files beside opsync.json, by name. For example: --set-file 'configFiles.rollup\.json=rollup.json'
 configFiles: {}
 
+# Skips the Job that checks the configuration before an upgrade. Needed if the Job cannot get a file or Secret, for example one that
+# an injected container writes, or that the same upgrade creates.
+skipConfigCheck: false
+
 # The replicas: execution clients that OpSync discovers through their Service. List other nodes in config.nodes.
 fleet:
   # A headless Service with publishNotReadyAddresses, as NAME or NAME.NAMESPACE.svc.

@@ -49,6 +49,15 @@
 {{- toPrettyJson $config -}}
 {{- end -}}
 
+{{/* The files in /etc/opsync, as the data of a ConfigMap. */}}
+{{- define "opsync.files" -}}
+opsync.json: |
+  {{- include "opsync.config" . | nindent 2 }}
+{{- with .Values.configFiles }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
+
 {{/*
 A checksum of the settings that need a restart. OpSync reloads all others, so changing them must not replace the pods, which would
 stall the replicas of a single instance.

@@ -56,22 +56,51 @@ securityContext:
   capabilities: { drop: [ALL] }
 {{- end -}}
 
-{{/* The service and its configuration check get the same variables and files. */}}
+{{/*
+The service and its configuration check get the same variables and files. Takes a list: the root context, and the value or valueFrom
+of POD_NAME.
+*/}}
 {{- define "opsync.serviceContainer" -}}
-{{ include "opsync.container" . }}
+{{- $root := first . -}}
+{{ include "opsync.container" $root }}
 env:
-  - name: POD_NAME
-    valueFrom: { fieldRef: { fieldPath: metadata.name } }
-  {{- range .Values.extraEnv }}
+  - {{ merge (dict "name" "POD_NAME") (last .) | toJson }}
+  {{- range $root.Values.extraEnv }}
   - {{ toJson . }}
   {{- end }}
-resources: {{ toJson .Values.resources }}
 volumeMounts:
   - { name: data, mountPath: /var/lib/opsync }
   - { name: config, mountPath: /etc/opsync, readOnly: true }
   - { name: secrets, mountPath: /etc/opsync-secrets, readOnly: true }
   - { name: tmp, mountPath: /tmp }
-  {{- range .Values.extraVolumeMounts }}
+  {{- range $root.Values.extraVolumeMounts }}
   - {{ toJson . }}
   {{- end }}
+{{- end -}}
+
+{{/* The volumes for those mounts, except "data". Takes a list: the root context and the name of the ConfigMap. */}}
+{{- define "opsync.volumes" -}}
+{{- $root := first . -}}
+- name: config
+  configMap: { name: {{ last . }} }
+# Files, because a running pod sees a rotated Secret only in a volume.
+- name: secrets
+  projected:
+    defaultMode: 0440
+    sources:
+      {{- range $tokenName, $token := include "opsync.tokens" $root | fromJson }}
+      - secret:
+          name: {{ quote $token.secretName }}
+          items: [{ key: {{ quote $token.key }}, path: {{ $tokenName }}.token }]
+      {{- end }}
+      {{- with $root.Values.fleet.jwt.secretName }}
+      - secret:
+          name: {{ quote . }}
+          items: [{ key: {{ quote $root.Values.fleet.jwt.key }}, path: jwt.hex }]
+      {{- end }}
+- name: tmp
+  emptyDir: { sizeLimit: 64Mi }
+{{- range $root.Values.extraVolumes }}
+- {{ toJson . }}
+{{- end }}
 {{- end -}}

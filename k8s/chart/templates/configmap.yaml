@@ -5,8 +5,4 @@ kind: ConfigMap
 metadata:
   {{- include "opsync.metadata" (list . "-config" dict) | nindent 2 }}
 data:
-  opsync.json: |
-    {{- include "opsync.config" . | nindent 4 }}
-  {{- with .Values.configFiles }}
-  {{- toYaml . | nindent 2 }}
-  {{- end }}
+  {{- include "opsync.files" . | nindent 2 }}

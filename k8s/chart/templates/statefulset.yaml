@@ -1,5 +1,6 @@
 {{- $name := include "opsync.fullname" . -}}
 {{- $selector := include "opsync.selectorLabels" . | fromYaml -}}
+{{- $podName := dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.name")) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -34,14 +35,11 @@ spec:
               labelSelector:
                 matchLabels: {{ toJson $selector }}
       {{- end }}
-      initContainers:
-        - name: config-check
-          args: [config, check, --config, /etc/opsync/opsync.json]
-          {{- include "opsync.serviceContainer" . | nindent 10 }}
       containers:
         - name: opsync
           args: [up, --config, /etc/opsync/opsync.json]
-          {{- include "opsync.serviceContainer" . | nindent 10 }}
+          {{- include "opsync.serviceContainer" (list . $podName) | nindent 10 }}
+          resources: {{ toJson .Values.resources }}
           ports:
             - { name: http, containerPort: 8645 }
             - { name: libp2p, containerPort: 9223 }
@@ -67,28 +65,7 @@ spec:
             # Requests keep arriving until the pod is removed from all endpoints.
             preStop: { sleep: { seconds: 5 } }
       volumes:
-        - name: config
-          configMap: { name: {{ $name }}-config }
-        # Files, because a running pod sees a rotated Secret only in a volume.
-        - name: secrets
-          projected:
-            defaultMode: 0440
-            sources:
-              {{- range $tokenName, $token := include "opsync.tokens" . | fromJson }}
-              - secret:
-                  name: {{ quote $token.secretName }}
-                  items: [{ key: {{ quote $token.key }}, path: {{ $tokenName }}.token }]
-              {{- end }}
-              {{- with .Values.fleet.jwt.secretName }}
-              - secret:
-                  name: {{ quote . }}
-                  items: [{ key: {{ quote $.Values.fleet.jwt.key }}, path: jwt.hex }]
-              {{- end }}
-        - name: tmp
-          emptyDir: { sizeLimit: 64Mi }
-        {{- range .Values.extraVolumes }}
-        - {{ toJson . }}
-        {{- end }}
+        {{- include "opsync.volumes" (list . (print $name "-config")) | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data

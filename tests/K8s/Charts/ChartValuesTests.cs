@@ -70,6 +70,29 @@ public sealed class ChartValuesTests
     }
 
     [Fact]
+    public void Upgrade_check_gets_the_files_of_the_service_and_is_not_selected_by_its_Service()
+    {
+        IReadOnlyList<Manifest> objects = Chart.Render(
+            """fallback pair configFiles={"rollup.json":"{}"} extraVolumes=[{"name":"extra","emptyDir":{}}]""");
+        Manifest check = objects.Single(static o => o.Kind == "Job");
+        Manifest service = objects.Single(static o => o.Kind == "StatefulSet");
+
+        Assert.Equal(FilesOf(service), FilesOf(check));
+        Assert.False(Selectors.Matches(service.Node["spec"]!["selector"], check.PodLabels));
+
+        IEnumerable<string> FilesOf(Manifest workload) =>
+            from mount in Manifest.Items(workload.Containers.Single()["volumeMounts"])
+            where $"{mount["name"]}" != "data"
+            let volume = workload.Volumes.Single(v => $"{v["name"]}" == $"{mount["name"]}")
+            let map = objects.SingleOrDefault(o => o.ToString() == $"ConfigMap {volume["configMap"]?["name"]}")
+            select $"{mount} {map?.Node["data"] ?? volume}";
+    }
+
+    [Fact]
+    public void Upgrade_check_can_be_skipped() =>
+        Assert.DoesNotContain(Chart.Render("skipConfigCheck=true"), static o => o.Name == "opsync-check");
+
+    [Fact]
     public void Config_passes_through_unchanged_and_before_the_entries_of_the_chart()
     {
         const string node = """{"driver":"observe","name":"archive","rpc":"http://archive:8545"}""";
