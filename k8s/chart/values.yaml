@@ -89,6 +89,8 @@ monitoring:
     labels: {}
     # The URL at which you host docs/runbooks. Each alert's runbook_url starts with it.
     runbookBaseUrl: docs/runbooks
+    # The Service that users call, in the namespace of fleet.service. If it exists and has no ready pod, an alert fires.
+    usersService: op-reth-rpc
   # A ConfigMap for Grafana's dashboard sidecar.
   dashboard:
     enabled: false

@@ -9,7 +9,16 @@ hide the absence of this one's. Takes a list: the root context and the expressio
 {{- $expression := last . | replace `job=~"opsync.*"` $target -}}
 {{- $expression = regexReplaceAll `\b(opsync_\w+)\{` $expression (printf `${1}{%s, ` $target) -}}
 {{- $expression = regexReplaceAll `\b(opsync_\w+)([^{\w]|$)` $expression (printf `${1}{%s}${2}` $target) -}}
+{{- $expression = include "opsync.withUsersService" (list (first .) $expression) -}}
 {{- regexReplaceAll `\b(pod|statefulset)=~"opsync[^"]*"` $expression (printf `%s, ${1}=~"%s(-[0-9]+)?"` $namespace $name) -}}
+{{- end -}}
+
+{{- /* Replaces the users' Service of k8s/replicas with that of this fleet. Takes the same list. */ -}}
+{{- define "opsync.withUsersService" -}}
+{{- $root := first . -}}
+{{- $service := default "op-reth-rpc" $root.Values.monitoring.rules.usersService -}}
+{{- $namespace := splitList "." $root.Values.fleet.service | rest | first | default $root.Release.Namespace -}}
+{{- regexReplaceAll `(\w+=~?")op-reth-rpc` (last .) (printf `namespace="%s", ${1}%s` $namespace $service) -}}
 {{- end -}}
 
 {{- with .Values.monitoring.rules }}

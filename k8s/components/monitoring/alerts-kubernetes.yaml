@@ -26,3 +26,15 @@ spec:
             summary: "The StatefulSet {{ $labels.statefulset }} has no ready pod."
             description: "Check the events of the StatefulSet, its pods and their volume claims."
             runbook_url: docs/runbooks/opsync-down.md
+        # Replace op-reth-rpc with the Service that your users call. kube-state-metrics exports Endpoints, EndpointSlices or both.
+        - alert: OpSyncUsersServiceEmpty
+          expr: >-
+            kube_service_info{service="op-reth-rpc"}
+            unless on (namespace) kube_endpoint_address{endpoint="op-reth-rpc", ready="true"}
+            unless on (namespace) kube_endpointslice_endpoints{endpointslice=~"op-reth-rpc-[a-z0-9]{5}", ready="true"}
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: "The Service {{ $labels.service }} has no ready pod, so users' requests are refused."
+            description: "Find the unready container of the replicas' pods, and check the Service's selector. OpSync may report the replicas as serving."
+            runbook_url: docs/runbooks/no-replica.md

@@ -102,6 +102,27 @@ tests:
           - { labels: '{alertname="OpSyncAbsent", severity="critical"}', value: 1 }
           - { labels: '{alertname="OpSyncPodMissing", severity="critical"}', value: 1 }
 
+  - name: The users' Service alerts without a ready pod, whether kube-state-metrics exports Endpoints or EndpointSlices.
+    interval: 1m
+    input_series:
+      - { series: 'kube_service_info{namespace="endpoints", service="op-reth-rpc"}', values: '1x10' }
+      - { series: 'kube_endpoint_address{namespace="endpoints", endpoint="op-reth-rpc", ready="true"}', values: '1x4 stale' }
+      - { series: 'kube_endpoint_address{namespace="endpoints", endpoint="op-reth-rpc", ready="false"}', values: '1x10' }
+      - { series: 'kube_endpoint_address{namespace="endpoints", endpoint="op-reth-headless", ready="true"}', values: '1x10' }
+      - { series: 'kube_service_info{namespace="slices", service="op-reth-rpc"}', values: '1x10' }
+      - { series: 'kube_endpointslice_endpoints{namespace="slices", endpointslice="op-reth-rpc-x7k2p", ready="true"}', values: '1x6 stale' }
+      - { series: 'kube_endpointslice_endpoints{namespace="slices", endpointslice="op-reth-rpc-x7k2p", ready="false"}', values: '1x10' }
+      - { series: 'kube_endpointslice_endpoints{namespace="slices", endpointslice="op-reth-rpc-all-b4d9q", ready="true"}', values: '1x10' }
+      - { series: 'kube_service_info{namespace="other", service="web"}', values: '1x10' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertname="OpSyncUsersServiceEmpty", alertstate="firing"})', eval_time: 5m, exp_samples: [] }
+      - expr: count by (namespace) (ALERTS{alertname="OpSyncUsersServiceEmpty", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{namespace="endpoints"}', value: 1 }]
+      - expr: count by (namespace) (ALERTS{alertname="OpSyncUsersServiceEmpty", alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{ labels: '{namespace="endpoints"}', value: 1 }, { labels: '{namespace="slices"}', value: 1 }]
+
   - name: An installation that never had a pod alerts.
     interval: 1m
     input_series: []

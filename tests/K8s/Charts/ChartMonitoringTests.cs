@@ -9,6 +9,8 @@ namespace OpSync.K8s.Charts;
 /// <summary>The chart's monitoring objects, which it builds from <c>deploy/monitoring</c>.</summary>
 public sealed class ChartMonitoringTests
 {
+    private const string UsersAlert = "OpSyncUsersServiceEmpty";
+
     /// <summary>This release has no pod, while a release in another namespace has a target and an incident.</summary>
     private const string RuleTest = """
         rule_files: [rules.json]
@@ -56,6 +58,20 @@ public sealed class ChartMonitoringTests
         await promtool.WaitForExitAsync();
 
         Assert.True(promtool.ExitCode == 0, error);
+    }
+
+    [Theory]
+    [InlineData("op-reth-headless", "rpc")]
+    [InlineData("op-reth-headless.fleet.svc", "fleet")]
+    public void Alert_for_the_users_Service_selects_its_name_in_the_namespace_of_the_fleet(string fleet, string expected)
+    {
+        string values = $"monitoring monitoring.rules.usersService=\"users\" fleet.service=\"{fleet}\"";
+
+        string expression = $"{RulesOf(Chart.Render(values)).Single(static r => $"{r["alert"]}" == UsersAlert)["expr"]}";
+
+        Assert.All(
+            ["service=", "endpoint=", "endpointslice=~"],
+            label => Assert.Contains($"namespace=\"{expected}\", {label}\"users", expression, StringComparison.Ordinal));
     }
 
     [Fact]
