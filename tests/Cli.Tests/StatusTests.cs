@@ -88,6 +88,22 @@ public sealed class StatusTests
     }
 
     [Fact]
+    public void Doctor_fails_for_a_source_that_has_stopped_deriving_even_before_its_incident_opens()
+    {
+        const string problem = "the source responds, but has stopped deriving blocks from L1";
+        (StatusJson status, NodeReport[] nodes) = Read();
+        ChainDetailJson detail = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples") with
+        {
+            Sources = [new SourceJson { Kind = "opNode", Host = "a:9545", Problem = problem }],
+        };
+
+        CheckResult check = Assert.Single(
+            ServiceChecks.Evaluate(status, nodes, [detail]), static t => t.About == "source a:9545");
+
+        Assert.Equal((Severity.Warning, $"The source has a problem: {problem}."), (check.Level, check.FullText));
+    }
+
+    [Fact]
     public void Status_shows_the_evidence_of_each_source_and_doctor_advises_the_safe_head_database()
     {
         SourceReport proving = new(SourceKind.OpNode, "a:9545", null, null) { HasProof = true };

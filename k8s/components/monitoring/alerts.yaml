@@ -276,8 +276,8 @@ spec:
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceStopped"}[1m]))
           labels: { code: sourceStopped }
           annotations:
-            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source responds, but its heads are not advancing."
-            description: "Check the source's L1 endpoint and its log."
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source responds, but has stopped deriving blocks from L1."
+            description: "Check the source's L1 and beacon endpoints, and its log."
             runbook_url: docs/runbooks/source-failing.md
         - alert: OpSyncSourceLate
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceLate"}[1m]))

@@ -72,7 +72,7 @@ internal static class ServiceChecks
     {
         string about = $"source {source.Host}";
         if (source.Problem is { } problem)
-            return new CheckResult(about, Severity.Warning, $"The source reports no heads: {problem}.");
+            return new CheckResult(about, Severity.Warning, $"The source has a problem: {problem}.");
         CheckResult check = new(about, null, $"The source reports the safe and finalized heads of {chain.Name}.");
         return source.LacksSafeHeadDatabase ? check.NoSafeHeadDatabase() : check;
     }

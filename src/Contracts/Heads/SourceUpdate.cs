@@ -79,4 +79,7 @@ public sealed record SourceUpdate(
 
     /// <inheritdoc cref="SourceReport.LacksSafeHeadDatabase"/>
     [Id(46)] public bool LacksSafeHeadDatabase { get; init; }
+
+    /// <summary>Height of its pending safe head; 0 if not reported, and up to 0.5.0.</summary>
+    [Id(60)] public ulong PendingSafe { get; init; }
 }

@@ -185,8 +185,8 @@ public static class Conditions
     { IsShared = true });
 
     public static readonly Condition SourceStopped = Add(new(
-        "sourceStopped", Warning, "A trusted source responds, but its heads are not advancing.",
-        "Check the source's L1 endpoint and its log.")
+        "sourceStopped", Warning, "A trusted source responds, but has stopped deriving blocks from L1.",
+        "Check the source's L1 and beacon endpoints, and its log.")
     { IsShared = true });
 
     public static readonly Condition SourceLate = Add(new(

@@ -155,8 +155,10 @@ internal sealed class HeadPublisher(
         bool isLasting = View.Finalized is null || choice.FinalityWait == FinalityWait.Supernode
             || time.GetElapsedTime(_finalityMovedAt) >= StallThresholdMin;
         if (!isLasting || !source.HasSources) return null;
+        bool hasStopped = source.HaveAllStopped;
+        if (hasStopped && ForkChoiceTexts.DescribeStoppedSource(choice.FinalityWait) is { } cause) return cause;
         bool isRecent = time.GetElapsedTime(_finalityMovedAt) < FinalityAdviceDelay;
-        bool isNormalStart = isLive && time.GetElapsedTime(_startedAt) < FinalityAdviceDelay;
+        bool isNormalStart = isLive && !hasStopped && time.GetElapsedTime(_startedAt) < FinalityAdviceDelay;
         if (View.ProofMissing == 0 && isRecent)
             return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait, isNormalStart, source.HasProofs);
         if (View.ProofMissing == 0) return ForkChoiceTexts.Describe(choice.FinalityWait, source.HasProofs);

@@ -33,6 +33,10 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     /// <summary>True if any trusted source responded recently.</summary>
     public bool IsAnyResponding => Endpoints.Any(IsResponding);
 
+    /// <summary>True if a trusted source responds, and each one that does has stopped deriving.</summary>
+    public bool HaveAllStopped =>
+        IsAnyResponding && Endpoints.Where(IsResponding).All(e => HealthOf(e) == SourceHealth.Stopped);
+
     /// <summary>True if the latest response of each responding source has no safe block above its finalized one.</summary>
     public bool HasFinalizedAllBatches => Endpoints.Where(IsResponding).Select(e => _responses.GetValueOrDefault(e.Key)?.Last)
         .All(static last => last?.Safe == last?.Finalized);
@@ -226,6 +230,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         TrustedBefore = update.TrustedBefore,
         L1Time = update.L1Time,
         L1DerivedTime = update.L1DerivedTime,
+        PendingSafe = update.PendingSafe,
         L1Finalized = update.L1Finalized,
         L1FinalizedTime = update.L1FinalizedTime,
         EarlyFinalized = update.EarlyFinalized,
@@ -257,7 +262,8 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             $"the trusted source of this chain (setting source) has not answered {FormatLastResponse(response)}: "
                 + $"{FailureReason(response)}"),
         SourceHealth.Stopped => (
-            Conditions.SourceStopped.Code, "the source responds, but its safe head is not advancing: check its L1 endpoint"),
+            Conditions.SourceStopped.Code,
+            "the source responds, but has stopped deriving blocks from L1: check its L1 and beacon endpoints"),
         SourceHealth.Lagging => (
             Conditions.SourceLate.Code, "the source is minutes behind the others and is ignored: check its L1 endpoint and load"),
         SourceHealth.Diverged => (

@@ -151,9 +151,10 @@ internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
     private static double ToSeconds(ulong l1Blocks, HeadProgress progress) =>
         l1Blocks * (progress.L1BlockSeconds ?? SequencingWindows.EthereumBlockSeconds);
 
-    /// <summary>A failed, disputed or outdated trusted source also holds these heads, and has its own incident.</summary>
+    /// <summary>A failed, stopped, disputed or outdated source also holds these heads, and has its own incident.</summary>
     private static bool HasSourceIncident(HeadsReport heads, Head tip) => heads.Dispute is not null
-        || heads.Source?.Problem is not null || heads.Sources.Any(s => s.HardforkTime <= tip.Block.Timestamp);
+        || heads.Source?.Problem is not null || heads.Sources.Any(s => s.HardforkTime <= tip.Block.Timestamp)
+        || (heads.Sources.Length > 0 && heads.Sources.All(static s => s.Trouble is not null));
 
     /// <summary>A known cause includes its remedy, which replaces the general advice.</summary>
     private static HealthFinding? WithCause(HealthFinding? finding, string? cause) =>

@@ -176,6 +176,7 @@ internal sealed class TrustedSourceClient(
     {
         L1Time = heads.L1Time,
         L1DerivedTime = heads.L1DerivedTime,
+        PendingSafe = heads.PendingSafe,
         L1Finalized = heads.L1Finalized,
         L1FinalizedTime = heads.L1FinalizedTime,
         EarlyFinalized = heads.EarlyFinalized,

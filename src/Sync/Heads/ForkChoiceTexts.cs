@@ -25,6 +25,15 @@ public static class ForkChoiceTexts
         };
     }
 
+    /// <summary>Explains a wait for the progress of sources that have stopped deriving; null for any other wait.</summary>
+    public static string? DescribeStoppedSource(FinalityWait wait) => wait switch
+    {
+        FinalityWait.L1Finality or FinalityWait.LaterBatch or FinalityWait.Confirmation or FinalityWait.RecentBatch =>
+            "Finality waits because the trusted source has stopped deriving blocks from L1. Check its L1 and beacon endpoints."
+            + ForMocks,
+        _ => null,
+    };
+
     /// <summary>Names the condition for which finality waits, and what ends the wait; null if it does not wait.</summary>
     /// <param name="hasProof">True if the sources already serve a proof.</param>
     public static string? Describe(FinalityWait wait, bool hasProof = false) => wait switch

@@ -25,6 +25,9 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>Unix time of the L1 block up to which it has derived; 0 if not reported.</summary>
     public ulong L1DerivedTime { get; init; }
 
+    /// <summary>Height of its pending safe head, which advances within a span batch; 0 if not reported.</summary>
+    public ulong PendingSafe { get; init; }
+
     /// <summary>Height of its finalized L1 block; 0 if not reported.</summary>
     public ulong L1Finalized { get; init; }
 
@@ -102,6 +105,7 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
             L1 = status.HeadL1.Id.Number,
             L1Time = Math.Max(status.HeadL1.Timestamp, status.CurrentL1.Timestamp),
             L1DerivedTime = status.CurrentL1.Timestamp,
+            PendingSafe = status.PendingSafeL2.Id.Number,
             L1Finalized = status.FinalizedL1.Id.Number,
             L1FinalizedTime = status.FinalizedL1.Timestamp,
             EarlyFinalized = check.Claimed is null ? null : Known(status.FinalizedL2),

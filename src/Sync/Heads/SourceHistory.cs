@@ -15,8 +15,9 @@ internal sealed class SourceHistory(Instant start, InferenceState? inference = n
     private readonly List<(SourceHeads Heads, Instant At)> _reports = [];
     private readonly List<(ulong Height, Instant Since)> _missed = [];   // safe heights of others that it has not reached
     private readonly SourceClaimTracker _claims = inference is null ? new() : SourceClaimTracker.Restore(inference, start);
+    private readonly DerivationProgress _derivation = new();
     private Instant _movedAt = start;
-    private Instant _derivedAt = start;
+    private Instant _followedL1At = start;
     private bool _isWrongChain;
 
     /// <summary>Sources of the same group share one vote.</summary>
@@ -31,6 +32,9 @@ internal sealed class SourceHistory(Instant start, InferenceState? inference = n
     /// <summary>When it last reported a safe head; before the first one, the start time.</summary>
     public Instant LastSafeAt { get; private set; } = start;
 
+    /// <inheritdoc cref="DerivationProgress.IsStalled"/>
+    public bool IsDerivationStalled => _derivation.IsStalled;
+
     /// <summary>Records a response; null if the poll failed.</summary>
     /// <returns>True if it reports anything new.</returns>
     public bool Add(SourceHeads? heads, ChainSpec chain, Instant now)
@@ -40,10 +44,11 @@ internal sealed class SourceHistory(Instant start, InferenceState? inference = n
         _isWrongChain = !heads.FitsTimestampsOf(chain);
         if (_isWrongChain) return false;
         SourceHeads last = Latest ?? new SourceHeads(null, null, null);
-        bool hasDerived = last.Safe != heads.Safe || last.L1 != heads.L1;
-        bool hasMoved = hasDerived || last.Unsafe != heads.Unsafe;
-        if (hasDerived) _derivedAt = now;
+        bool hasFollowedL1 = last.Safe != heads.Safe || last.L1 != heads.L1;
+        bool hasMoved = hasFollowedL1 || last.Unsafe != heads.Unsafe;
+        if (hasFollowedL1) _followedL1At = now;
         if (hasMoved) _movedAt = now;
+        _derivation.OnReport(heads, now);
         heads = WithEarlierFinalized(_claims.Annotate(heads, chain, now), last);
 
         // Repeated execution-layer syncs look like steady advances, but each begins ahead of L1, perhaps during an outage.
@@ -78,7 +83,7 @@ internal sealed class SourceHistory(Instant start, InferenceState? inference = n
         if (_reports is not [.., var (last, at)] || now - at >= Timeouts.ReportLifetime) return SourceHealth.Unresponsive;
 
         // A source that has lost L1 may still receive new blocks.
-        Instant progress = last.L1 > 0 ? _derivedAt : _movedAt;
+        Instant progress = last.L1 > 0 ? _followedL1At : _movedAt;
         if (now - progress >= Timeouts.ReportLifetime && chainAdvancedAt - progress >= Timeouts.ReportLifetime / 2)
             return SourceHealth.Stopped;
         return _missed is [var (_, since), ..] && now - since >= Timeouts.SourceLag ? SourceHealth.Lagging : SourceHealth.Healthy;

@@ -53,8 +53,11 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
     {
         if (!_sources.TryGetValue(name, out SourceHistory? source)) return SourceHealth.Unresponsive;
         SourceHealth health = source.HealthAt(now, _chainAdvancedAt);
-        bool isResponding = health is not (SourceHealth.Unresponsive or SourceHealth.WrongChain);
-        return isResponding && _divergence.Diverged.Contains(name) ? SourceHealth.Diverged : health;
+        if (health is SourceHealth.Unresponsive or SourceHealth.WrongChain) return health;
+        if (_divergence.Diverged.Contains(name)) return SourceHealth.Diverged;
+
+        // Such a source keeps its vote until it lags, because its safe head is right until the next batch.
+        return source.IsDerivationStalled ? SourceHealth.Stopped : health;
     }
 
     /// <summary>Returns a snapshot of the recent reports.</summary>

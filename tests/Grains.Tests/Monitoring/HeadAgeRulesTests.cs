@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
 using OpSync.Grains.Monitoring;
 using Xunit;
 
@@ -139,6 +140,16 @@ public sealed class HeadAgeRulesTests
         HeadsReport held =
             Heads(10, 10) with { Sources = [new SourceReport(SourceKind.OpNode, "n", null, null) { HardforkTime = 1 }] };
         Assert.Equal([0, 0, 0], CountHourlyChanges(held, held, held));
+    }
+
+    [Fact]
+    public void Old_safe_head_is_not_blamed_on_the_batcher_while_every_source_has_stopped_deriving()
+    {
+        SourceReport stopped = new(SourceKind.OpNode, "a", "it has stopped", null, Trouble: Conditions.SourceStopped.Code);
+        HeadsReport all = Heads(7, 7) with { Sources = [stopped] };
+        HeadsReport some = all with { Sources = [stopped, new SourceReport(SourceKind.OpNode, "b", null, null)] };
+        Assert.Equal([0, 0, 0], CountHourlyChanges(all, all, all));
+        Assert.Equal([0, 1, 0], CountHourlyChanges(some, some, some));
     }
 
     private static HeadAgeRules WithShortBatches() => new(new() { [Chain.ChainId] = new HeadProgress { BatchPercent = 1 } });

@@ -68,6 +68,34 @@ public sealed class ProfileMatrixTests
         Assert.DoesNotContain("normal", world.Heads.FinalityNotice, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(ProfileSource.OpNode)]
+    [InlineData(ProfileSource.LightOpNode)]
+    public async Task Source_that_cannot_fetch_a_blob_is_named_within_5_minutes_and_until_it_is_repaired(ProfileSource kind)
+    {
+        using ProfileWorld world = new(ChainProfile.Small, kind, hasGossip: true);
+        while (world.Elapsed < TimeSpan.FromMinutes(1)) await world.StepAsync();
+        world.Source.BlobsEndAt = world.Now;
+        while (world.Health.Count == 0 && world.Elapsed < TimeSpan.FromMinutes(10)) await world.StepAsync();
+
+        // The simulated monitor evaluates only every 28 s.
+        Assert.InRange(world.Now - world.Source.BlobsEndAt.Value, TimeSpan.FromMinutes(4), TimeSpan.FromSeconds(300 + 28));
+        Incident incident = Assert.Single(world.Health.Troubles);
+        Assert.Equal(("sourceStopped", Severity.Warning), (incident.Code, incident.Level));
+        Assert.Contains("L1 and beacon endpoints", incident.Text, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Finality waits because the trusted source has stopped deriving",
+            world.Heads.FinalityWait ?? world.Heads.FinalityNotice, StringComparison.Ordinal);
+
+        world.RestartInterval = TimeSpan.FromMinutes(5);
+        while (world.Elapsed < TimeSpan.FromMinutes(9)) await world.StepAsync();
+        Assert.Equal(incident.Id, Assert.Single(world.Health.Troubles).Id);
+
+        world.Source.BlobsEndAt = null;
+        await world.StepAsync();
+        Assert.Empty(world.Health.Troubles);
+    }
+
     [Fact]
     public async Task New_installation_between_rare_batches_finalizes_by_proof_within_30_seconds()
     {

@@ -21,13 +21,17 @@ internal sealed class ProfileRpcHandler(ProfileChain chain, ProfileSource kind, 
     /// <summary>True if it serves the proof of finality, as an op-supernode always does.</summary>
     public bool HasSafeHeadDatabase { get; set; } = kind == ProfileSource.Supernode;
 
+    /// <summary>The time of the last L1 block whose blobs it can fetch; null if its beacon endpoint works.</summary>
+    public DateTimeOffset? BlobsEndAt { get; set; }
+
     public ulong Safe => chain.SafeAt(DerivedUntil);
 
     public ulong Finalized => chain.FinalizedAt(DerivedUntil);
 
     private ulong Tip => hasP2p ? chain.TipAt(time.GetUtcNow()) : Safe;
 
-    private DateTimeOffset DerivedUntil => time.GetUtcNow() - (kind == ProfileSource.LightOpNode ? LightNodeDelay : default);
+    private DateTimeOffset DerivedUntil =>
+        BlobsEndAt ?? (time.GetUtcNow() - (kind == ProfileSource.LightOpNode ? LightNodeDelay : default));
 
     private L1BlockRef FinalizedL1 => chain.L1BlockAt(chain.FinalizedL1Time(time.GetUtcNow()));
 
@@ -92,7 +96,7 @@ internal sealed class ProfileRpcHandler(ProfileChain chain, ProfileSource kind, 
         L2BlockRef safe = chain.Block(Safe);
         SyncStatus status = new()
         {
-            CurrentL1 = head,
+            CurrentL1 = BlobsEndAt is { } end ? chain.L1BlockAt(end) : head,
             CurrentL1Finalized = FinalizedL1,
             HeadL1 = head,
             SafeL1 = chain.L1BlockAt(time.GetUtcNow() - ProfileChain.Epoch),

@@ -1,0 +1,68 @@
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Sync.Heads;
+
+/// <summary>Detects a source whose derivation has stopped while its L1 head advances, as when it cannot fetch a blob.</summary>
+/// <remarks>
+/// The safe head cannot show that, because some chains post a batch only every few hours. The position of the derivation
+/// pipeline can: <c>current_l1</c> advances with each L1 block, and the pending safe head while a long batch is applied.
+/// After a restart the position falls and climbs again, so any position is progress, except one that the source has already
+/// reported since its highest. Those repeat in a reset loop, and if several stalled nodes share a URL.
+/// </remarks>
+internal sealed class DerivationProgress
+{
+    /// <summary>Limit of the remembered positions. A restart goes back by a few hundred L1 blocks at most.</summary>
+    private const int VisitedMax = 256;
+
+    /// <summary>
+    /// Leaves a restarted node time to find its position, and the upstream of a light node time to apply a long batch. With the
+    /// incident's grace period, it is less than 5 minutes.
+    /// </summary>
+    private static readonly TimeSpan StallThreshold = TimeSpan.FromMinutes(4);
+
+    private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
+
+    private readonly List<Position> _visited = [];
+    private Position _highest;
+    private Instant _reportedAt;
+    private Instant _progressAt;
+    private ulong _l1TimeAtProgress;
+    private bool _hasProgressed;
+
+    /// <summary>True if the latest report shows that derivation has stopped.</summary>
+    public bool IsStalled { get; private set; }
+
+    public void OnReport(SourceHeads heads, Instant now)
+    {
+        // Execution clients and some light nodes never report a position. For other sources, zero is the one after a start.
+        bool isFirst = _highest.L1Time == 0;
+        if (isFirst && heads.L1DerivedTime == 0) return;
+
+        Position position = new(heads.L1DerivedTime, Math.Max(heads.PendingSafe, heads.Safe?.Id.Number ?? 0));
+        bool isHighest = position.IsAbove(_highest);
+        bool wasDown = now - _reportedAt >= Timeouts.ReportLifetime;
+        _reportedAt = now;
+        if (isHighest) _highest = position;
+        if (isHighest || wasDown) _visited.Clear();
+        if (!_visited.Contains(position))
+        {
+            if (_visited.Count == VisitedMax) _visited.RemoveAt(0);
+            _visited.Add(position);
+            _progressAt = now;
+            _l1TimeAtProgress = heads.L1Time;
+            _hasProgressed = !isFirst;
+        }
+
+        // A stall that began before the first report is confirmed sooner, so that its incident outlasts a restart of OpSync.
+        bool isFarBehind = heads.L1Time >= heads.L1DerivedTime + StallThreshold.TotalSeconds;
+        TimeSpan threshold = isFarBehind && !_hasProgressed ? Timeouts.ReportLifetime : StallThreshold;
+        IsStalled = heads.L1Time > _l1TimeAtProgress && now - _progressAt >= threshold;
+    }
+
+    /// <param name="L1Time">Unix time of the L1 block that the pipeline has reached.</param>
+    /// <param name="Height">The highest L2 block that it has derived.</param>
+    private readonly record struct Position(ulong L1Time, ulong Height)
+    {
+        public bool IsAbove(Position other) => L1Time == other.L1Time ? Height > other.Height : L1Time > other.L1Time;
+    }
+}
