@@ -169,6 +169,13 @@ groups:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A client's op-node stopped driving it, and OpSync took over."
           description: "Check the op-node. OpSync returns to standby when it is back. If it was removed on purpose, set nodes[].driver to 'opsync'."
           runbook_url: docs/runbooks/op-node-stopped.md
+      - alert: OpSyncNodeNotDeriving
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeNotDeriving"}[1m]))
+        labels: { code: nodeNotDeriving }
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node's own op-node leaves its safe or finalized head far behind OpSync's."
+          description: "Check the op-node's L1 and beacon endpoints, and its log. For a light op-node, check the node that it follows."
+          runbook_url: docs/runbooks/op-node-stopped.md
       - alert: OpSyncNodeCrashLoop
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeCrashLoop"}[1m]))
         labels: { code: nodeCrashLoop }

@@ -78,6 +78,10 @@ public static class Conditions
         "Check the op-node. OpSync returns to standby when it is back. If it was removed on purpose, set nodes[].driver to "
             + "'opsync'."));
 
+    public static readonly Condition NodeNotDeriving = Add(new(
+        "nodeNotDeriving", Warning, "A node's own op-node leaves its safe or finalized head far behind OpSync's.",
+        "Check the op-node's L1 and beacon endpoints, and its log. For a light op-node, check the node that it follows."));
+
     public static readonly Condition NodeCrashLoop = Add(new(
         "nodeCrashLoop", Warning, "A node went down and came back at least 3 times in 10 minutes.",
         "Check the node's log, memory limit and disk."));

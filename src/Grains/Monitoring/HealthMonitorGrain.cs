@@ -45,6 +45,7 @@ internal sealed class HealthMonitorGrain(
     private readonly HealthEventLog _events = new(log);
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly CertificateExpiryRules _certificates = new();
+    private readonly NodeDerivationRules _derivation = new();
     private readonly ConfigReloadRules _configuration = new();
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
     private readonly long _activatedAt = time.GetTimestamp();
@@ -166,6 +167,7 @@ internal sealed class HealthMonitorGrain(
                 n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired, _rollingRestart?.PlannedRestarts)))
             .Concat(chain.Nodes.SelectMany(n => NodeServingRules.Evaluate(n, _rollingRestart)))
             .Concat(chain.Nodes.SelectMany(n => NodeObservationRules.Evaluate(n, now)))
+            .Concat(_derivation.Evaluate(chain, time.GetElapsedTime(0)))
             .Concat(ObservedDuplicateRules.Evaluate(chain.Nodes))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(SourceHealthRules.Evaluate(chain, now))

@@ -25,6 +25,7 @@ internal sealed class MissingInputs(
             (string? name, NodeReport? report) = fleet?.FirstOrDefault(n => n.Name == node) ?? default;
             return fleet is null || (name is not null && report is null)
                 || (condition == Conditions.NodeBehind && chain is { Heads: null })
+                || (condition == Conditions.NodeNotDeriving && chain is { Heads: null })
                 || (condition == Conditions.NodeUnreachable && report is { HasSlowCall: true, BlocksPerSecond: 0 });
         }
 
