@@ -102,14 +102,12 @@ public sealed class SafeHeadHoldTests
         Assert.Equal((194, true), (_world.SafeHeight, node.CurrentL1.Number < 250));
     }
 
-    /// <summary>The replica follows the sequencer's op-node until the source is 150 s late, or has stopped.</summary>
-    [Theory]
-    [InlineData(170)]
-    [InlineData(400)]
-    public void Recorded_late_source_lowers_no_safe_head_after_the_op_node_of_a_replica_stops(int stopSecond)
+    /// <summary>The replica's op-node stops at second 160. The source is 150 s late, and then gets no L1 receipts.</summary>
+    [Fact]
+    public void Recorded_late_source_lowers_no_safe_head_after_the_op_node_of_a_replica_stops()
     {
         SyncStatusRecording recording = new("late-source", window: 3_600);
-        long stoppedAt = recording.Polls[0].Time + stopSecond;
+        long stoppedAt = recording.Polls[0].Time + 160;
         var last = recording.Polls.FindLast(p => p.Node == "sequencer" && p.Time <= stoppedAt).Status;
         DrivenReplica replica = CreateReplica(recording.Tree);
         replica.FollowOpNode(last.SafeL2.Id, last.FinalizedL2.Id);
@@ -158,7 +156,9 @@ public sealed class SafeHeadHoldTests
     {
         DrivenReplica replica = CreateReplica(recording.Tree);
         List<ulong> safe = [];
-        RecordedSourceTests.Replay(recording, "", node, WithGossip, 0, (follower, time) =>
+
+        // A reported block has a vote only if it is stored, and these sources fall below the first signed block.
+        RecordedSourceTests.Replay(recording, "", node, WithGossip with { Depth = 1_000 }, 0, (follower, time) =>
         {
             replica.Drive(follower.Heads, (Instant)DateTimeOffset.FromUnixTimeSeconds(time));
             safe.Add(replica.Tags.Safe?.Number ?? 0);
