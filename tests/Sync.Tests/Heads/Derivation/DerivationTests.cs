@@ -104,9 +104,11 @@ public sealed class DerivationTests
 
     private static void RunSeeds(int count)
     {
-        string faults = SeedRun.Play(count, DerivationScenario.Run);
+        string faults = SeedRun.Play(count, RunSeed);
         Assert.True(faults.Length == 0, faults);
     }
+
+    private static string? RunSeed(int seed) => seed % 4 == 3 ? ProofScenario.Run(seed) : DerivationScenario.Run(seed);
 
     private void Run(DerivingNode node, int slots = 300)
     {

@@ -62,6 +62,9 @@ internal sealed class DerivationWorld
     /// <summary>True while every poll of a source fails.</summary>
     public bool SkipsPolls { get; set; }
 
+    /// <summary>False if each poll erases the source's earlier reports, and what inference has learned from them.</summary>
+    public bool KeepsHistory { get; init; } = true;
+
     public int SkewSeconds { get; set; }
 
     /// <summary>True if the L1 block of a proof is compared with L1.</summary>
@@ -149,6 +152,12 @@ internal sealed class DerivationWorld
         if (IsTracing) _trace.Add($"{Rollup.Slot} {text}");
     }
 
+    public void Require(bool condition, string fault)
+    {
+        if (!condition)
+            throw new SimulationException($"{fault} in slot {Rollup.Slot}, {Rollup.Plan}\n{string.Join('\n', _trace)}");
+    }
+
     private void Step()
     {
         RollupBlock? signed = Rollup.Step();
@@ -180,8 +189,10 @@ internal sealed class DerivationWorld
         {
             Follower.Start(Options, Now, [.. Sources.Select(static s => s.Name)]);
             Follower.Reconciler.Sources.RestoreInference(_inference);
+            _inference = Follower.Reconciler.Sources.SaveInference();
         }
 
+        if (!KeepsHistory) Follower.Reconciler.Sources.RestoreInference(_inference);
         Follower.Reconciler.ClockAdjustment = TimeSpan.FromSeconds(SkewSeconds);
         bool hasGossip = Options.Signer is not null && Rollup.Slot >= NoGossipUntil && SkewSeconds is >= -5 and <= 60;
         if (signed is not null && hasGossip) Follower.ReceiveGossip(signed.Ref, Now);
@@ -303,10 +314,4 @@ internal sealed class DerivationWorld
         null => "-",
         var block => Rollup.Tip.Diverges(block) ? $"{block.Number}'" : $"{block.Number}",
     }));
-
-    private void Require(bool condition, string fault)
-    {
-        if (!condition)
-            throw new SimulationException($"{fault} in slot {Rollup.Slot}, {Rollup.Plan}\n{string.Join('\n', _trace)}");
-    }
 }
