@@ -156,7 +156,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken stop)
     {
         (NodeSyncTarget? tip, _chainChanged) = await silo.Targets.FindAsync(ChainId);
-        tip = tip?.For(Driver?.Head);
+        if (tip is { } found) tip = found.For(Driver?.Head) with { ClockAdjustment = Clock.ClockAdjustment };
         Target = FollowDistance is { } distance ? await FindLaggingTargetAsync(distance, tip, stop) : tip;
         Fault = null;
         if (_isPaired && Driver is EngineDriver engine)

@@ -24,6 +24,9 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
     /// <summary>Unix time of the chain's head; 0 if unknown.</summary>
     public ulong HeadTime { get; init; }
 
+    /// <inheritdoc cref="SteadyTime.ClockAdjustment"/>
+    public TimeSpan ClockAdjustment { get; init; }
+
     /// <summary>
     /// Height of the stored chain if neither a source nor a current signed block confirms it; otherwise null. Another driver may
     /// then know of a reorg that OpSync has missed.
@@ -53,6 +56,7 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
             IsSafeHeld = IsSafeHeld,
             Sources = Sources,
             HeadTime = HeadTime,
+            ClockAdjustment = ClockAdjustment,
             UnconfirmedHeight = UnconfirmedHeight,
         };
 

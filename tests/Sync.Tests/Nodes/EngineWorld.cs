@@ -39,6 +39,9 @@ internal sealed class EngineWorld : ListStore
     /// <summary>Returns how far the sources have derived. The default is null, as from a head grain of version 0.5.0.</summary>
     public Func<SourceProgress[]?> Sources { get; set; } = static () => null;
 
+    /// <inheritdoc cref="NodeSyncTarget.ClockAdjustment"/>
+    public TimeSpan ClockAdjustment { get; set; }
+
     /// <summary>False if the source reports a safe head but no finalized head.</summary>
     public bool HasFinalized { get; set; } = true;
 
@@ -74,6 +77,7 @@ internal sealed class EngineWorld : ListStore
     {
         IsSafeHeld = IsSafeHeld,
         Sources = Sources(),
+        ClockAdjustment = ClockAdjustment,
     };
 
     public void RunUntilTip()

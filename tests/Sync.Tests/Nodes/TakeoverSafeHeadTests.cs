@@ -102,6 +102,30 @@ public sealed class TakeoverSafeHeadTests
     }
 
     [Fact]
+    public void Client_with_unreadable_tags_gets_a_finalized_head_while_the_safe_head_is_held()
+    {
+        EngineWorld world = TakeOver();
+        world.IsSafeHeld = true;
+        world.FailsTagQueries = true;
+        world.RunFor(TimeSpan.FromSeconds(90));
+        Assert.Equal(world.At(355), world.Engine.Finalized);
+    }
+
+    [Theory]
+    [InlineData(-3)]
+    [InlineData(3)]
+    public void Clock_that_was_corrected_after_the_start_does_not_change_the_hold(int hours)
+    {
+        EngineWorld world = TakeOver();
+        world.ClockAdjustment = TimeSpan.FromHours(hours);
+        world.Sources = () => [Source(world, lateSeconds: 180)];
+        world.RunFor(TimeSpan.FromMinutes(3));
+        Assert.Equal(world.At(381), world.Engine.Safe);
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(world.At(380), world.Engine.Safe);
+    }
+
+    [Fact]
     public void Rising_safe_head_is_sent_immediately()
     {
         EngineWorld world = new(new EngineDriverOptions { WasActive = true }, ClientKind.Reth) { Top = 405, SafeLag = 25 };
@@ -139,7 +163,7 @@ public sealed class TakeoverSafeHeadTests
     /// <summary>Returns the progress of an op-node that reports the chain's safe head.</summary>
     private static SourceProgress Source(EngineWorld world, int lateSeconds = 0)
     {
-        long position = world.Now.TimeOfDay(TimeSpan.Zero).ToUnixTimeSeconds() - lateSeconds;
+        long position = world.Now.TimeOfDay(world.ClockAdjustment).ToUnixTimeSeconds() - lateSeconds;
         return new SourceProgress(1, world.Top - world.SafeLag!.Value, (ulong)position, NeedsTimeout: false, IsDiverged: false);
     }
 

@@ -100,8 +100,9 @@ public sealed class SourceBallots(SourceBallot[] all)
     {
         if (!report.HasL1Position) return null;
 
-        // A source at its L1 head counts as having read that block too, because a mock's L1 may never advance.
-        return report.L1DerivedTime == report.L1Time ? report.L1DerivedTime + 1 : report.L1DerivedTime;
+        // A real source may still be reading its current L1 block. A mock's L1 precedes its blocks, and may never advance.
+        bool isMock = report.L1DerivedTime == report.L1Time && report.L1Time < report.Safe?.Timestamp;
+        return isMock ? report.L1DerivedTime + 1 : report.L1DerivedTime;
     }
 
     private int WeightOf(SourceBallot ballot) => Vote / all.Count(b => b.Group == ballot.Group);

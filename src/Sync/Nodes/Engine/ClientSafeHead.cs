@@ -14,6 +14,8 @@ internal sealed class ClientSafeHead
     /// <summary>Records the client's safe head and the chain's.</summary>
     public void Observe(BlockId? safe, NodeSyncTarget target, Instant now)
     {
+        // Such a target lowers no safe head, and may lack the times that a hold starts from.
+        if (target.Safe is null) return;
         if (safe != _block)
         {
             _block = safe;
@@ -21,7 +23,7 @@ internal sealed class ClientSafeHead
         }
 
         if (safe == target.Safe) _hold = null;
-        if (_hold is { Since: null } && target.Safe?.Number < safe?.Number) _hold = _hold with { Since = now };
+        if (_hold is { Since: null } && target.Safe.Value.Number < safe?.Number) _hold = _hold with { Since = now };
     }
 
     /// <summary>Records that the client accepted a safe head from this driver.</summary>
@@ -44,7 +46,7 @@ internal sealed class ClientSafeHead
     /// <summary>Returns a Unix time that is not before any batch so far. The local clock alone may be behind.</summary>
     private static ulong FindLatestBatchTime(NodeSyncTarget target, Instant now)
     {
-        ulong clock = (ulong)Math.Max(0, now.TimeOfDay(TimeSpan.Zero).ToUnixTimeSeconds());
+        ulong clock = (ulong)Math.Max(0, now.TimeOfDay(target.ClockAdjustment).ToUnixTimeSeconds());
         ulong position = target.Sources?.Max(static s => s.ReadBefore) ?? 0;
 
         // The other driver may already have the next L1 block.

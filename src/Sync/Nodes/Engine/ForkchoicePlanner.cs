@@ -28,7 +28,7 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
         bool isBatch = state.Blocks.SinceForkchoice > 0;
         bool isCurrent = !isBatch && known.Unsafe == head;
         _safeHead.Observe(known.Safe, target, now);
-        if (target is { Safe: not null, IsSafeHeld: false }) _hasTagsSince ??= now;
+        if (target.Safe is not null) _hasTagsSince ??= now;
 
         // op-reth ignores the tags of an update to an ancestor of its head.
         bool mayCarryTags = isBatch || (isCurrent && state is DriverState.Following);
@@ -87,7 +87,7 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
     /// <summary>Drops the tags that would lower one that the client must keep.</summary>
     private HeadTags Limit(HeadTags tags, DriverState state, NodeSyncTarget target, Instant now)
     {
-        bool mayHaveHigherTags = !heads.WereTagsKnown && (now - _hasTagsSince < UnreadableTagsWait || target.IsSafeHeld);
+        bool mayHaveHigherTags = !heads.WereTagsKnown && now - _hasTagsSince < UnreadableTagsWait;
         if (mayHaveHigherTags && heads.Traits.ZeroHash != ZeroHashEffect.Stored) return default;
 
         // A more recent driver may have set that block.

@@ -58,6 +58,20 @@ public sealed class SafeHeadHoldTests
         Assert.Equal(194, ReplicaSafe);
     }
 
+    [Fact]
+    public void Source_that_is_still_reading_the_batch_in_its_L1_head_lowers_no_safe_head()
+    {
+        DerivingNode node = AddSource(new DerivingNode(_world.Rollup) { HasP2P = true });
+        _world.RunUntil(200);
+        node.Restart();
+        node.Speed = 196 - node.Finalized.Number;
+        node.Step(signed: null);
+        node.NoL1Until = Rollup.Never;
+        _world.Run(10);
+        Assert.Equal((200, 200, 196), (node.HeadL1, node.CurrentL1.Number, node.Safe.Number));
+        Assert.Equal(199, ReplicaSafe);
+    }
+
     /// <summary>kona-node reports its L1 head as its position. A proxy hides its implementation.</summary>
     [Theory]
     [InlineData(true)]
