@@ -22,7 +22,7 @@ public sealed class ChartValuesTests
     [Theory]
     [InlineData("observe", "'op-reth-N': observed execution client at http://op-reth-headless:8545")]
     [InlineData("fallback", "'op-reth-N': execution client at http://op-reth-headless:8551")]
-    [InlineData("canary", "'op-reth-0': execution client at http://op-reth-headless:8551")]
+    [InlineData("canary", "'op-reth-2': execution client at http://op-reth-headless:8551")]
     [InlineData("sole-driver pair monitoring", "3 tokens")]
     public async Task Examples_pass_the_config_check_without_a_warning(string examples, string expected)
     {

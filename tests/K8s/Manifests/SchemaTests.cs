@@ -12,7 +12,7 @@ public sealed class SchemaTests
     [Fact]
     public async Task Rendered_objects_conform_to_the_schemas() =>
         Assert.Empty(await FaultsAsync(
-            new[] { "dev", Overlay.Monitored, "standalone-ha", Overlay.Replicas }.SelectMany(Overlay.Render)));
+            new[] { "dev", Overlay.Monitored, "standalone-ha", Overlay.Replicas, "../replicas" }.SelectMany(Overlay.Render)));
 
     [Fact]
     public async Task Objects_of_the_chart_conform_to_the_schemas() =>

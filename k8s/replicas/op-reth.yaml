@@ -1,0 +1,78 @@
+# The component adds the sidecar, whose probe decides whether a pod is ready. Do not add op-node here: any container that exits
+# makes the pod unready, even while OpSync keeps the client at the tip.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: op-reth
+  labels: { app.kubernetes.io/name: op-reth, app.kubernetes.io/component: replica }
+spec:
+  serviceName: op-reth-headless
+  # A replica that is catching up must not delay the start of the others.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app.kubernetes.io/name: op-reth }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: op-reth, app.kubernetes.io/component: replica }
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 120
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: op-reth }
+      containers:
+        - name: op-reth
+          image: op-reth
+          command: [op-reth, node]
+          args:
+            - --chain=optimism
+            - --rollup.sequencer=https://mainnet-sequencer.optimism.io
+            - --datadir=/data
+            - --log.file.directory=/data/logs
+            - --http
+            - --http.addr=0.0.0.0
+            - --authrpc.addr=0.0.0.0
+            - --authrpc.jwtsecret=/etc/jwt/jwt.hex
+          ports:
+            - { name: rpc, containerPort: 8545 }
+            - { name: engine, containerPort: 8551 }
+          lifecycle:
+            # Requests keep arriving until the pod is removed from all endpoints.
+            preStop: { sleep: { seconds: 5 } }
+          resources:
+            requests: { cpu: "4", memory: 16Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: jwt, mountPath: /etc/jwt, readOnly: true }
+      volumes:
+        - { name: jwt, secret: { secretName: op-reth-jwt } }
+  # Restore a snapshot into each volume, and size it for that snapshot.
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 2Ti }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: op-reth
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: op-reth }
