@@ -250,7 +250,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     public async ValueTask<long> CountAsync(CancellationToken cancellationToken)
     {
         BlockRange all = new(0, StoreRules.NumberMax);
-        IReadOnlyList<StoredRun> runs = await ReadRunsAsync(all, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<StoredRun> runs = await ReadRunsAsync(all, countsBlocks: true, cancellationToken).ConfigureAwait(false);
         return runs.Sum(r => (long)r.Range.Count * r.Blocks);
     }
 
@@ -333,13 +333,17 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         }
     }
 
-    /// <summary>Returns the runs in a range, ascending and clipped to it.</summary>
-    private async Task<IReadOnlyList<StoredRun>> ReadRunsAsync(BlockRange part, CancellationToken cancellationToken)
+    /// <summary>Returns the runs in a range, ascending and clipped to it, without exact numbers of blocks.</summary>
+    private Task<IReadOnlyList<StoredRun>> ReadRunsAsync(BlockRange part, CancellationToken cancellationToken) =>
+        ReadRunsAsync(part, countsBlocks: false, cancellationToken);
+
+    private async Task<IReadOnlyList<StoredRun>> ReadRunsAsync(
+        BlockRange part, bool countsBlocks, CancellationToken cancellationToken)
     {
         for (bool canStore = true; ;)
         {
             IReadOnlyList<StoredRun>? runs = await ReadAsync(
-                c => _runs.GetAsync(c, part, readAllChanges: !canStore), cancellationToken).ConfigureAwait(false);
+                c => _runs.GetAsync(c, part, readAllChanges: !canStore, countsBlocks), cancellationToken).ConfigureAwait(false);
             if (runs is not null) return runs;
             // One batch and one caller at a time; the other callers then find the work done.
             canStore = await RunAsync(_runsGate, c => _runs.StoreAsync(c, part), cancellationToken).ConfigureAwait(false);

@@ -11,7 +11,8 @@ namespace OpSync.Storage.Postgres;
 /// that were read are deleted. This happens in one snapshot, so a concurrent change keeps its record.
 ///
 /// The heights to rescan must be parameters, or the server would lock every partition. Changes are nearly always close to the
-/// previous ones, so a query rescans those heights in the same statement, and needs more only if others have changed.
+/// previous ones, so a query reads the rows of those heights in the same statement, and needs more only if others have changed.
+/// It joins these few rows itself, because the server takes several times longer to plan a scan for runs than to execute it.
 /// </remarks>
 internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
 {
@@ -40,6 +41,33 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
           AND first >= coalesce((SELECT max(first) FROM opsync_runs WHERE chain_id = $1 AND first <= $2), $2)
         """;
 
+    /// <summary>Computes the runs of chain $1 from its rows at the heights $2 to $3.</summary>
+    /// <remarks>
+    /// The inner query finds the first row of each run, with the end of the previous run, and the last row. Blocks are counted
+    /// per height only if some height has several.
+    /// </remarks>
+    private const string SelectScanned = """
+        SELECT first, last, rank, blocks, last_hash, first_parent FROM (
+          SELECT number AS first, rank, blocks, parent AS first_parent, starts,
+            CASE WHEN ends THEN number ELSE lead(CASE WHEN starts THEN before ELSE number END) OVER e END AS last,
+            CASE WHEN ends THEN hash ELSE lead(CASE WHEN starts THEN before_hash ELSE hash END) OVER e END AS last_hash
+          FROM (
+            SELECT number, hash, parent, rank, blocks, lag(number) OVER w AS before, lag(hash) OVER w AS before_hash,
+              lag(number) OVER w IS DISTINCT FROM number - 1 OR lag(hash) OVER w <> parent
+                OR lag(rank) OVER w <> rank OR lag(blocks) OVER w <> blocks AS starts,
+              lead(number) OVER w IS NULL AS ends
+            FROM (
+              SELECT number, hash, parent, rank, CASE
+                WHEN (SELECT count(*) FROM opsync_blocks WHERE chain_id = $1 AND number BETWEEN $2 AND $3)
+                  = (SELECT count(*) FROM opsync_canonical WHERE chain_id = $1 AND number BETWEEN $2 AND $3) THEN 1
+                ELSE (SELECT count(*)::integer FROM opsync_blocks b
+                  WHERE b.chain_id = $1 AND b.number = c.number AND b.number BETWEEN $2 AND $3) END AS blocks
+              FROM opsync_canonical c WHERE chain_id = $1 AND number BETWEEN $2 AND $3 ORDER BY number OFFSET 0) heights
+            WINDOW w AS (ORDER BY number)) links
+          WHERE starts OR ends WINDOW e AS (ORDER BY number)) edges
+        WHERE starts
+        """;
+
     private volatile BlockRange[] _expected = [];
 
     /// <summary>Reads a run from the first six columns of a row.</summary>
@@ -48,10 +76,12 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
 
     /// <summary>Returns the runs in a range, ascending and clipped to it.</summary>
     /// <param name="readAllChanges">True to rescan all changes, because the runs cannot be stored.</param>
+    /// <param name="countsBlocks">False if the caller ignores <see cref="StoredRun.Blocks"/>, which may then be too low.</param>
     /// <returns>Null if so much has changed that <see cref="StoreAsync"/> must be called first.</returns>
-    public async Task<IReadOnlyList<StoredRun>?> GetAsync(NpgsqlConnection connection, BlockRange part, bool readAllChanges)
+    public async Task<IReadOnlyList<StoredRun>?> GetAsync(
+        NpgsqlConnection connection, BlockRange part, bool readAllChanges, bool countsBlocks)
     {
-        if (await TryGetInOneStatementAsync(connection, part).ConfigureAwait(false) is { } found) return found;
+        if (await TryGetInOneStatementAsync(connection, part, countsBlocks).ConfigureAwait(false) is { } found) return found;
 
         await using NpgsqlTransaction transaction =
             await connection.BeginTransactionAsync(IsolationLevel.RepeatableRead).ConfigureAwait(false);
@@ -95,33 +125,33 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
     }
 
     /// <summary>Returns null if heights outside the expected spans have changed, or if it is time to store the runs.</summary>
-    private async Task<IReadOnlyList<StoredRun>?> TryGetInOneStatementAsync(NpgsqlConnection connection, BlockRange part)
+    private async Task<IReadOnlyList<StoredRun>?> TryGetInOneStatementAsync(
+        NpgsqlConnection connection, BlockRange part, bool countsBlocks)
     {
         const int changeRows = -1;
         const int storedRows = -2;
         const int endRows = -3;
+        const int countRows = -4;
         BlockRange[] spans = [.. new ChangedSpans(_expected, part, gapMax: 0).Take(ulong.MaxValue, ExpectedSpansMax)];
         BlockRange[] windows = Array.ConvertAll(spans, WindowOf);
 
         // All rows have the columns of a run. The last column is one of the constants, or the index of a window. Change records
         // are grouped by 64 heights, with their count as the number of blocks.
-        IEnumerable<string> rescans = windows.Select(
-            static (_, i) => $"UNION ALL SELECT *, {i} FROM ({SelectScanned(firstParameter: 6 + (2 * i))}) scanned");
         string sql = $"""
             SELECT *, {storedRows} FROM ({SelectStored}) stored
             UNION ALL SELECT min(first), max(last), 0::smallint, count(*)::integer, NULL, NULL, {changeRows}
               FROM opsync_changes WHERE chain_id = $1 GROUP BY first >> 6
             UNION ALL SELECT number, number, rank, 1, hash, parent, {endRows}
               FROM opsync_canonical WHERE chain_id = $1 AND number IN ($4, $5)
-            {string.Join('\n', rescans)}
-            ORDER BY 1
+            {string.Join('\n', Enumerable.Range(0, windows.Length).Select(SelectWindow))}
             """;
         IEnumerable<object> bounds = ((BlockRange[])[WindowOf(part), part, .. windows])
             .SelectMany(static r => (object[])[(long)r.First, (long)r.Last]);
         List<(int Kind, StoredRun Run)> rows = await connection.ListAsync(
-            sql, static r => (r.GetInt32(6), r.IsDBNull(4) ? ReadChanges(r) : ReadRun(r)), [chain, .. bounds])
+            sql, static r => (r.GetInt32(6), r.IsDBNull(4) ? ReadCount(r) : ReadRun(r)), [chain, .. bounds])
             .ConfigureAwait(false);
-        ILookup<int, StoredRun> byKind = rows.ToLookup(static r => r.Kind, static r => r.Run);
+        ILookup<int, StoredRun> byKind =
+            rows.OrderBy(static r => r.Run.Range.First).ToLookup(static r => r.Kind, static r => r.Run);
 
         BlockRange[] changes = [.. byKind[changeRows].Select(static r => r.Range)];
         if (changes.Length > 0) _expected = ExpectAround(changes);
@@ -132,11 +162,30 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
             .TrueForAll(c => Array.Exists(spans, s => s.Contains(c.First) && s.Contains(c.Last)));
         if (!areRescanned) return null;
 
+        Dictionary<BlockRange, int> counts = [];
+        foreach (StoredRun height in byKind[countRows]) counts[height.Range] = height.Blocks;
         RunMap runs = new([.. byKind[storedRows]]);
-        foreach ((int index, BlockRange window) in windows.Index()) runs.Replace(window, [.. byKind[index]]);
+        foreach ((int index, BlockRange window) in windows.Index())
+        {
+            runs.Replace(window, [.. byKind[index].Select(r => r with { Blocks = counts.GetValueOrDefault(r.Range, 1) })]);
+        }
+
         return runs.Clip(part, byKind[endRows].ToDictionary(static r => r.Range.First, static r => (r.LastHash, r.FirstParent)));
 
-        static StoredRun ReadChanges(NpgsqlDataReader row) => new(ReadRange(row), default, row.GetInt32(3), default, default);
+        string SelectWindow(int index)
+        {
+            string heights = $"chain_id = $1 AND number BETWEEN ${6 + (2 * index)} AND ${7 + (2 * index)}";
+            string links =
+                $"UNION ALL SELECT number, number, rank, 1, hash, parent, {index} FROM opsync_canonical WHERE {heights}";
+            if (!countsBlocks) return links;
+            return $"""
+                {links}
+                UNION ALL SELECT number, number, 0::smallint, count(*)::integer, NULL, NULL, {countRows}
+                  FROM opsync_blocks WHERE {heights} GROUP BY number HAVING count(*) > 1
+                """;
+        }
+
+        static StoredRun ReadCount(NpgsqlDataReader row) => new(ReadRange(row), default, row.GetInt32(3), default, default);
     }
 
     /// <summary>Returns the highest short spans around changes, ascending.</summary>
@@ -178,44 +227,12 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
         await using NpgsqlBatch batch = new(connection);
         foreach (BlockRange window in windows)
         {
-            batch.Add($"{SelectScanned(firstParameter: 2)} ORDER BY first", chain, (long)window.First, (long)window.Last);
+            batch.Add($"{SelectScanned} ORDER BY first", chain, (long)window.First, (long)window.Last);
         }
 
         await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
         foreach (BlockRange window in windows) runs.Replace(window, await reader.ListAsync(ReadRun).ConfigureAwait(false));
         return windows;
-    }
-
-    /// <summary>Returns a query that computes the runs of chain $1 from its rows between two heights.</summary>
-    /// <param name="firstParameter">Number of the parameter with the lowest height. The next one has the highest.</param>
-    /// <remarks>
-    /// The inner query finds the first row of each run, with the end of the previous run, and the last row. Blocks are counted
-    /// per height only if some height has several.
-    /// </remarks>
-    private static string SelectScanned(int firstParameter)
-    {
-        string between = $"BETWEEN ${firstParameter} AND ${firstParameter + 1}";
-        return $"""
-            SELECT first, last, rank, blocks, last_hash, first_parent FROM (
-              SELECT number AS first, rank, blocks, parent AS first_parent, starts,
-                CASE WHEN ends THEN number ELSE lead(CASE WHEN starts THEN before ELSE number END) OVER e END AS last,
-                CASE WHEN ends THEN hash ELSE lead(CASE WHEN starts THEN before_hash ELSE hash END) OVER e END AS last_hash
-              FROM (
-                SELECT number, hash, parent, rank, blocks, lag(number) OVER w AS before, lag(hash) OVER w AS before_hash,
-                  lag(number) OVER w IS DISTINCT FROM number - 1 OR lag(hash) OVER w <> parent
-                    OR lag(rank) OVER w <> rank OR lag(blocks) OVER w <> blocks AS starts,
-                  lead(number) OVER w IS NULL AS ends
-                FROM (
-                  SELECT number, hash, parent, rank, CASE
-                    WHEN (SELECT count(*) FROM opsync_blocks WHERE chain_id = $1 AND number {between})
-                      = (SELECT count(*) FROM opsync_canonical WHERE chain_id = $1 AND number {between}) THEN 1
-                    ELSE (SELECT count(*)::integer FROM opsync_blocks b
-                      WHERE b.chain_id = $1 AND b.number = c.number AND b.number {between}) END AS blocks
-                  FROM opsync_canonical c WHERE chain_id = $1 AND number {between} ORDER BY number OFFSET 0) heights
-                WINDOW w AS (ORDER BY number)) links
-              WHERE starts OR ends WINDOW e AS (ORDER BY number)) edges
-            WHERE starts
-            """;
     }
 
     private static BlockRange ReadRange(NpgsqlDataReader row) => new(row.UInt64(0), row.UInt64(1));

@@ -109,6 +109,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
             ulong below = (ulong)random.Next(5, 400);
             if (tip % 3 == 0) await _store.RaiseRankAsync(new Anchor(below, Chains[0].Hash(below), Ranks[2]), below - 4, Token);
             if (tip % 4 == 0) await _store.LowerRankAsync(new BlockRange(below, below), TrustRank.None, Token);
+            if (tip % 2 == 0) await _store.AppendAsync([Chains[1].Item(tip, TrustRank.Caller)], Token);
 
             BlockRange part = new(below / 2, (ulong)random.Next(400, 420));
             foreach (TrustRank rank in (TrustRank[])[TrustRank.Signed, TrustRank.Safe])
@@ -116,6 +117,8 @@ public sealed class PostgresRunsTests : IAsyncLifetime
                 Assert.Equal(await WalkAsync(connection, part, rank), await _store.GetRunsAsync(part, rank, Token));
                 Assert.Equal(await WalkAsync(connection, Everything, rank), await _store.GetRunsAsync(Everything, rank, Token));
             }
+
+            Assert.Equal(await CountAsync(connection, "opsync_blocks"), await _store.CountAsync(Token));
         }
     }
 
