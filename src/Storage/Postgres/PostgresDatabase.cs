@@ -272,9 +272,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
     private static PostgresDatabase Create(PostgresOptions options, TimeProvider? time)
     {
         options.Validate();
-        NpgsqlConnectionStringBuilder text = options.Complete();
-        // No call leaves session state behind, apart from the initializer's settings.
-        text.NoResetOnClose = true;
+        NpgsqlConnectionStringBuilder text = options.CompleteForPool();
         NpgsqlDataSourceBuilder builder = new(text.ConnectionString);
         StandbySessionEvictor standby = new(time ?? TimeProvider.System);
         string settings = options.Manner?.ToString() ?? "";
@@ -304,10 +302,15 @@ public sealed class PostgresDatabase : IAsyncDisposable
     /// long a frozen process can hold transaction locks, and disables JIT compilation, which takes longer than any statement
     /// runs. Also sets the member settings, which the Orleans query that inserts a silo reads.
     /// </summary>
+    /// <remarks>
+    /// Prepared statements are still planned with their values. A generic plan would lock every partition of every chain, so one
+    /// chain's locked table would block all others.
+    /// </remarks>
     private const string InitializeSql = """
         SELECT current_setting('transaction_read_only') = 'on',
           set_config('idle_in_transaction_session_timeout', '30s', false), set_config('client_min_messages', 'warning', false),
-          set_config('jit', 'off', false), set_config('opsync.manner', $1, false),
+          set_config('jit', 'off', false), set_config('plan_cache_mode', 'force_custom_plan', false),
+          set_config('opsync.manner', $1, false),
           CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', false) END
         """;
 

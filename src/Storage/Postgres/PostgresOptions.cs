@@ -75,6 +75,17 @@ public sealed record PostgresOptions
         return text.ConnectionString;
     }
 
+    /// <summary>Returns the settings for the pool of a <see cref="PostgresDatabase"/>, which initializes each session.</summary>
+    internal NpgsqlConnectionStringBuilder CompleteForPool()
+    {
+        NpgsqlConnectionStringBuilder text = Complete();
+        if (!IsGiven(text, "Max Auto Prepare")) text.MaxAutoPrepare = PreparedStatementsMax;
+
+        // No call leaves session state behind, apart from the initializer's settings.
+        text.NoResetOnClose = true;
+        return text;
+    }
+
     internal NpgsqlConnectionStringBuilder Complete()
     {
         NpgsqlConnectionStringBuilder text = PostgresConnectionString.Parse(ConnectionString).Settings;
@@ -105,6 +116,9 @@ public sealed record PostgresOptions
 
         return text;
     }
+
+    /// <summary>Prepared statements per connection. The frequent statements are the same for all chains, and all fit.</summary>
+    private const int PreparedStatementsMax = 128;
 
     /// <summary>
     /// Connection lifetime for a client with its own pool. After a failover, an old connection may still lead to the previous
