@@ -77,13 +77,13 @@ internal static class HealthEndpoints
         TimeProvider time, IHostApplicationLifetime lifetime, Outages outages) =>
         ToResult(outages.Current is { } outage
             ? [outage.Text]
-            : await probes.Ready.GetAsync(() => ProbeReadyAsync(chains, grains, time, lifetime)));
+            : await probes.Ready.GetAsync(() => ProbeReadyAsync(probes.Calls, chains, grains, time, lifetime)));
 
     private static async Task<string[]> ProbeReadyAsync(
-        GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
+        PendingCalls calls, GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
     {
-        string?[] found = await Task.WhenAll(
-            chains.All.SelectMany(c => new[] { ProbeGrainAsync(c, grains, time), ProbeStoreAsync(c, grains, time) }));
+        string?[] found = await Task.WhenAll(chains.All.SelectMany(
+            c => new[] { ProbeGrainAsync(calls, c, grains, time), ProbeStoreAsync(calls, c, grains, time) }));
         return [.. Stopping(lifetime), .. found.OfType<string>()];
     }
 
@@ -143,17 +143,21 @@ internal static class HealthEndpoints
     private static string[] Stopping(IHostApplicationLifetime lifetime) =>
         lifetime.ApplicationStopping.IsCancellationRequested ? ["stopping"] : [];
 
-    private static async Task<string?> ProbeGrainAsync(GatewayChain chain, IGrainFactory grains, TimeProvider time)
+    private static async Task<string?> ProbeGrainAsync(
+        PendingCalls calls, GatewayChain chain, IGrainFactory grains, TimeProvider time)
     {
-        string? failure = await ProbeAsync(() => grains.GetChain(chain.ChainId).GetReport(), ReadyTimeout, time);
+        string? failure = await ProbeAsync(
+            () => calls.JoinOrStartAsync(chain.ChainId, grains.GetChain(chain.ChainId).GetReport), ReadyTimeout, time);
         return failure is null ? null : $"{chain.Name}: {failure}";
     }
 
-    private static async Task<string?> ProbeStoreAsync(GatewayChain chain, IGrainFactory grains, TimeProvider time)
+    private static async Task<string?> ProbeStoreAsync(
+        PendingCalls calls, GatewayChain chain, IGrainFactory grains, TimeProvider time)
     {
         string? full = null;
         string? broken = await ProbeAsync(
-            async () => full = (await grains.GetPruner(chain.ChainId).Reconcile()).Problem, ReadyTimeout, time);
+            async () => full = (await calls.JoinOrStartAsync(chain.ChainId, grains.GetPruner(chain.ChainId).Reconcile)).Problem,
+            ReadyTimeout, time);
         return (broken ?? full) is { } reason ? $"store of {chain.Name}: {reason}" : null;
     }
 
@@ -188,6 +192,9 @@ internal sealed class HealthProbes(TimeProvider time)
     public AsyncCache<string[]> Ready { get; } = new(time) { AgeMax = TimeSpan.Zero };
 
     public AsyncCache<string[]> Reads { get; } = new(time) { AgeMax = TimeSpan.Zero };
+
+    /// <summary>The calls of the readiness probe, which may outlast it.</summary>
+    public PendingCalls Calls { get; } = new();
 
     /// <summary>True once a silo has responded to a call of the newest grain interface.</summary>
     public bool HasCompatibleSilo { get; set; }

@@ -27,6 +27,7 @@ internal sealed class ChainViewCache(
     Outages outages, TimeProvider time)
 {
     private readonly ConcurrentDictionary<ulong, Parts> _parts = new();
+    private readonly PendingCalls _storeCalls = new();
 
     private PerChainCache<ChainView> Views => field ??= new(id => LoadAsync(served.Find(id)!), time);
 
@@ -55,13 +56,14 @@ internal sealed class ChainViewCache(
         ulong id = chain.ChainId;
         Parts parts = _parts.GetOrAdd(id, _ => new Parts(time, outages));
         Task<Reading<ChainReport>> reading = parts.Report.ReadAsync(() => grains.GetChain(id).GetReport());
-        Task<StoreReport?> store = FindCurrentAsync(parts.Store, async () => await grains.GetPruner(id).Reconcile());
+        Task<StoreReport?> store =
+            FindCurrentAsync(parts.Store, async () => await _storeCalls.JoinOrStartAsync(id, grains.GetPruner(id).Reconcile));
         Task<StateReport?> state = FindCurrentAsync(parts.State, () => states.FindAsync(id));
         HeadsReport? tip = await FindCurrentAsync(parts.Heads, () => heads.FindAsync(id));
 
         // Read after the heads, so that the runs include every block that the heads report as stored.
-        Task<Reading<BlockRun[]>> readingRuns =
-            parts.Runs.ReadAsync(async () => (await grains.GetReader(id).GetRuns(new BlockRange(0, long.MaxValue))).Runs);
+        Task<Reading<BlockRun[]>> readingRuns = parts.Runs.ReadAsync(() => _storeCalls.JoinOrStartAsync(
+            id, async () => (await grains.GetReader(id).GetRuns(new BlockRange(0, long.MaxValue))).Runs));
         await Task.WhenAll(reading, readingRuns, store, state);
         (ChainReport report, TimeSpan? reportAge) = await reading;
         (BlockRun[] runs, TimeSpan? runsAge) = await readingRuns;

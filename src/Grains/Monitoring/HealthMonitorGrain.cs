@@ -48,6 +48,7 @@ internal sealed class HealthMonitorGrain(
     private readonly NodeDerivationRules _derivation = new();
     private readonly ConfigReloadRules _configuration = new();
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
+    private readonly PendingCalls _calls = new();
     private readonly long _activatedAt = time.GetTimestamp();
     private IncidentTracker _tracker = null!;   // these four are set on activation, once the document is loaded
     private HeadAgeRules _headAges = null!;
@@ -59,6 +60,7 @@ internal sealed class HealthMonitorGrain(
     private long? _evaluatedAt;
     private ClusterSnapshot _cluster = new();
     private ClusterSnapshot _evaluatedCluster = new();
+    private ClusterSnapshot _callsCluster = new();   // at the start of the previous evaluation
     private Task _writing = Task.CompletedTask;
     private long _writeStartedAt;
     private bool _hasUnwrittenChanges;
@@ -85,10 +87,15 @@ internal sealed class HealthMonitorGrain(
         bool isRecent = _evaluatedAt is { } at && time.GetElapsedTime(at) < AgeMax;
         if (isRecent && _cluster.HasSameStates(_evaluatedCluster)) return _health;
 
+        // A call may have been lost with a silo or a connection, which Orleans notices only at its response timeout.
+        if (!_cluster.HasSameStates(_callsCluster)) _calls.Clear();
+        _callsCluster = _cluster;
+
         // Call concurrently, so that timeouts do not add up.
         string[] alertedKeys = notifier.HasReceivers ? _deduplicator.GetAlertedKeys(Document.Incidents) : [];
-        Task<RollingRestartReport?> restart = TryCallAsync(GrainFactory.GetFleet().GetReport());
-        Task<PairReport?> pair = TryCallAsync(GrainFactory.GetPair().ExchangeStatus(_health.DisplayText, alertedKeys));
+        Task<RollingRestartReport?> restart = TryCallAsync("fleet", () => GrainFactory.GetFleet().GetReport());
+        Task<PairReport?> pair =
+            TryCallAsync("pair", () => GrainFactory.GetPair().ExchangeStatus(_health.DisplayText, alertedKeys));
         Task<ChainSnapshot[]> snapshots = Task.WhenAll(stores.ChainIds.Select(GetSnapshotAsync));
         (string Name, NodeReport? Report)[]? fleet = await GetNodeReportsAsync();
         NodeReport[] nodes = [.. (fleet ?? []).Select(static n => n.Report).OfType<NodeReport>()];
@@ -241,8 +248,8 @@ internal sealed class HealthMonitorGrain(
     /// <summary>Returns all nodes with their reports; null if the node registry is unavailable.</summary>
     private async Task<(string Name, NodeReport? Report)[]?> GetNodeReportsAsync()
     {
-        if (await TryCallAsync(GrainFactory.GetNodeRegistry().List()) is not { } names) return null;
-        NodeReport?[] nodes = await Task.WhenAll(names.Select(n => TryCallAsync(GrainFactory.GetNode(n).GetReport())));
+        if (await TryCallAsync("nodes", () => GrainFactory.GetNodeRegistry().List()) is not { } names) return null;
+        NodeReport?[] nodes = await Task.WhenAll(names.Select(n => TryCallAsync(n, () => GrainFactory.GetNode(n).GetReport())));
         _undefinedNodes.OnPolled(names.Where((_, index) => nodes[index] is null), GrainFactory);
         return [.. names.Zip(nodes)];
     }
@@ -251,12 +258,11 @@ internal sealed class HealthMonitorGrain(
     {
         // Without the database, a chain's grains hang or report only consequences of the outage.
         if (_cluster.IsDatabaseDown) return new ChainSnapshot(stores.SpecOf(id)!) { IsComplete = false };
-        Task<HeadsReport?> heads = TryCallAsync(GrainFactory.GetHeads(id).GetReport());
-        Task<StoreReport?> store = TryCallAsync(GrainFactory.GetPruner(id).Reconcile());
-        Task<StateReport[]?> states = TryCallAsync(GrainFactory.GetStateSync(id).List());
-        ChainReport? chain = await TryCallAsync(GrainFactory.GetChain(id).GetReport());
-        RangeReport?[] open = await Task.WhenAll(
-            (chain?.OpenRangeIds ?? []).Select(r => TryCallAsync(GrainFactory.GetRange(id, r).GetReport())));
+        Task<HeadsReport?> heads = TryCallAsync(id, () => GrainFactory.GetHeads(id).GetReport());
+        Task<StoreReport?> store = TryCallAsync(id, () => GrainFactory.GetPruner(id).Reconcile());
+        Task<StateReport[]?> states = TryCallAsync(id, () => GrainFactory.GetStateSync(id).List());
+        ChainReport? chain = await TryCallAsync(id, () => GrainFactory.GetChain(id).GetReport());
+        RangeReport?[] open = await Task.WhenAll((chain?.OpenRangeIds ?? []).Select(r => TryGetRangeAsync(id, r)));
         return new ChainSnapshot(stores.SpecOf(id)!)
         {
             Chain = chain,
@@ -279,11 +285,14 @@ internal sealed class HealthMonitorGrain(
         foreach (var old in _ended.Keys.Where(k => k.Chain == chain && !latest.Contains(k.Range)).ToArray()) _ended.Remove(old);
         foreach (string id in latest.Where(id => !_ended.ContainsKey((chain, id))))
         {
-            if (await TryCallAsync(GrainFactory.GetRange(chain, id).GetReport()) is { } report) _ended.Add((chain, id), report);
+            if (await TryGetRangeAsync(chain, id) is { } report) _ended.Add((chain, id), report);
         }
 
         return _ended.Where(e => e.Key.Chain == chain).Select(static e => e.Value);
     }
+
+    private Task<RangeReport?> TryGetRangeAsync(ulong chain, string id) =>
+        TryCallAsync((chain, id), () => GrainFactory.GetRange(chain, id).GetReport());
 
     /// <summary>Records the chain's current metrics in its history.</summary>
     private async Task RecordHistoryAsync(ChainSnapshot snapshot)
@@ -307,7 +316,7 @@ internal sealed class HealthMonitorGrain(
         double? lag = heads is { State: >= FollowState.Behind, Stored: { } top }
             ? Math.Max(0, (time.GetUtcNow() - snapshot.Spec.TimeOf(top.Number)).TotalSeconds) : null;
         Dictionary<string, double?> nodes = snapshot.Nodes.ToDictionary(static n => n.Name, static n => n.LagSeconds);
-        await TryCallAsync(RecordHistoryAsync(id, new HistorySample(perSecond, lag, nodes)));
+        await TryCallAsync(id, () => RecordHistoryAsync(id, new HistorySample(perSecond, lag, nodes)));
     }
 
     private async Task<object?> RecordHistoryAsync(ulong chain, HistorySample sample)
@@ -319,9 +328,12 @@ internal sealed class HealthMonitorGrain(
     /// <summary>
     /// Returns the result, or null on a timeout or transient error, so that one unresponsive grain does not hide the others.
     /// </summary>
-    private async Task<T?> TryCallAsync<T>(Task<T> call)
+    /// <param name="subject">Identifies the grain, whose call from an earlier evaluation is not repeated while pending.</param>
+    private async Task<T?> TryCallAsync<T>(object subject, Func<Task<T>> start)
         where T : class?
     {
+        Task<T> call = _calls.JoinOrStartAsync(subject, start);
+
         // The call may hang on an outage that is detected only during the wait.
         long startedAt = time.GetTimestamp();
         while (!call.IsCompleted && time.GetElapsedTime(startedAt) < CallTimeout)

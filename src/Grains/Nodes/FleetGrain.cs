@@ -29,6 +29,7 @@ internal sealed class FleetGrain(
     private static readonly TimeSpan RemoteRestartsTtl = TimeSpan.FromSeconds(15);
 
     private readonly PlannedRestartTracker _planned = new();
+    private readonly PendingCalls _calls = new();
     private readonly SteadyTime _steady = new(time);
     private readonly SteadyTime _bootClock = new(BootTime.Of(time));   // boot time: the pause also expires during system suspend
     private readonly Dictionary<string, NodeReport> _known = [];
@@ -287,12 +288,23 @@ internal sealed class FleetGrain(
     {
         try
         {
-            return await GrainFactory.GetNode(name).GetReport().WaitAsync(ResponseTimeout, time);
+            long startedAt = time.GetTimestamp();
+            (NodeReport? report, long requestedAt) = await _calls.JoinOrStartAsync(name, () => RequestReportAsync(name))
+                .WaitAsync(ResponseTimeout, time);
+
+            // The response to an earlier poll may be too old to show that the node is at the tip.
+            return requestedAt >= startedAt ? report : null;
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             return null;
         }
+    }
+
+    private async Task<(NodeReport? Report, long RequestedAt)> RequestReportAsync(string name)
+    {
+        long requestedAt = time.GetTimestamp();
+        return (await GrainFactory.GetNode(name).GetReport(), requestedAt);
     }
 
     private FleetNode ToFleetNode(NodeReport node, bool isFresh, IEnumerable<NodeReport> ofChain) => FleetNodeMapper.Map(

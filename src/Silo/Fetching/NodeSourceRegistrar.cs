@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -25,6 +26,8 @@ internal sealed class NodeSourceRegistrar(
 
     /// <summary>Timeout for the calls about one node, so that a grain on a dead silo does not delay the others.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly PendingCalls _calls = new();
 
     /// <summary>True once the setting is off and no chain lists a node, which leaves nothing to register.</summary>
     private bool _isIdle;
@@ -53,7 +56,7 @@ internal sealed class NodeSourceRegistrar(
     /// <returns>False if the chain lists no node.</returns>
     private async Task<bool> RefreshChainAsync(ulong chainId, IEnumerable<PeerKey> nodes, HashSet<PeerKey> failed)
     {
-        Task<ChainReport> reading = grains.GetChain(chainId).GetReport();
+        Task<ChainReport> reading = _calls.JoinOrStartAsync(chainId, () => grains.GetChain(chainId).GetReport());
         if (!await TryAsync(reading).ConfigureAwait(false)) return true;
         ChainReport chain = await reading.ConfigureAwait(false);
         transport.SetBlocked(chainId, chain.BannedPeerIds);
@@ -76,7 +79,7 @@ internal sealed class NodeSourceRegistrar(
     {
         PeerKey key = NodeSourceKey.Of(name);
         INodeGrain node = grains.GetNode(name);
-        NodeReport? report = await node.GetReport().ConfigureAwait(false);
+        NodeReport? report = await _calls.JoinOrStartAsync(name, node.GetReport).ConfigureAwait(false);
         NodeSetup? setup = report is null ? null : await ReadSetupAsync(node, report).ConfigureAwait(false);
         if (setup is not null) snapshots.Set(setup, report!);
         if (!options.CurrentValue.IsOn || setup is not { Kind: NodeKind.Engine } || chains.Find(setup.ChainId) is null)
@@ -126,7 +129,7 @@ internal sealed class NodeSourceRegistrar(
         }
 
         // This call also reactivates a grain whose silo has died.
-        PeerReport known = await peer.GetReport().ConfigureAwait(false);
+        PeerReport known = await _calls.JoinOrStartAsync(key, peer.GetReport).ConfigureAwait(false);
         if (isListed && known.Addresses.Contains(node.Report.Address)) return;
 
         // Not stored as configured: an older silo cannot connect to a node, and would report it as an unreachable static peer.

@@ -4,6 +4,7 @@ using OpSync.Contracts;
 using OpSync.Contracts.Serving;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Peers;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Hosting;
 
@@ -13,6 +14,7 @@ public sealed class SiloHealth
     private static readonly TimeSpan AliveTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(3);
 
+    private readonly PendingCalls _calls = new();
     private readonly ChainRegistry _chains;
     private readonly IServiceProvider _services;
     private readonly SwarmHolder _swarm;
@@ -75,12 +77,16 @@ public sealed class SiloHealth
     private async Task<string?> CheckStoreAsync(ServedChain chain, bool mustBeWritable)
     {
         string? full = null;
-        string? problem = await ProbeAsync(
-            async () => full = (await chain.Store.GetUsageAsync(CancellationToken.None).ConfigureAwait(false)).Problem,
-                StoreTimeout)
-            .ConfigureAwait(false);
+        string? problem = await ProbeAsync(ReadUsageAsync, StoreTimeout).ConfigureAwait(false);
         if (mustBeWritable) problem ??= full;
         return problem is null ? null : $"store of chain {chain.Spec.ChainId}: {problem}";
+
+        async Task ReadUsageAsync()
+        {
+            StoreUsage usage = await _calls.JoinOrStartAsync(
+                chain.Spec.ChainId, () => chain.Store.GetUsageAsync(CancellationToken.None).AsTask()).ConfigureAwait(false);
+            full = usage.Problem;
+        }
     }
 
     /// <summary>Runs a probe. Returns null on success, or an error message that reveals no internals.</summary>

@@ -377,10 +377,33 @@ public sealed class HealthMonitorGrainTests
         monitor.FrozenWrites.SetResult();
     }
 
+    [Fact]
+    public async Task Pending_call_is_not_repeated_until_it_ends_or_the_cluster_changes()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        TaskCompletionSource slow = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        monitor.StoreCallDelay = slow.Task;
+        await TestTime.UntilAsync(monitor.EvaluateAsync, _ => monitor.DelayedStoreCalls > 0);
+        for (int i = 0; i < 2; i++) await monitor.EvaluateAsync();
+        Assert.Equal(1, monitor.DelayedStoreCalls);
+
+        monitor.Cluster = new ClusterSnapshot(IsDatabaseDown: true);
+        await monitor.EvaluateAsync();
+        monitor.Cluster = new ClusterSnapshot();
+        await monitor.EvaluateAsync();
+        Assert.Equal(2, monitor.DelayedStoreCalls);
+
+        slow.SetResult();
+        await monitor.EvaluateAsync();
+        monitor.World.Store.Full = "The disk is full.";
+        await monitor.UntilAsync("storeFull open");
+    }
+
     /// <summary>A health monitor whose receiver never accepts a notification, so that resolutions stay visible.</summary>
     private sealed class TestMonitor : IOutgoingGrainCallFilter, IClusterStatus, IAsyncDisposable
     {
         private readonly ShiftedTime _time = new();
+        private int _delayedStoreCalls;
 
         public SiloWorld World { get; private set; } = null!;
 
@@ -390,6 +413,11 @@ public sealed class HealthMonitorGrainTests
         public Func<Type?, object?, object?>? Replace { get; set; }
 
         public ClusterSnapshot Cluster { get; set; } = new();
+
+        /// <summary>The monitor's calls to the pruner wait for this task, and meanwhile its waits time out quickly.</summary>
+        public Task StoreCallDelay { get; set; } = Task.CompletedTask;
+
+        public int DelayedStoreCalls => Volatile.Read(ref _delayedStoreCalls);
 
         /// <summary>If set, the monitor's writes hang until it completes, and store nothing.</summary>
         public TaskCompletionSource? FrozenWrites { get; set; }
@@ -425,12 +453,24 @@ public sealed class HealthMonitorGrainTests
 
         public async Task Invoke(IOutgoingGrainCallContext context)
         {
+            bool isStoreCall = context.InterfaceMethod.DeclaringType == typeof(IPrunerGrain);
+            if (isStoreCall && !StoreCallDelay.IsCompleted && context.SourceContext?.GrainInstance is HealthMonitorGrain)
+            {
+                Interlocked.Increment(ref _delayedStoreCalls);
+                await StoreCallDelay;
+            }
+
             await context.Invoke();
             if (Replace is { } replace && context.SourceContext?.GrainInstance is HealthMonitorGrain)
                 context.Result = replace(context.InterfaceMethod.DeclaringType, context.Result);
         }
 
-        public ClusterSnapshot GetSnapshot() => Cluster;
+        /// <summary>The monitor calls this while it waits for a grain, so a skip ends that wait.</summary>
+        public ClusterSnapshot GetSnapshot()
+        {
+            if (!StoreCallDelay.IsCompleted) _time.Skip(TimeSpan.FromSeconds(3));
+            return Cluster;
+        }
 
         public ValueTask DisposeAsync() => World.DisposeAsync();
 
