@@ -116,8 +116,12 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
     /// <summary>Canonical lookups await this task first, and fail if it fails.</summary>
     public Task BeforeLookup { get; set; } = Task.CompletedTask;
 
+    /// <summary>Heights whose canonical lookup had to wait for <see cref="BeforeLookup"/>.</summary>
+    public ConcurrentQueue<ulong> LookedUp { get; } = new();
+
     public async ValueTask<CanonicalEntry?> GetCanonicalAsync(ulong number, CancellationToken cancellationToken)
     {
+        if (!BeforeLookup.IsCompleted) LookedUp.Enqueue(number);
         await BeforeLookup;
         return await Alive().GetCanonicalAsync(number, cancellationToken);
     }

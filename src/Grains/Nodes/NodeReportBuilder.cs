@@ -54,7 +54,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             FailedCalls = session.FailedCalls,
             ForkchoiceViolations = session.ForkchoiceViolations,
             BlockSeconds = session.BlockSeconds,
-            IsStuck = session.PendingCall is { } call && PendingCallStatus.IsStuck(call.Step, session.Now - call.Since),
+            IsStuck = session.PendingCall is { } call && PendingCallStatus.IsStuck(call.Step, session.PendingTime),
             HasSlowCall = session.HasSlowCall,
             RpcPort = GetRpcPortStatus(observed),
             IsRpcFailing = session.Rpc.IsFailing || session.Driver is PassiveNodeDriver { IsRpcFailing: true },
@@ -175,7 +175,8 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
     {
         if (session.Driver is not { } driver) return null;
         NodeStatus status = session.PendingCall is { } pending
-            ? PendingCallStatus.During(driver.Status, pending.Step, pending.Since, session.Now, driver.IsReorging)
+            ? PendingCallStatus.During(
+                driver.Status, pending.Step, pending.Since, session.Now, driver.IsReorging, pending.OwnWaits.Elapsed)
             : driver.Status;
         return new NodeStatusView(status.State, status.Text, session.Clock.TimeOfDay(status.Since));
     }

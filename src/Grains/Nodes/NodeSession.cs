@@ -71,7 +71,10 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
     public NodeSyncTarget? Target { get; private set; }
 
-    public (NodeStep Step, Instant Since)? PendingCall { get; private set; }
+    public (NodeStep Step, Instant Since, OwnWaitTimer OwnWaits)? PendingCall { get; private set; }
+
+    /// <summary>How long the pending step has waited for the node, without its waits for OpSync; zero if there is none.</summary>
+    public TimeSpan PendingTime => PendingCall is { } call ? Now - call.Since - call.OwnWaits.Elapsed : TimeSpan.Zero;
 
     /// <summary>Why the runner has ended; null while it runs.</summary>
     public string? Fault { get; private set; }
@@ -91,7 +94,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
     public bool IsRunning => !_running.IsCompleted;
 
-    public bool HasSlowCall => Now - PendingCall?.Since >= PendingCallStatus.ResponseGracePeriod;
+    public bool HasSlowCall => PendingTime >= PendingCallStatus.ResponseGracePeriod;
 
     public bool IsUnresponsive => HasSlowCall || Driver?.Status.State == NodeState.Unreachable;
 
@@ -188,10 +191,11 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         await silo.PairView.Suspension.OnGrainSchedulerAsync().WaitAsync(stop);
         if (!await writer.ConfirmOwnershipAsync(stop)) Cancel();
         stop.ThrowIfCancellationRequested();
-        PendingCall = (step, Now);
+        OwnWaitTimer ownWaits = new(silo.Time);
+        PendingCall = (step, Now, ownWaits);
         try
         {
-            NodeStepResult reply = await silo.Links.DoAsync(_driven.Node, step, stop);
+            NodeStepResult reply = await silo.Links.DoAsync(_driven.Node, step, ownWaits, stop);
             FailedCalls += reply.FailedCalls;
             if (reply is NodeStepResult.Pushed { ExecutionTime.Ticks: > 0 } pushed)
             {

@@ -53,20 +53,30 @@ internal sealed class NodeLinks(
     }
 
     public Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken) =>
-        Task.Run(() => ExecuteAsync(node, step, cancellationToken), cancellationToken);   // out of the grain's turn
+        DoAsync(node, step, new OwnWaitTimer(time), cancellationToken);
 
-    private async Task<NodeStepResult> ExecuteAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken)
+    public Task<NodeStepResult> DoAsync(
+        NodeAddress node, NodeStep step, OwnWaitTimer ownWaits, CancellationToken cancellationToken)
     {
+        ownWaits.Start();
+        return Task.Run(() => ExecuteAsync(node, step, ownWaits, cancellationToken), cancellationToken);   // out of the turn
+    }
+
+    private async Task<NodeStepResult> ExecuteAsync(
+        NodeAddress node, NodeStep step, OwnWaitTimer ownWaits, CancellationToken cancellationToken)
+    {
+        ownWaits.Stop();
         ServedChain chain = chains.Get(node.ChainId);
         NodeRpc rpc = new(client, node, time, cancellationToken);
         NodeCalls calls = node.Kind == NodeKind.Engine
             ? new EngineCalls(rpc, chain.Spec) : new OpNodeCalls(rpc, chain.Spec, node.Url, _preEnvelope);
-        PayloadSender sender = new(PayloadsOf(chain), rpc, step.Store, cancellationToken);
+        PayloadSender sender = new(PayloadsOf(chain), rpc, step.Store, ownWaits, cancellationToken);
+        StoredView store = new(chain, _canonical, GuardOf(chain), step.Store, ownWaits, cancellationToken);
         try
         {
             NodeStepResult reply = await (step is NodeStep.FindHeads find
                 ? L2HeadFinderRunner.FindAsync(client, rpc, node, chain, find.Heads, time, cancellationToken)
-                : new NodeStepExecutor(ViewOf(chain, step.Store, cancellationToken)).DoAsync(
+                : new NodeStepExecutor(store).DoAsync(
                     step, new StepCalls(this, node, chain, rpc, calls, sender, cancellationToken))).ConfigureAwait(false);
 
             // A client that now accepts a block it had rejected was probably upgraded.
@@ -88,7 +98,7 @@ internal sealed class NodeLinks(
     }
 
     private StoredView ViewOf(ServedChain chain, StoreAccess access, CancellationToken cancellationToken) =>
-        new(chain, _canonical, GuardOf(chain), access, cancellationToken);
+        new(chain, _canonical, GuardOf(chain), access, ownWaits: null, cancellationToken);
 
     private StoreReadGuard GuardOf(ServedChain chain) =>
         _guards.GetOrAdd(chain.Spec.ChainId, static (_, clock) => new StoreReadGuard(clock), time);

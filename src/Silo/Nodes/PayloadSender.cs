@@ -11,7 +11,7 @@ internal readonly record struct PayloadReply(JsonElement Result, NodeRpcResponse
 
 /// <summary>Sends the payload calls of one step to a node.</summary>
 internal sealed class PayloadSender(
-    PayloadProvider payloads, NodeRpc rpc, StoreAccess access, CancellationToken cancellationToken)
+    PayloadProvider payloads, NodeRpc rpc, StoreAccess access, OwnWaitTimer ownWaits, CancellationToken cancellationToken)
 {
     /// <summary>Calls that start before the thread pool's other work runs. Fewer cause more thread wakeups.</summary>
     private const int StartsPerTurn = 16;
@@ -29,10 +29,19 @@ internal sealed class PayloadSender(
     /// <inheritdoc cref="PayloadProvider.AcquireAsync" path="/exception"/>
     public async Task<PayloadReply> SendAsync(BlockId block, PayloadForm form, JsonValueKind kind)
     {
-        PayloadCallCache.Call call = await payloads.AcquireAsync(block, form, access, cancellationToken).ConfigureAwait(false);
-        using PayloadBody body = new(payloads, block, call, rpc.Time);
-        Task<PayloadReply> reply = payloads.IsAtTip(block) ? CallAsync(body, kind) : StartInTurn(body, kind);
-        return await reply.ConfigureAwait(false);
+        ownWaits.Start();
+        try
+        {
+            PayloadCallCache.Call call =
+                await payloads.AcquireAsync(block, form, access, cancellationToken).ConfigureAwait(false);
+            using PayloadBody body = new(payloads, block, call, rpc.Time);
+            Task<PayloadReply> reply = payloads.IsAtTip(block) ? CallAsync(body, kind) : StartInTurn(body, kind);
+            return await reply.ConfigureAwait(false);
+        }
+        finally
+        {
+            ownWaits.Stop();   // if the call has not started
+        }
     }
 
     /// <inheritdoc cref="PayloadProvider.Prefetch"/>
@@ -43,6 +52,7 @@ internal sealed class PayloadSender(
 
     private async Task<PayloadReply> CallAsync(RequestBody body, JsonValueKind kind)
     {
+        ownWaits.Stop();
         long began = rpc.Time.GetTimestamp();
         (JsonElement result, NodeRpcResponse? error) = await rpc.WorkAsync(body, kind).ConfigureAwait(false);
         return new PayloadReply(result, error, rpc.Time.GetElapsedTime(began));

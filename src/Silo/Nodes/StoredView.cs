@@ -6,11 +6,12 @@ using OpSync.Sync.Storing;
 namespace OpSync.Silo.Nodes;
 
 /// <summary>The view of the stored chain that node drivers read.</summary>
+/// <param name="ownWaits">Measures the reads of a node's step; null outside a step.</param>
 internal sealed class StoredView(
-    ServedChain chain, CanonicalReader canonical, StoreReadGuard guard, StoreAccess access, CancellationToken cancellationToken)
-    : INodeStore
+    ServedChain chain, CanonicalReader canonical, StoreReadGuard guard, StoreAccess access, OwnWaitTimer? ownWaits,
+    CancellationToken cancellationToken) : INodeStore
 {
-    /// <summary>Below <see cref="PendingCallStatus.ResponseGracePeriod"/>, after which the status blames the node.</summary>
+    /// <summary>Below <see cref="PendingCallStatus.ResponseGracePeriod"/>, after which the node's status is stale.</summary>
     public static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(4);
 
     public BlockId Genesis => chain.Spec.Genesis;
@@ -38,6 +39,17 @@ internal sealed class StoredView(
     public ValueTask<BlockId?> FindHighestAsync() =>
         GuardAsync(token => chain.Store.GetHeadAsync(TrustRank.Signed, token));
 
-    private ValueTask<T> GuardAsync<T>(Func<CancellationToken, ValueTask<T>> read) =>
-        new(guard.ReadAsync(read, access == StoreAccess.Normal ? LookupTimeout : StoreReadGuard.BriefTimeout, cancellationToken));
+    private async ValueTask<T> GuardAsync<T>(Func<CancellationToken, ValueTask<T>> read)
+    {
+        TimeSpan timeout = access == StoreAccess.Normal ? LookupTimeout : StoreReadGuard.BriefTimeout;
+        ownWaits?.Start();
+        try
+        {
+            return await guard.ReadAsync(read, timeout, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            ownWaits?.Stop();
+        }
+    }
 }

@@ -32,6 +32,10 @@ public interface INodeLinks
     /// <summary>Executes one step for a node.</summary>
     /// <param name="step">What to do; no <see cref="NodeStep.Wait"/> and no <see cref="NodeStep.Fetch"/>.</param>
     Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken);
+
+    /// <summary>Executes one step for a node, and measures how long it waits for OpSync itself.</summary>
+    Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, OwnWaitTimer ownWaits, CancellationToken cancellationToken) =>
+        DoAsync(node, step, cancellationToken);
 }
 
 /// <summary>A node's address and credentials.</summary>

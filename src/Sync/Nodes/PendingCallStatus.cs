@@ -26,13 +26,15 @@ public static class PendingCallStatus
     /// <param name="before">The status after the last response.</param>
     /// <param name="step">The pending step.</param>
     /// <param name="isReorging">True if the node is switching to another branch, when calls may take minutes.</param>
-    public static NodeStatus During(NodeStatus before, NodeStep step, Instant since, Instant now, bool isReorging = false)
+    /// <param name="ownWait">The part of the step's time in which it waited for OpSync instead of the node.</param>
+    public static NodeStatus During(
+        NodeStatus before, NodeStep step, Instant since, Instant now, bool isReorging = false, TimeSpan ownWait = default)
     {
         TimeSpan elapsed = now - since;
         if (elapsed < ResponseGracePeriod) return before;
         string time = $"for {elapsed.TotalSeconds:F0} s";
         ulong further = step is NodeStep.Push batch ? batch.Last - batch.First : 0;
-        bool isHanging = !isReorging && elapsed >= HangThreshold + (further * HangThresholdPerBlock);
+        bool isHanging = !isReorging && elapsed - ownWait >= HangThreshold + (further * HangThresholdPerBlock);
         return step switch
         {
             NodeStep.Push or NodeStep.UpdateForkchoice when isHanging => new NodeStatus(
@@ -53,6 +55,10 @@ public static class PendingCallStatus
                 since),
             NodeStep.FindHeads => before with { Text = $"Checking the client's heads against L1 {time}." },
             _ when before.State is NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => before,
+            _ when elapsed - ownWait < ResponseGracePeriod => new NodeStatus(
+                NodeState.Waiting,
+                $"OpSync's own store or processors have delayed the latest poll of the node {time}. Check their load.",
+                since),
             _ => new NodeStatus(
                 NodeState.Unreachable,
                 $"The latest poll of the node has been pending {time}. Check whether it hangs or its host is overloaded.",

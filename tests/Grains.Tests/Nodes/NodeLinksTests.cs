@@ -11,6 +11,9 @@ namespace OpSync.Grains.Tests.Nodes;
 /// <summary>A silo's node link performs the final check of <see cref="NodeStepExecutor"/> against the real store.</summary>
 public sealed class NodeLinksTests
 {
+    /// <summary>A height that only the test reads.</summary>
+    private const ulong Height = 4_711;
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
@@ -33,6 +36,34 @@ public sealed class NodeLinksTests
 
         foreach (NodeStep step in steps) await links.DoAsync(NodePorts.AddressOf(setup), step, Token);
         Assert.InRange(server.Requests, steps.Length, int.MaxValue);
+    }
+
+    [Fact]
+    public async Task Time_that_a_poll_waits_for_the_store_is_not_attributed_to_the_node()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Time = PatientTime.Instance });
+        FakeTime clock = new();
+        OwnWaitTimer ownWaits = new(clock);
+        await using RpcEndpoint server = new(TestChain.Id, static _ => null)
+        {
+            Method = _ =>
+            {
+                clock.Advance(TimeSpan.FromSeconds(1));
+                return "\"result\":null";
+            },
+        };
+        TaskCompletionSource slowRead = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        world.Store.BeforeLookup = slowRead.Task;
+        NodeAddress node = new(TestChain.Id, NodeKind.Engine, server.Url, JwtSecret: null);
+
+        Task<NodeStepResult> poll = world.Service<INodeLinks>().DoAsync(node, new NodeStep.Compare(Height), ownWaits, Token);
+        await SiloWorld.UntilAsync(() => Task.FromResult(world.Store.LookedUp.Contains(Height)), "The store was not read.");
+        clock.Advance(TimeSpan.FromSeconds(60));
+        slowRead.SetResult();
+        await poll;
+
+        Assert.NotEqual(TimeSpan.FromSeconds(60), clock.Elapsed);
+        Assert.Equal(TimeSpan.FromSeconds(60), ownWaits.Elapsed);
     }
 
     [Fact]

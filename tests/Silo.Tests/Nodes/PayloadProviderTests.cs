@@ -174,7 +174,8 @@ public sealed class PayloadProviderTests : IDisposable
     {
         using SlowClient client = new();
         using JsonRpcClient http = new(TimeProvider.System, handler: client);
-        PayloadSender sender = new(_payloads, new NodeRpc(http, Node, new FakeTime(), Token), StoreAccess.Normal, Token);
+        NodeRpc rpc = new(http, Node, new FakeTime(), Token);
+        PayloadSender sender = new(_payloads, rpc, StoreAccess.Normal, new OwnWaitTimer(new FakeTime()), Token);
 
         Task<PayloadReply> reply = sender.SendAsync(Block(1).Id, PayloadForm.Engine, JsonValueKind.Object);
         HttpContent body = await client.Received.Task;
@@ -191,7 +192,8 @@ public sealed class PayloadProviderTests : IDisposable
         FakeTime callTime = new();
         using StalledClient client = new();
         using JsonRpcClient http = new(TimeProvider.System, handler: client);
-        PayloadSender sender = new(_payloads, new NodeRpc(http, Node, callTime, Token), StoreAccess.Normal, Token);
+        NodeRpc rpc = new(http, Node, callTime, Token);
+        PayloadSender sender = new(_payloads, rpc, StoreAccess.Normal, new OwnWaitTimer(new FakeTime()), Token);
 
         Task<PayloadReply> reply = sender.SendAsync(Block(1).Id, PayloadForm.Engine, JsonValueKind.Object);
         while (await Task.WhenAny(reply, callTime.WhenArmedAsync(1, Token)) != reply) callTime.AdvanceToNext();

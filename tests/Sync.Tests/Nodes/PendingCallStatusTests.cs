@@ -42,6 +42,20 @@ public sealed class PendingCallStatusTests
                 NodeState.Unreachable, PendingCallStatus.During(before, step, Asked, Asked + TimeSpan.FromSeconds(45)).State));
     }
 
+    [Theory]
+    [InlineData(false, 56, NodeState.Waiting)]
+    [InlineData(false, 55, NodeState.Unreachable)]
+    [InlineData(true, 16, NodeState.Syncing)]
+    [InlineData(true, 15, NodeState.Unreachable)]
+    public void Node_is_unreachable_only_by_the_time_that_a_step_of_60_s_has_waited_for_it(
+        bool isPush, int ownSeconds, NodeState state)
+    {
+        NodeStatus before = new(NodeState.AtTip, "", Asked);
+        NodeStep step = isPush ? new NodeStep.Push(460, 460, null) : new NodeStep.GetHeads();
+        Instant now = Asked + TimeSpan.FromSeconds(60);
+        Assert.Equal(state, PendingCallStatus.During(before, step, Asked, now, ownWait: TimeSpan.FromSeconds(ownSeconds)).State);
+    }
+
     [Fact]
     public void Client_is_stuck_once_a_payload_call_takes_ten_minutes()
     {
