@@ -19,7 +19,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     private static readonly TimeSpan FreshAge = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<string, Response> _responses = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, string> _servers = new(StringComparer.Ordinal);   // a failed lookup keeps the last
+    private readonly SourceAddressTracker _addresses = new();
     private BlockId? _localSafe;
     private bool _waitsForOtherChains;
     private (byte[] Status, Head? Safe, Head? Finalized, byte[] Shown)? _sanitized;
@@ -79,7 +79,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         // removed, or not yet supplied by a gateway
         if (endpoint is null && (Endpoints.Count > 0 || update.Source is not null)) return;
         string key = endpoint?.Key ?? "";
-        if (update.Server is { } server) _servers[key] = server;
+        _addresses.Set(key, update.Server, steady.Now);
         quorum.SetSources(endpoint is null ? [key] : [.. Endpoints.Select(static e => e.Key)], FindOriginal);
         update = update with { Kind = update.Kind ?? endpoint?.Kind };
         if (update.Problem is not null)
@@ -99,9 +99,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     /// <summary>Returns the key of the first source that is the same node, by configuration or by resolved address.</summary>
     private string FindOriginal(string key)
     {
-        string? server = _servers.GetValueOrDefault(key);
-        SourceEndpoint? first =
-            Endpoints.FirstOrDefault(e => e.Key == key || (server is not null && _servers.GetValueOrDefault(e.Key) == server));
+        SourceEndpoint? first = Endpoints.FirstOrDefault(e => e.Key == key || _addresses.AreSameNode(e.Key, key, steady.Now));
         return first?.DuplicateOf ?? first?.Key ?? key;
     }
 

@@ -29,7 +29,6 @@ internal sealed class HeadSourcePoller(
 
     private readonly ConcurrentDictionary<ulong, PolledChain> _polled = new();
     private readonly SourcePeerReader _peers = new(client, time);
-    private readonly SourceServerResolver _servers = new(time);
     private readonly CancellationTokenSource _stopping = new();
 
     private sealed class PolledChain
@@ -43,7 +42,7 @@ internal sealed class HeadSourcePoller(
     }
 
     /// <summary>A polled source and its last result.</summary>
-    private sealed record PolledSource(TrustedSourceClient Poll, SourcePollSchedule Schedule)
+    private sealed record PolledSource(TrustedSourceClient Poll, SourcePollSchedule Schedule, SourceServerResolver Resolver)
     {
         /// <summary>Completes when the next poll is due.</summary>
         public Task Pending { get; set; } = Task.CompletedTask;
@@ -137,7 +136,7 @@ internal sealed class HeadSourcePoller(
                     {
                         sources[endpoint.Key] = source = new PolledSource(
                             new TrustedSourceClient(client, endpoint, chain.LiveSpec, time, following.L1),
-                            new SourcePollSchedule(options.SourcePeriod));
+                            new SourcePollSchedule(options.SourcePeriod), new SourceServerResolver(endpoint.Url, time));
                     }
 
                     source.IsOneOfSeveral = endpoints.Count > 1;
@@ -188,17 +187,14 @@ internal sealed class HeadSourcePoller(
         Task<ulong> announced = announcements.Next;   // before the poll, whose response may predate an announcement
         try
         {
+            if (source.IsOneOfSeveral)
+                await source.Resolver.RefreshAsync(source.Problem is not null, _stopping.Token).ConfigureAwait(false);
             (SourceUpdate update, CallProblem? problem) = await source.Poll.PollAsync(_stopping.Token)
                 .ConfigureAwait(false);
             LogChanges(chain, source, update, problem);
             if (problem?.Fault == CallFault.Limited) interval = source.Schedule.OnRateLimited(problem.RetryAfter);
             else if (update.Unsafe is { } head) interval = IntervalAfter(head.Id.Number, chain, polled, source.Schedule);
-            if (problem is null && source.IsOneOfSeveral)
-            {
-                string? server = await _servers.FindAsync(source.Poll.Endpoint.Url, _stopping.Token).ConfigureAwait(false);
-                update = update with { Server = server };
-            }
-
+            update = update with { Server = source.Resolver.Server };
             await grains.GetHeads(chainId).ReportSourceHeads(update).ConfigureAwait(false);
         }
         catch (Exception e)

@@ -118,6 +118,22 @@ public sealed class HeadSourceStateTests
     }
 
     [Theory]
+    [InlineData(119, 1)]
+    [InlineData(120, 2)]
+    public void Two_names_of_a_node_that_has_moved_share_a_vote_until_they_have_differed_for_2_minutes(int seconds, int votes)
+    {
+        HeadSourceState sources = Create(First, Second);
+        sources.Apply(Update(First, 1) with { Server = "10.0.0.7:9545/" });
+        sources.Apply(Update(Second, 1) with { Server = "10.0.0.7:9545/" });
+        sources.Apply(Update(Second, 1) with { Server = "10.0.0.8:9545/" });
+
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        sources.Apply(Update(Second, 1) with { Server = "10.0.0.8:9545/" });
+
+        Assert.Equal(votes, _quorum.GetBallots(_steady.Now).All.DistinctBy(static b => b.Group).Count());
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void Wait_for_a_batch_advises_the_safe_head_database_only_while_a_source_has_no_proof(bool hasSecondProof)
