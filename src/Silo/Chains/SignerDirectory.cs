@@ -8,13 +8,17 @@ namespace OpSync.Silo.Chains;
 /// <summary>This silo's copy of each chain's <see cref="SignerRotation"/>. Thread-safe.</summary>
 /// <remarks>
 /// The silo's own blocks and L1 reads advance the copy, so that gossip follows a rotation without the head grain. That grain's
-/// report counts only where it has changed, because it may be behind.
+/// report may be behind, so it counts only where it has changed, or once the silo no longer reads L1.
 /// </remarks>
 internal sealed class SignerDirectory(TimeProvider? time = null)
 {
+    /// <summary>Two periods of the L1 reads. An older read may be of an L1 block that was reorged out.</summary>
+    private static readonly TimeSpan L1ReadLifetime = TimeSpan.FromMinutes(20);
+
     private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly Dictionary<ulong, SignerRotation> _rotations = [];
     private readonly Dictionary<ulong, BlockSigners> _reported = [];
+    private readonly Dictionary<ulong, long> _readAt = [];
     private readonly Lock _lock = new();
 
     /// <summary>The signers of a chain; none if they are not known here yet.</summary>
@@ -60,6 +64,10 @@ internal sealed class SignerDirectory(TimeProvider? time = null)
                 _rotations[chainId] =
                     new SignerRotation(reported.Current, reported.Previous, _time.GetUtcNow(), Parse(signers.Retired));
             }
+            else if (reported.Current is { } signer && IsL1ReadExpired(chainId))
+            {
+                _rotations[chainId].Set(signer, _time.GetUtcNow());
+            }
 
             if (isConfirmed && reported.Current is { } current) Confirm(chainId, current);
         }
@@ -74,7 +82,9 @@ internal sealed class SignerDirectory(TimeProvider? time = null)
             DateTimeOffset now = _time.GetUtcNow();
             _rotations.TryAdd(chainId, new SignerRotation(signer, previous: null, now));
             SignerRotation rotation = _rotations[chainId];
-            if (!rotation.IsOutdated(signer, update.L1Time, now)) rotation.Set(signer, now);
+            if (rotation.IsOutdated(signer, update.L1Time, now)) return;
+            rotation.Set(signer, now);
+            _readAt[chainId] = _time.GetTimestamp();
         }
     }
 
@@ -90,6 +100,10 @@ internal sealed class SignerDirectory(TimeProvider? time = null)
         if (signature is null || Get(chainId) is not { Current: not null } signers) return null;
         return BlockSignature.TryRecover(chainId, ssz, signature, out Address signer) && signers.Contains(signer) ? signer : null;
     }
+
+    /// <summary>A rotation that a signed block has confirmed stays, so that a lagging grain cannot revive the old key.</summary>
+    private bool IsL1ReadExpired(ulong chainId) => _readAt.TryGetValue(chainId, out long at)
+        && _time.GetElapsedTime(at) >= L1ReadLifetime && GetConfirmed(chainId) is null;
 
     private Address? FindRetired(ulong chainId) => _rotations.GetValueOrDefault(chainId)?.RetiredAt(_time.GetUtcNow());
 
