@@ -35,6 +35,9 @@ internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
     /// <summary>Limit of that time on chains with longer windows, because each restart begins it again.</summary>
     private const double GainSecondsMax = 600;
 
+    private const string FaultySourcesText = "No trusted source is working, so OpSync cannot tell whether batches reach L1. "
+        + "Repair the sources, starting with their L1 and beacon endpoints, and compare the heads with an independent node.";
+
     /// <summary>For each head above the warning threshold: its wait when it last gained, and when that was.</summary>
     private readonly Dictionary<(ulong Chain, string Code), (double Wait, TimeSpan At)> _gains = [];
     private readonly Dictionary<ulong, BatchLengthEstimator> _batches = [];
@@ -58,11 +61,13 @@ internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
         HeadProgress progress = Observe(chain, heads, tipTime);
         double gain = Math.Min(GainSecondsMax, GainShare * ToSeconds(chain.BatchWindow, progress));
         bool isKnown = !HasSourceIncident(heads, tip);
+        bool areSourcesFaulty = heads.Sources.Length > 0 && heads.Sources.All(static s => s.Trouble is not null);
+        string? sourceCause = areSourcesFaulty ? FaultySourcesText : null;
         HealthFinding? safety = ToFinding(Conditions.SafeHeadStalled, CheckBatch(chain, heads, tipTime, progress), isKnown);
         HealthFinding? finality = ToFinding(
             Conditions.FinalityStalled, CheckFinality(chain, heads, tipTime, progress), isKnown && safety is null);
         string? cause = heads.FinalityWait ?? (heads.IsAwaitingBatch ? heads.FinalityNotice : null);
-        return new[] { safety, WithCause(finality, cause) }.OfType<HealthFinding>();
+        return new[] { WithCause(safety, sourceCause), WithCause(finality, cause ?? sourceCause) }.OfType<HealthFinding>();
 
         HealthFinding? ToFinding(Condition condition, OverdueWait? wait, bool mayOpen)
         {
@@ -70,11 +75,14 @@ internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
             if (wait is null) return null;
             if (!wasOverdue || !mayOpen || wait.Seconds <= last.Wait - gain) last = (wait.Seconds, clock);
             _gains.Add((chain.ChainId, condition.Code), last);
+
+            // Faulty sources have their own warning, but only this incident becomes critical near the end of the window.
+            bool isDue = (clock - last.At).TotalSeconds > gain && (wait.IsCritical || !areSourcesFaulty);
             return new HealthFinding(condition, wait.Text)
             {
                 IsUrgent = wait.IsCritical,
                 IsDelay = true,
-                GracePeriod = (clock - last.At).TotalSeconds > gain ? TimeSpan.Zero : HealthFinding.KeepOpenOnly,
+                GracePeriod = isDue ? TimeSpan.Zero : HealthFinding.KeepOpenOnly,
             };
         }
     }
@@ -151,10 +159,9 @@ internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
     private static double ToSeconds(ulong l1Blocks, HeadProgress progress) =>
         l1Blocks * (progress.L1BlockSeconds ?? SequencingWindows.EthereumBlockSeconds);
 
-    /// <summary>A failed, stopped, disputed or outdated source also holds these heads, and has its own incident.</summary>
+    /// <summary>A failed, disputed or outdated source also holds these heads, and has its own incident.</summary>
     private static bool HasSourceIncident(HeadsReport heads, Head tip) => heads.Dispute is not null
-        || heads.Source?.Problem is not null || heads.Sources.Any(s => s.HardforkTime <= tip.Block.Timestamp)
-        || (heads.Sources.Length > 0 && heads.Sources.All(static s => s.Trouble is not null));
+        || heads.Source?.Problem is not null || heads.Sources.Any(s => s.HardforkTime <= tip.Block.Timestamp);
 
     /// <summary>A known cause includes its remedy, which replaces the general advice.</summary>
     private static HealthFinding? WithCause(HealthFinding? finding, string? cause) =>

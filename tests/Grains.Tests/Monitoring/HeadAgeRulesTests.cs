@@ -152,6 +152,20 @@ public sealed class HeadAgeRulesTests
         Assert.Equal([0, 1, 0], CountHourlyChanges(some, some, some));
     }
 
+    [Fact]
+    public void Critical_wait_opens_an_incident_that_names_the_stopped_source()
+    {
+        SourceReport stopped = new(SourceKind.OpNode, "a", "it has stopped", null, Trouble: Conditions.SourceStopped.Code);
+        HeadsReport warning = Heads(8, 8) with { Sources = [stopped] };
+        HeadsReport critical = Heads(10, 10) with { Sources = [stopped] };
+        Assert.Equal([0, 0, 1], CountHourlyChanges(warning, warning, critical));
+
+        HealthFinding finding = Evaluate(critical)!;
+        Assert.Equal(Severity.Critical, finding.Level);
+        Assert.Contains("L1 and beacon endpoints", finding.Text, StringComparison.Ordinal);
+        Assert.Null(finding.Advice);
+    }
+
     private static HeadAgeRules WithShortBatches() => new(new() { [Chain.ChainId] = new HeadProgress { BatchPercent = 1 } });
 
     /// <summary>Advances the tip and the safe head, but not the finalized head.</summary>
