@@ -325,6 +325,27 @@ public sealed class HealthMonitorGrainTests
     }
 
     [Fact]
+    public async Task Node_whose_own_op_node_has_stopped_deriving_is_published()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        await monitor.World.Grains.GetNodeRegistry().Add("n");
+        await monitor.World.Grains.GetNode("n").Configure(
+            new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = engine.Url.ToString() });
+        Head safe = new(new L2BlockRef(new(10_000, default), default, 0, null, 0), default, default);
+        monitor.Replace = (_, result) => result switch
+        {
+            HeadsReport heads => heads with { Safe = safe },
+            NodeReport node => node with { State = NodeState.Standby, LateSeconds = 0, DrivenBy = null, Safe = new(1, default) },
+            _ => result,
+        };
+
+        for (int i = 0; i < 60; i++) await monitor.EvaluateAsync();
+
+        await monitor.UntilAsync("nodeNotDeriving open");
+    }
+
+    [Fact]
     public async Task Chain_whose_only_replica_is_drained_has_a_critical_incident_until_the_undrain()
     {
         await using TestMonitor monitor = await TestMonitor.StartAsync();
