@@ -27,11 +27,20 @@ public static class Networks
     /// <remarks>A rollup file can postpone or withdraw it. Without a key for Lagoon, the built-in time applies.</remarks>
     public static DateTimeOffset? InteropTime(ChainSpec chain)
     {
-        // Both chains of a pair begin in the same second.
-        ChainSpec? first = chain.ChainId switch { 10 or 130 => OpMainnet, 1_301 or 11_155_420 => OpSepolia, _ => null };
-        if (chain.IsLagoonWithdrawn || first?.Forks[Fork.Lagoon] is not { } builtIn) return null;
+        if (chain.IsLagoonWithdrawn || BuiltInInteropTime(chain) is not { } builtIn) return null;
         ulong activation = Math.Clamp(chain.Forks[Fork.Lagoon] ?? builtIn, builtIn, RollupConfig.TimeMax);
         return DateTimeOffset.FromUnixTimeSeconds((long)activation);
+    }
+
+    /// <summary>Returns the built-in time of interop if a rollup file withdraws it; otherwise null.</summary>
+    public static DateTimeOffset? WithdrawnInteropTime(ChainSpec chain) =>
+        chain.IsLagoonWithdrawn && BuiltInInteropTime(chain) is { } at ? DateTimeOffset.FromUnixTimeSeconds((long)at) : null;
+
+    private static ulong? BuiltInInteropTime(ChainSpec chain)
+    {
+        // Both chains of a pair begin in the same second.
+        ChainSpec? first = chain.ChainId switch { 10 or 130 => OpMainnet, 1_301 or 11_155_420 => OpSepolia, _ => null };
+        return first?.Forks[Fork.Lagoon];
     }
 
     private static ChainSpec Get(string name) => SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _)

@@ -70,7 +70,7 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
             Finalized = IsPending ? null : update.Finalized,
             EarlyFinalized = IsPending ? null : update.EarlyFinalized,
             SkipsParentCheck = _skipsParentCheckFor > 0,
-            HasInterop = spec.CurrentValue.IsLagoonWithdrawn ? HasActivatedInterop() : _hasInterop,
+            HasInterop = spec.CurrentValue.IsLagoonWithdrawn ? MayHaveActivatedInterop() : _hasInterop,
         };
         if (FindMismatch(_responses.TakeLast(1)) is { } current)
         {
@@ -91,9 +91,16 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
         };
     }
 
-    /// <summary>True if the source's own rollup config has activated the interop of a built-in network.</summary>
-    private bool HasActivatedInterop() =>
-        _responses.Any(r => r.Spec.Forks[Fork.Lagoon] is not null && Networks.HasInterop(r.Spec, time.GetUtcNow()));
+    /// <summary>
+    /// True if the source may have activated the interop that our rollup file withdraws. That file may be outdated, so the
+    /// built-in time applies to a source that serves no rollup config.
+    /// </summary>
+    private bool MayHaveActivatedInterop()
+    {
+        DateTimeOffset now = time.GetUtcNow();
+        if (_responses.Count == 0) return now >= Networks.WithdrawnInteropTime(spec.CurrentValue);
+        return _responses.Any(r => r.Spec.Forks[Fork.Lagoon] is not null && Networks.HasInterop(r.Spec, now));
+    }
 
     private static bool IsTemporary(CallProblem? problem) =>
         problem is { Fault: CallFault.Limited or CallFault.Timeout or CallFault.Unreachable } or { Code: >= 500 and < 600 };

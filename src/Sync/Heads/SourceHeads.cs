@@ -52,7 +52,7 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>True if an execution client or a proxy hides which consensus client derives its blocks.</summary>
     public bool HasUnknownImplementation { get; init; }
 
-    /// <summary>True if its dependency set has several chains, or it has activated interop that our config withdraws.</summary>
+    /// <summary>True if its dependency set has several chains, or it may have the interop that our config withdraws.</summary>
     public bool HasInterop { get; init; }
 
     /// <summary>

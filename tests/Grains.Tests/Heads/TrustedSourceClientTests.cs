@@ -158,6 +158,22 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.Equal(expected, context.HasInterop);
     }
 
+    [Theory]
+    [InlineData(-1, false)]
+    [InlineData(0, true)]
+    public void Source_without_a_rollup_config_has_interop_from_the_built_in_time_despite_a_withdrawal(int seconds, bool expected)
+    {
+        JsonNode file = JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet))!;
+        file["lagoon_time"] = null;
+        Assert.True(RollupConfig.TryRead(JsonSerializer.SerializeToUtf8Bytes(file), out ChainSpec? chain, out _));
+        _spec.Publish(chain);
+        FakeTime time = new(Networks.InteropTime(Networks.OpMainnet)!.Value.AddSeconds(seconds));
+
+        SourceUpdate update = new SourceConfigCheck(_client, _spec, time).Annotate(new SourceUpdate(null, null, null, null));
+
+        Assert.Equal(expected, update.HasInterop);
+    }
+
     /// <summary>An op-node reports such heads right after its client has completed execution-layer sync.</summary>
     [Fact]
     public async Task Head_reported_as_finalized_before_its_L1_origin_is_ignored_as_finalized_and_as_safe()

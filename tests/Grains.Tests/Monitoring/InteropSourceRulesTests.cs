@@ -33,18 +33,23 @@ public sealed class InteropSourceRulesTests
         Assert.All(findings, static f => Assert.Contains("2027-01-11", f.Text, StringComparison.Ordinal));
     }
 
-    [Fact]
-    public void Chain_whose_rollup_file_withdraws_Lagoon_needs_no_op_supernode()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Withdrawal_of_Lagoon_opens_a_notice_only_if_a_source_cannot_confirm_it(bool isConfirmed)
     {
         JsonNode file = JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet))!;
         file["lagoon_time"] = null;
         Assert.True(RollupConfig.TryRead(JsonSerializer.SerializeToUtf8Bytes(file), out ChainSpec? chain, out _));
-        SourceReport source = new(SourceKind.OpNode, "10.0.0.7:9545", null, null);
+        SourceReport source = new(SourceKind.OpNode, "10.0.0.7:9545", null, null) { LacksHardforkTimes = !isConfirmed };
         ChainSnapshot snapshot = new(chain)
         {
             Heads = HeadsReport.Of(chain.ChainId, 1, FollowState.Live) with { Sources = [source] },
         };
 
-        Assert.Empty(InteropSourceRules.Evaluate(snapshot, Networks.InteropTime(Networks.OpMainnet)!.Value));
+        HealthFinding[] findings = [.. InteropSourceRules.Evaluate(snapshot, Networks.InteropTime(Networks.OpMainnet)!.Value)];
+
+        Assert.Equal(isConfirmed ? 0 : 1, findings.Length);
+        Assert.All(findings, static f => Assert.Contains("optimism_rollupConfig", f.Advice, StringComparison.Ordinal));
     }
 }

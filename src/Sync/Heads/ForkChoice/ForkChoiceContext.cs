@@ -54,7 +54,7 @@ public sealed record ForkChoiceContext(
     public bool HasInterop =>
         Networks.HasInterop(Chain, WallClock) || (MayBePastLagoon && Sources.All.Any(static b => b.HasInterop));
 
-    /// <summary>A rollup file that withdraws Lagoon may be outdated, which a source can reveal.</summary>
+    /// <summary>A rollup file that withdraws Lagoon may be outdated, so each source must confirm that.</summary>
     private bool MayBePastLagoon => Chain.IsLagoonWithdrawn || Chain.Forks[Fork.Lagoon] <= (ulong)WallClock.ToUnixTimeSeconds();
 
     /// <summary>True unless the next block of a signed branch is overdue.</summary>
