@@ -186,4 +186,7 @@ public sealed record SourceReport(
 
     /// <summary>True for an op-node that derives from L1, and would serve that proof with <c>--safedb.path</c>.</summary>
     [Id(11)] public bool LacksSafeHeadDatabase { get; init; }
+
+    /// <summary>True if it has no problem yet, but is far behind L1 and has not derived since its first response.</summary>
+    [Id(12)] public bool MayBeStopped { get; init; }
 }

@@ -159,6 +159,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             LacksHardforkTimes = last.LacksHardforkTimes,
             HasProof = last.ProofSafeHead is not null,
             LacksSafeHeadDatabase = last.LacksSafeHeadDatabase,
+            MayBeStopped = problem is null && quorum.MayBeStalled(endpoint.Key),
         };
     }
 

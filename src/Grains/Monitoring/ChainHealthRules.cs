@@ -143,7 +143,16 @@ internal static class ChainHealthRules
             // The outage started at the last response, not when it was detected.
             DateTimeOffset? since = g.Min(static s => s.SilentSince);
             return since is null ? found : found with { Since = since, GracePeriod = SourceOutageGracePeriod };
-        });
+        }).Concat(KeepStoppedSourcesOpen(heads));
+    }
+
+    /// <summary>After a restart of OpSync, confirming a stall again takes minutes. Its incident stays open meanwhile.</summary>
+    private static IEnumerable<HealthFinding> KeepStoppedSourcesOpen(HeadsReport heads)
+    {
+        string[] hosts = [.. heads.Sources.Where(static s => s.MayBeStopped).Select(static s => s.Host)];
+        if (hosts.Length == 0 || heads.Sources.Any(static s => s.Trouble == Conditions.SourceStopped.Code)) return [];
+        string text = $"{string.Join(", ", hosts)}: The source responds, but is still not deriving blocks from L1.";
+        return [new HealthFinding(Conditions.SourceStopped, text) { IsPlanned = true, GracePeriod = HealthFinding.KeepOpenOnly }];
     }
 
     /// <summary>A store that rejects writes has its own incident, and makes the chain appear halted or behind.</summary>

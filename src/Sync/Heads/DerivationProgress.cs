@@ -32,18 +32,25 @@ internal sealed class DerivationProgress
     /// <summary>True if the latest report shows that derivation has stopped.</summary>
     public bool IsStalled { get; private set; }
 
+    /// <summary>
+    /// True if the source has been far behind L1, without progress, since its first report. A stall from before a restart of
+    /// OpSync may continue, but a light node whose upstream is catching up reports the same.
+    /// </summary>
+    public bool MayBeStalled { get; private set; }
+
     public void OnReport(SourceHeads heads, Instant now)
     {
         // Execution clients and some light nodes never report a position. For other sources, zero is the one after a start.
-        bool isFirst = _highest.L1Time == 0;
-        if (isFirst && heads.L1DerivedTime == 0) return;
+        // Only a node that derives has a pending safe head.
+        bool isFirst = _highest == default;
+        if (isFirst && heads is { L1DerivedTime: 0, PendingSafe: 0 }) return;
 
         Position position = new(heads.L1DerivedTime, Math.Max(heads.PendingSafe, heads.Safe?.Id.Number ?? 0));
         bool isHighest = position.IsAbove(_highest);
         bool wasDown = now - _reportedAt >= Timeouts.ReportLifetime;
         _reportedAt = now;
         if (isHighest) _highest = position;
-        if (isHighest || wasDown) _visited.Clear();
+        if (isHighest || (wasDown && !IsStalled)) _visited.Clear();
         if (!_visited.Contains(position))
         {
             if (_visited.Count == VisitedMax) _visited.RemoveAt(0);
@@ -53,10 +60,8 @@ internal sealed class DerivationProgress
             _hasProgressed = !isFirst;
         }
 
-        // A stall that began before the first report is confirmed sooner, so that its incident outlasts a restart of OpSync.
-        bool isFarBehind = heads.L1Time >= heads.L1DerivedTime + StallThreshold.TotalSeconds;
-        TimeSpan threshold = isFarBehind && !_hasProgressed ? Timeouts.ReportLifetime : StallThreshold;
-        IsStalled = heads.L1Time > _l1TimeAtProgress && now - _progressAt >= threshold;
+        IsStalled = heads.L1Time > _l1TimeAtProgress && now - _progressAt >= StallThreshold;
+        MayBeStalled = !_hasProgressed && heads.L1Time >= heads.L1DerivedTime + StallThreshold.TotalSeconds;
     }
 
     /// <param name="L1Time">Unix time of the L1 block that the pipeline has reached.</param>

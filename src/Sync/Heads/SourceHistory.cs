@@ -35,6 +35,9 @@ internal sealed class SourceHistory(Instant start, InferenceState? inference = n
     /// <inheritdoc cref="DerivationProgress.IsStalled"/>
     public bool IsDerivationStalled => _derivation.IsStalled;
 
+    /// <inheritdoc cref="DerivationProgress.MayBeStalled"/>
+    public bool MayBeStalled => _derivation.MayBeStalled;
+
     /// <summary>Records a response; null if the poll failed.</summary>
     /// <returns>True if it reports anything new.</returns>
     public bool Add(SourceHeads? heads, ChainSpec chain, Instant now)

@@ -60,6 +60,9 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         return source.IsDerivationStalled ? SourceHealth.Stopped : health;
     }
 
+    /// <inheritdoc cref="DerivationProgress.MayBeStalled"/>
+    public bool MayBeStalled(string name) => _sources.TryGetValue(name, out SourceHistory? source) && source.MayBeStalled;
+
     /// <summary>Returns a snapshot of the recent reports.</summary>
     public SourceBallots GetBallots(Instant now) => new([.. _sources.Select(s => ToBallot(s.Key, s.Value, now))]);
 

@@ -239,6 +239,23 @@ public sealed class HeadSourceStateTests
         Assert.Equal(["finalityHeld", "signerUnknown"], Evaluate(report, 40).Select(static f => f.Code));
     }
 
+    [Fact]
+    public void Source_that_is_far_behind_L1_at_its_first_report_only_keeps_an_incident_open()
+    {
+        HeadSourceState sources = Create(First);
+        sources.Apply(Update(First, 1) with { L1Time = Lagoon, L1DerivedTime = Lagoon - 600 });
+        ChainSnapshot snapshot = new(Chain)
+        {
+            Chain = new(Chain.ChainId, [], [], ["a"], ["a"], [], []),
+            Heads = Report with { Sources = sources.ReportEach() },
+        };
+
+        HealthFinding finding = Assert.Single(
+            ChainHealthRules.Evaluate(snapshot, _time.GetUtcNow()), static f => f.Code == "sourceStopped");
+
+        Assert.Equal(HealthFinding.KeepOpenOnly, finding.GracePeriod);
+    }
+
     private static HeadsReport Report => HeadsReport.Of(Chain.ChainId, 1, FollowState.Live);
 
     private static IEnumerable<HealthFinding> Evaluate(HeadsReport heads, int daysBeforeLagoon) => SourceHealthRules.Evaluate(

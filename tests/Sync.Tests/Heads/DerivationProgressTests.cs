@@ -84,9 +84,33 @@ public sealed class DerivationProgressTests
         Assert.False(_progress.IsStalled);
     }
 
+    [Theory]
+    [InlineData(StartTime - 600)]
+    [InlineData(0UL)]
+    public void Stall_that_began_before_the_first_report_is_suspected_immediately_and_confirmed_after_4_minutes(ulong position)
+    {
+        Assert.Null(Run(PollSeconds, Poll));
+        Assert.True(_progress.MayBeStalled);
+        Assert.Equal(240UL, Run(900, Poll));
+
+        SourceHeads Poll() => Report(position) with { PendingSafe = 7 };
+    }
+
     [Fact]
-    public void Stall_that_began_before_the_first_report_is_confirmed_after_30_seconds() =>
-        Assert.Equal(36UL, Run(900, () => Report(StartTime - 600)));
+    public void Light_node_whose_upstream_is_catching_up_at_the_first_report_is_not_stalled()
+    {
+        Assert.Null(Run(200, () => Report(StartTime - 600)));
+        Assert.Null(Run(PollSeconds, () => Report(StartTime - 588)));
+        Assert.False(_progress.MayBeStalled);
+    }
+
+    [Fact]
+    public void Confirmed_stall_outlasts_a_gap_in_the_reports()
+    {
+        Assert.NotNull(Run(300, () => Report(StartTime)));
+        _now += 60;
+        Assert.Equal(PollSeconds, Run(60, () => Report(StartTime)));
+    }
 
     /// <summary>Describes each node of a recording that is reported as stalled at any time.</summary>
     private static IEnumerable<string> Replay(string folder, string name)
