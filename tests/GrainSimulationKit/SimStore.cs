@@ -5,8 +5,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>
-/// The stored blocks of one chain, without payloads. Follows the rules of the real stores, completes synchronously, and survives
-/// restarts.
+/// The stored blocks of one chain. Follows the rules of the real stores, completes synchronously, and survives restarts.
 /// </summary>
 public sealed class SimStore(SimChain chain) : RowStore(new StoredChain())
 {
@@ -19,6 +18,9 @@ public sealed class SimStore(SimChain chain) : RowStore(new StoredChain())
 
     /// <summary>Heights in the order in which they were first stored.</summary>
     public List<ulong> Appended { get; } = [];
+
+    /// <summary>Returns the payload of a stored block. Without it, blocks have none.</summary>
+    public Func<Hash32, ReadOnlyMemory<byte>>? PayloadOf { get; set; }
 
     public bool Has(Hash32 hash) => _blocks.ContainsKey(hash);
 
@@ -60,5 +62,9 @@ public sealed class SimStore(SimChain chain) : RowStore(new StoredChain())
         _blocks.Clear();
     }
 
-    protected override StoredBlock? Find(Hash32 hash) => _blocks.GetValueOrDefault(hash);
+    protected override StoredBlock? Find(Hash32 hash)
+    {
+        if (!_blocks.TryGetValue(hash, out StoredBlock? block)) return null;
+        return PayloadOf is null ? block : block with { Wire = PayloadOf(hash) };
+    }
 }

@@ -1,14 +1,15 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.GrainSimulationKit.WholeService.Sources;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes.Tip;
 using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 
-/// <summary>Substitutes for the services of one process that import a chain's gossip and poll its source.</summary>
-internal sealed class ChainFeed(ServiceWorld world, Instance instance, TrueChain chain, IHeadGrain heads, TipBuffer tip)
+/// <summary>Substitutes for the services of one process that import a chain's gossip and poll its sources.</summary>
+internal sealed class ChainFeed(Instance instance, TrueChain chain, IHeadGrain heads, TipBuffer tip)
 {
     private static readonly TimeSpan FetchTime = TimeSpan.FromMilliseconds(20);
 
@@ -36,17 +37,12 @@ internal sealed class ChainFeed(ServiceWorld world, Instance instance, TrueChain
         _linkRule.SetExclusions(signers.OnlyLinked, signers.Excluded ?? []);
     }
 
-    public Task PollSourceAsync()
-    {
-        bool fails = instance.Has(ServiceEventKind.SourceLost, chain) && world.Plan.Sabotage != Sabotage.G9;
-        return heads.ReportSourceHeads(
-            fails ? new SourceUpdate(null, null, null, null, Problem: "connection refused") : chain.Report());
-    }
+    public async Task PollSourceAsync(SourcePoller source) => await heads.ReportSourceHeads(await source.PollAsync());
 
     /// <summary>Fills the gaps of the tip buffer from the source.</summary>
     private void FetchLostBlocks()
     {
-        if (instance.Has(ServiceEventKind.SourceLost, chain)) return;
+        if (!instance.CanFetch(chain)) return;
 
         BlockId[] missing = [.. tip.FindMissing().Where(chain.IsCanonical)];
         foreach (BlockId block in missing) tip.Add(SimChain.ToStored(chain.Blocks.Block(block.Number)));

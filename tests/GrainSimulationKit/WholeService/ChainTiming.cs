@@ -8,6 +8,9 @@ internal sealed record ChainTiming(ulong BlockMilliseconds, ulong BatchSeconds, 
 
     public TimeSpan BlockTime => TimeSpan.FromMilliseconds(BlockMilliseconds);
 
+    /// <summary>L1 blocks per epoch.</summary>
+    public int EpochSlots => (int)EpochSeconds / TrueRollup.L1BlockSeconds;
+
     /// <summary>A devnet whose L1 has short epochs, so that a run of a few minutes finalizes blocks.</summary>
     public static ChainTiming Devnet(ulong blockMilliseconds) => new(blockMilliseconds, BatchSeconds: 24, EpochSeconds: 48);
 }

@@ -6,6 +6,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Views;
 using OpSync.Grains.Nodes;
 using OpSync.GrainSimulationKit.Hosting;
+using OpSync.GrainSimulationKit.WholeService.Sources;
 using OpSync.Sync.Heads;
 
 namespace OpSync.GrainSimulationKit.WholeService;
@@ -24,10 +25,13 @@ internal sealed class Instance
         [nameof(INodeGrain.Configure), nameof(INodeGrain.Remove), nameof(INodeGrain.Pause)];
 
     private readonly ServiceWorld _world;
+    private readonly Dictionary<TrueChain, TrustedSource[]> _sources;
 
     public Instance(ServiceWorld world, int index)
     {
         _world = world;
+        _sources = world.Chains.ToDictionary(
+            static c => c, c => Array.FindAll(world.Sources, s => s.Chain == c && s.Plan.IsUsedBy(index)));
         Index = index;
         Views = world.Replicas.ToDictionary(static r => r, static _ => new ReplicaView());
         Host = new GrainWorld(new WorldPlan
@@ -40,7 +44,7 @@ internal sealed class Instance
             Following = new FollowOptions
             {
                 Signer = world.Plan.HasGossip ? new Address(ConfigFiles.SecretOf(1).AsSpan(0, Address.Size)) : null,
-                Sources = [new SourceEndpoint(new Uri("http://source:9545/"), SourceKind.OpNode, [])],
+                Sources = [.. SourcesOf(world.Chains[0]).Select(static s => s.Endpoint)],
             },
             Starting = OnStarting,
         });
@@ -89,6 +93,19 @@ internal sealed class Instance
 
         return false;
     }
+
+    public TrustedSource[] SourcesOf(TrueChain chain) => _sources[chain];
+
+    public bool Reaches(TrustedSource source) => source.IsUp && !Has(ServiceEventKind.SourceLost, source.Chain);
+
+    /// <summary>True while a source serves the sequencer's blocks.</summary>
+    public bool CanFetch(TrueChain chain) =>
+        !Has(ServiceEventKind.SourceLost, chain) && Array.Exists(SourcesOf(chain), static s => s.IsUp && s.FollowsSequencer);
+
+    /// <summary>True while the chain's store works, a source responds, and none that responds is on a dead branch.</summary>
+    public bool HasSourceAndStore(TrueChain chain) =>
+        HasWorkingStore && !_world.Has(ServiceEventKind.ChainDataLost, chain) && CanFetch(chain)
+        && Array.TrueForAll(SourcesOf(chain), static s => !s.IsUp || s.FollowsSequencer);
 
     /// <summary>True while a fault of only this chain makes its stored blocks unavailable.</summary>
     public bool LacksDataOf(TrueChain chain) =>
@@ -160,6 +177,7 @@ internal sealed class Instance
 
     public override string ToString() => $"instance {Index}";
 
+    /// <summary>One peer serves the blocks for all sources of a chain.</summary>
     private static PeerPlan SourceOf(TrueChain chain) => new()
     {
         Name = $"source-{chain.Id}",
@@ -186,6 +204,7 @@ internal sealed class Instance
         host.Disk.Put(SimSilo.IdOf(host.Silo.Grains.GetPair()), version: 1, pairDocument);
         foreach (TrueChain chain in _world.Chains)
         {
+            host.StoreOf(chain.Id).PayloadOf = chain.Payloads.Find;
             host.StoreOf(chain.Id).Before = (method, _) =>
             {
                 bool isWrite = method is nameof(SimStore.RaiseRankAsync) or nameof(SimStore.LowerRankAsync)
@@ -200,7 +219,7 @@ internal sealed class Instance
     {
         foreach ((TrueChain chain, PeerRecord source) in _world.Chains.Zip(Host.Records))
         {
-            bool isUp = !Has(ServiceEventKind.SourceLost, chain);
+            bool isUp = CanFetch(chain);
             if (source.IsReachable != isUp)
                 Host.Disturb(isUp ? DisturbanceKind.Reconnect : DisturbanceKind.Disconnect, source.Plan.Name);
         }

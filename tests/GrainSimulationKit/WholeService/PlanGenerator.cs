@@ -1,4 +1,5 @@
 using OpSync.Contracts.Nodes;
+using OpSync.GrainSimulationKit.WholeService.Sources;
 using OpSync.SimulationKit.Nodes;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
@@ -28,6 +29,7 @@ internal sealed class PlanGenerator
         ServicePlan plan = preset == Preset.Service
             ? generator.AddEvents(generator.DrawSetup())
             : new PresetPlans(generator._random).Draw(preset);
+        plan = new SourceGenerator(seed).AddTo(plan);
         return plan with { Seed = seed, Preset = preset, Events = [.. plan.Events.OrderBy(static e => e.At)] };
     }
 

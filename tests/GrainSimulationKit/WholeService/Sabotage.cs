@@ -1,6 +1,6 @@
 namespace OpSync.GrainSimulationKit.WholeService;
 
-/// <summary>A deliberate bug in one of the service's links or stores. Each is named after the guarantee that it breaks.</summary>
+/// <summary>A deliberate bug in a link or a store. Most are named after the guarantee that they break.</summary>
 internal enum Sabotage
 {
     None,
@@ -46,4 +46,7 @@ internal enum Sabotage
 
     /// <summary>The Engine API link sends the head as safe.</summary>
     Driver,
+
+    /// <summary>The link to a source caches everything in its status but the unsafe head.</summary>
+    CachedStatus,
 }

@@ -33,7 +33,19 @@ internal enum ServiceEventKind
     /// <summary>One of several chains has a truncated rollup file.</summary>
     BrokenRollup,
 
-    /// <summary>The source stops, or one instance cannot reach it.</summary>
+    /// <summary>A source cannot fetch a blob: its derivation stops, while its L1 head advances.</summary>
+    SourceFrozen,
+
+    /// <summary>A source cannot reach its L1 endpoint, and still receives gossip.</summary>
+    SourceLosesL1,
+
+    /// <summary>A source is down, and afterward derives again from its finalized head.</summary>
+    SourceRestart,
+
+    /// <summary>A source restarts and ends execution-layer sync, which marks the tip as safe and finalized.</summary>
+    SourceResync,
+
+    /// <summary>All sources of a chain are unreachable, for one instance or for all.</summary>
     SourceLost,
 
     StoreOutage,
@@ -155,6 +167,9 @@ internal sealed record ServiceEvent(int At, ServiceEventKind Kind, int Seconds, 
     /// <summary>Index of the affected instance; null for all.</summary>
     public int? Instance { get; init; }
 
+    /// <summary>Index of the affected source; null for an event of anything else.</summary>
+    public int? Source { get; init; }
+
     public int End => At + Seconds;
 
     public bool IsFault => Kind < ServiceEventKind.Pause;
@@ -181,6 +196,7 @@ internal sealed record ServiceEvent(int At, ServiceEventKind Kind, int Seconds, 
         string text = $"{At,4} to {End,4} s  {Kind}";
         if (TargetsReplica && Replica is { } index) text += $" of replica {index}";
         else if (TargetsReplica || TargetsChain) text += $" on chain {Chain}";
+        if (Source is { } source) text += $" at source {source}";
         if (Instance is { } instance) text += $" at instance {instance}";
         return $"{text}, size {Size}";
     }

@@ -1,3 +1,4 @@
+using OpSync.GrainSimulationKit.WholeService.Sources;
 using OpSync.SimulationKit.Nodes;
 
 namespace OpSync.GrainSimulationKit.WholeService;
@@ -30,6 +31,9 @@ internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events
 
     /// <summary>The op-nodes of the first chain to which OpSync sends blocks. They take no user traffic.</summary>
     public OpNodeKind[] OpNodes { get; init; } = [];
+
+    /// <summary>The trusted sources. Each instance has at least one.</summary>
+    public SourcePlan[] Sources { get; init; } = [new()];
 
     public Deployment Deployment { get; init; }
 
@@ -67,6 +71,7 @@ internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events
         $"  {Deployment}; gossip: {HasGossip}, sidecars: {HasSidecars}, source listed: {ListsSource}, "
             + $"pod names: {HasPodNames}, two networks: {HasTwoNetworks}",
         $"  {Timing.BlockMilliseconds} ms blocks; op-nodes: [{string.Join(", ", OpNodes)}]",
+        .. Sources.Select(static (source, index) => $"  source {index}: {source}"),
         .. Replicas.Select(static (replica, index) => $"  replica {index}: {replica}"),
         .. Events.Select(static e => $"  {e}"),
     ]);

@@ -14,6 +14,7 @@ using OpSync.Gateway.Views;
 using OpSync.Grains.Monitoring;
 using OpSync.Grains.Nodes;
 using OpSync.GrainSimulationKit.Hosting;
+using OpSync.GrainSimulationKit.WholeService.Sources;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
 using OpSync.Silo.Chains;
@@ -63,13 +64,14 @@ internal sealed class ServiceProcess
         _silo.Services = _services;
         _silo.NameActivation = _ => new ActivationId(new Guid(instance.Host.Chance.Next(), 0, 0, new byte[8]));
         _feeds = world.Chains.ToDictionary(
-            static c => c, c => new ChainFeed(world, instance, c, Grains.GetHeads(c.Id), Get<INodeLinks>().GetTip(c.Id)));
+            static c => c, c => new ChainFeed(instance, c, Grains.GetHeads(c.Id), Get<INodeLinks>().GetTip(c.Id)));
         _pair = world.Plan.Deployment == Deployment.Pair ? Create<PairService>() : null;
 
         Run(ActivateNodesAsync);
-        foreach (ChainFeed feed in _feeds.Values)
+        foreach ((TrueChain chain, ChainFeed feed) in _feeds)
         {
-            Repeat(TimeSpan.FromSeconds(world.Plan.HasGossip ? 4 : 1), feed.PollSourceAsync);
+            foreach (SourcePoller source in instance.SourcesOf(chain).Select(s => new SourcePoller(world, instance, s)))
+                Repeat(TimeSpan.FromSeconds(world.Plan.HasGossip ? 4 : 1), () => feed.PollSourceAsync(source));
             if (world.Plan.HasGossip) Repeat(ReportInterval, () => feed.ReportGossipAsync([]));
         }
 

@@ -1,6 +1,8 @@
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Nodes;
 using OpSync.GrainSimulationKit.WholeService.Oracles;
+using OpSync.GrainSimulationKit.WholeService.Sources;
+using OpSync.SimulationKit.Derivation;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 
@@ -17,7 +19,10 @@ internal sealed class ServiceWorld
     /// <summary>A replica's own op-node is closer to the sequencer, and gets each block earlier.</summary>
     private static readonly TimeSpan GossipDelay = TimeSpan.FromMilliseconds(60);
 
+    private static readonly DateTimeOffset Start = new EventScheduler(TimeSpan.Zero).Wall;
+
     private readonly Replica[] _clients;
+    private readonly TagOracle _tags;
     private readonly AlertOracle _alerts;
     private readonly IsolationOracle _isolation;
 
@@ -29,6 +34,7 @@ internal sealed class ServiceWorld
         Timeline = new Timeline(this);
         Violations = new ViolationLog(this);
         Chains = [.. Enumerable.Range(0, plan.ChainCount).Select(i => new TrueChain(10 + (ulong)i, TimeAt(0), plan.Timing))];
+        Sources = [.. Chains.SelectMany(chain => plan.Sources.Select((_, index) => new TrustedSource(this, chain, index)))];
         Replicas = [.. plan.Replicas.Select((replica, index) => new Replica(this, replica, index))];
         SourceClient = new Replica(this, new ReplicaPlan(NodeSetup.Observe) { HasOnlyRpc = true }, index: null);
         _clients = plan.ListsSource ? [.. Replicas, SourceClient] : Replicas;
@@ -39,6 +45,7 @@ internal sealed class ServiceWorld
         Drivers = new DriverOracle(this);
         Traffic = new TrafficOracle(this);
         Control = new ControlOracle(this);
+        _tags = new TagOracle(this);
         _alerts = new AlertOracle(this);
         _isolation = new IsolationOracle(this);
         foreach (TrueChain chain in Chains) chain.Signed += block => Gossip(chain, block);
@@ -52,6 +59,9 @@ internal sealed class ServiceWorld
     public Random Random { get; }
 
     public TrueChain[] Chains { get; }
+
+    /// <summary>The sources of all chains and instances.</summary>
+    public TrustedSource[] Sources { get; }
 
     public Replica[] Replicas { get; }
 
@@ -87,7 +97,7 @@ internal sealed class ServiceWorld
     /// <summary>Seconds for which all instances have been up, with their stores, and able to reach each other.</summary>
     public int ConnectedFor { get; private set; }
 
-    public static DateTimeOffset TimeAt(int second) => new EventScheduler(TimeSpan.FromSeconds(second)).Wall;
+    public static DateTimeOffset TimeAt(int second) => Start.AddSeconds(second);
 
     /// <summary>Returns the client that a host name or an address leads to, or null.</summary>
     public Replica? ClientAt(string host)
@@ -143,6 +153,7 @@ internal sealed class ServiceWorld
         Now = second;
         ApplyEvents();
         foreach (TrueChain chain in Chains) chain.AdvanceL1(Scheduler.Wall);
+        foreach (TrustedSource source in Sources) source.OnSecond();
         for (TimeSpan delay = default; delay.TotalSeconds < 1; delay += Plan.Timing.BlockTime)
             Scheduler.AfterAnyway(delay, ProduceBlocks);
 
@@ -157,6 +168,7 @@ internal sealed class ServiceWorld
         foreach (Sidecar sidecar in Sidecars.Values) sidecar.Poll();
         Timeline.OnSecond();
         Heads.OnSecond();
+        _tags.OnSecond();
         Drivers.OnSecond();
         if (Plan.Deployment == Deployment.Unpaired) return;
 
@@ -176,6 +188,7 @@ internal sealed class ServiceWorld
             else if (!Has(ServiceEventKind.Halt, chain)) chain.ProduceUntil(Scheduler.Wall);
         }
 
+        foreach (TrustedSource source in Sources) source.OnGossip();
         foreach (Replica client in _clients)
         {
             client.Model.Bad.UnionWith(client.Chain.Invalid);
@@ -214,11 +227,13 @@ internal sealed class ServiceWorld
     private void Begin(ServiceEvent e)
     {
         Timeline.Add($"{e.Kind} begins");
-        if (e.IsReorg || e.Kind == ServiceEventKind.InvalidBlock) Heads.OnReorg(Chains[e.Chain]);
+        RollupBlock oldTip = Chains[e.Chain].Rollup.Tip;
         if (e.Kind == ServiceEventKind.Reorg) Chains[e.Chain].Reorg(depth: 1 + ((ulong)e.Size % 8));
         if (e.Kind == ServiceEventKind.L1Reorg) Chains[e.Chain].ReorgL1();
         if (e.Kind == ServiceEventKind.DeepReorg) Chains[e.Chain].DropBatches(1 + (e.Size % 6));
         if (e.Kind == ServiceEventKind.BranchReturn) Chains[e.Chain].ReturnToReplacedBranch();
+        if (e.IsReorg || e.Kind == ServiceEventKind.InvalidBlock)
+            Heads.OnReorg(Chains[e.Chain], forkPoint: oldTip.CommonAncestor(Chains[e.Chain].Rollup.Tip).Ref.Id.Number);
         if (e is { Kind: ServiceEventKind.SourceLost, Chain: 0, Instance: null }) SourceClient.Stop(lostBlocks: 0);
     }
 }

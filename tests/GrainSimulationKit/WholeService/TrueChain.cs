@@ -1,6 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Heads;
+using OpSync.SimulationKit.Derivation;
 using OpSync.SimulationKit.Nodes;
 
 namespace OpSync.GrainSimulationKit.WholeService;
@@ -11,8 +11,6 @@ internal sealed class TrueChain
     /// <summary>Blocks before the run starts, enough to have finalized ones.</summary>
     public const ulong History = 900;
 
-    private const ulong L1BlockSeconds = 12, L1Confirmations = 4;
-
     /// <summary>Blocks that a sequencer that is behind produces at once.</summary>
     private const int BurstMax = 10;
 
@@ -20,7 +18,7 @@ internal sealed class TrueChain
     private readonly List<ulong> _branches = [0];   // by height
     private readonly List<(ulong L1Time, ulong Last)> _batches = [];
     private readonly HashSet<BlockId> _batched = [];
-    private readonly Dictionary<Hash32, (BlockId Id, Hash32 Parent)> _valid = [];
+    private readonly HashSet<BlockId> _marked = [];
     private (BlockId Parent, ulong[] Branches) _replaced = (default, []);
     private BlockId? _invalidTip;
     private ulong _branch;
@@ -38,6 +36,8 @@ internal sealed class TrueChain
             CanonicalBranch = number => number < (ulong)_branches.Count ? _branches[(int)number] : _branch,
         };
 
+        Rollup = new TrueRollup(this);
+        Payloads = new BlockPayloads(this);
         _batched.Add(Tip);
         for (DateTimeOffset time = genesis; time <= start; time = time.AddSeconds(1))
         {
@@ -51,6 +51,10 @@ internal sealed class TrueChain
 
     public SimChain Blocks { get; }
 
+    public TrueRollup Rollup { get; }
+
+    public BlockPayloads Payloads { get; }
+
     public ulong Id => Blocks.Id;
 
     public BlockId Tip => Blocks.IdAt((ulong)_branches.Count - 1);
@@ -62,21 +66,30 @@ internal sealed class TrueChain
     /// <summary>The first block of each invalid branch.</summary>
     public HashSet<Hash32> Invalid { get; } = [];
 
-    private ulong L1Time => _now - (_now % L1BlockSeconds);
+    private ulong L1FinalizedTime => L1FinalizedTimeAt(_now);
 
-    private ulong L1FinalizedTime => _now - (_now % _timing.EpochSeconds) - (2 * _timing.EpochSeconds);
+    /// <summary>Returns the safe block at a second of the run, without the batches that L1 has dropped since.</summary>
+    public BlockId SafeAt(int second) => BatchedBy(UnixTimeAt(second));
+
+    /// <summary>Returns the finalized block at a second of the run.</summary>
+    public BlockId FinalizedAt(int second) => BatchedBy(L1FinalizedTimeAt(UnixTimeAt(second)));
 
     public ulong TimeOf(BlockId block) => Blocks.Spec.TimestampOf(block.Number);
 
     public bool IsCanonical(BlockId block) => block.Number < (ulong)_branches.Count && Blocks.IdAt(block.Number) == block;
 
+    /// <summary>True if L1 has finalized a block. The world never reorgs such a block, and may reorg any other.</summary>
+    public bool IsFinalized(BlockId block) => IsCanonical(block) && block.Number <= Finalized.Number;
+
+    /// <summary>True if a source has reported a block as safe before its batch, after execution-layer sync.</summary>
+    public bool WasMarked(BlockId block) => _marked.Contains(block);
+
     /// <summary>True if L1 has had a block's batch, even if it has lost it since.</summary>
     public bool WasSafe(BlockId block) => _batched.Contains(block);
 
     /// <summary>Returns a block that is or was canonical, or null.</summary>
-    public (BlockId Id, Hash32 Parent)? Find(Hash32 hash) => _valid.TryGetValue(hash, out var block) ? block : null;
-
-    public L2BlockRef RefOf(ulong number) => RefOf(Blocks.IdAt(number), Blocks.Parent(number));
+    public (BlockId Id, Hash32 Parent)? Find(Hash32 hash) =>
+        Rollup.Find(hash) is { Number: > 0, Ref: var block } ? (block.Id, block.ParentHash) : null;
 
     /// <summary>Returns a new child of a block, on a branch that is never canonical.</summary>
     public BlockId NewDeadChild(BlockId parent) => Blocks.IdAt(parent.Number + 1, ++_deadBranch);
@@ -85,11 +98,8 @@ internal sealed class TrueChain
     public void AdvanceL1(DateTimeOffset now)
     {
         _now = (ulong)now.ToUnixTimeSeconds();
-        ulong safe = Safe.Number;
-        if (_now % _timing.BatchSeconds != 0 || Tip.Number <= safe + 6) return;
-
-        _batches.Add((_now, Tip.Number - 6));
-        for (ulong number = safe + 1; number <= Safe.Number; number++) _batched.Add(Blocks.IdAt(number));
+        bool hasBatch = _now % _timing.BatchSeconds == 0 && Tip.Number > Safe.Number + 6;
+        Rollup.AdvanceL1(_now, L1FinalizedTime, hasBatch ? AddBatch(last: Tip.Number - 6) : []);
     }
 
     /// <summary>Produces the blocks that are due.</summary>
@@ -108,7 +118,7 @@ internal sealed class TrueChain
         BlockId block = NewDeadChild(parent);
         if (_invalidTip is null) Invalid.Add(block.Hash);
         _invalidTip = block;
-        Signed?.Invoke(RefOf(block, parent.Hash));
+        Signed?.Invoke(Rollup.RefOf(block, parent.Hash));
     }
 
     /// <summary>Replaces the latest blocks, but no safe one.</summary>
@@ -131,6 +141,7 @@ internal sealed class TrueChain
         int dropped = Math.Min(count, _batches.Count(batch => batch.L1Time > L1FinalizedTime));
         if (dropped == 0) return;
 
+        Rollup.ReorgL1(fromTime: _batches[^dropped].L1Time);
         _batches.RemoveRange(_batches.Count - dropped, dropped);
         Reorg(Tip.Number - Safe.Number);
     }
@@ -145,29 +156,26 @@ internal sealed class TrueChain
         _branches.AddRange(branches);
     }
 
-    /// <summary>Returns the sync status of an op-node that is at the tip.</summary>
-    public SourceUpdate Report() => new(
-        RefOf(Tip.Number), RefOf(Safe.Number), RefOf(Finalized.Number), StatusJson: null,
-        L1: L1NumberAt(L1Time), Kind: SourceKind.OpNode)
+    /// <summary>Records that a source reports the tip as safe without a batch.</summary>
+    public void OnTipMarked()
     {
-        L1Time = L1Time,
-        L1DerivedTime = L1Time,
-        L1Finalized = L1NumberAt(L1FinalizedTime),
-        L1FinalizedTime = L1FinalizedTime,
-        SkipsParentCheck = false,
-    };
-
-    private L2BlockRef RefOf(BlockId block, Hash32 parent)
-    {
-        ulong time = TimeOf(block);
-        ulong origin = Math.Max(L1NumberAt(time), L1Confirmations) - L1Confirmations;
-        ulong sequence = time % L1BlockSeconds * 1_000 / _timing.BlockMilliseconds;
-        return new L2BlockRef(block, parent, time, new BlockId(origin, Blocks.Hash(origin, fork: ulong.MaxValue)), sequence);
+        for (ulong number = Safe.Number + 1; number <= Tip.Number; number++) _marked.Add(Blocks.IdAt(number));
     }
 
-    private ulong L1NumberAt(ulong unixTime) => (unixTime - Blocks.GenesisTime) / L1BlockSeconds;
+    private static ulong UnixTimeAt(int second) => (ulong)ServiceWorld.TimeAt(second).ToUnixTimeSeconds();
+
+    private ulong L1FinalizedTimeAt(ulong time) => time - (time % _timing.EpochSeconds) - (2 * _timing.EpochSeconds);
 
     private BlockId BatchedBy(ulong l1Time) => Blocks.IdAt(_batches.FindLast(batch => batch.L1Time <= l1Time).Last);
+
+    private RollupBlock[] AddBatch(ulong last)
+    {
+        int safe = (int)Safe.Number;
+        RollupBlock[] blocks = [.. Enumerable.Range(safe + 1, (int)last - safe).Select(Rollup.Tip.At)];
+        _batches.Add((_now, last));
+        _batched.UnionWith(blocks.Select(static block => block.Ref.Id));
+        return blocks;
+    }
 
     private void CutAbove(ulong last)
     {
@@ -180,8 +188,7 @@ internal sealed class TrueChain
     private void Produce()
     {
         _branches.Add(_branch);
-        L2BlockRef block = RefOf(Tip.Number);
-        _valid[block.Id.Hash] = (block.Id, block.ParentHash);
-        Signed?.Invoke(block);
+        RollupBlock block = Rollup.Add(Tip, Blocks.Parent(Tip.Number));
+        Signed?.Invoke(block.Ref);
     }
 }

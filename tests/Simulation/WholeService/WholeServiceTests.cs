@@ -244,7 +244,8 @@ public sealed class WholeServiceTests
         [Sabotage.Driver] = Short([Driven, Driven]),
     };
 
-    public static TheoryData<string> SabotageNames => [.. Enum.GetNames<Sabotage>().Except([nameof(Sabotage.None)])];
+    public static TheoryData<string> SabotageNames =>
+        [.. Enum.GetNames<Sabotage>().Except([nameof(Sabotage.None), nameof(Sabotage.CachedStatus)])];
 
     public static TheoryData<string> RegressionNames => [.. Regressions.Keys];
 

@@ -5,7 +5,7 @@ namespace OpSync.SimulationKit.Derivation;
 /// and forces blocks once the sequencing window has expired.
 /// </summary>
 /// <remarks>tests/Simulation/source-models.md has the evidence for each behavior.</remarks>
-internal sealed class DerivingNode(Rollup rollup)
+internal sealed class DerivingNode(IRollup rollup)
 {
     private readonly Queue<RollupBlock[]> _batches = [];
     private readonly Queue<RollupBlock> _span = [];
@@ -143,7 +143,7 @@ internal sealed class DerivingNode(Rollup rollup)
         SkipsParentCheck = false;
         DownUntil = 0;
         NoL1Until = 0;
-        Restore(rollup.Reference.Finalized.Contains(Finalized) ? Finalized : rollup.Reference.Finalized);
+        Restore(rollup.Finalized.Contains(Finalized) ? Finalized : rollup.Finalized);
     }
 
     public bool Executes(RollupBlock tip) =>
@@ -154,7 +154,12 @@ internal sealed class DerivingNode(Rollup rollup)
     {
         if (rollup.Slot < DownUntil) return;
         if (rollup.Slot >= NoL1Until) FollowL1();
-        if (signed is null || !HasP2P) return;
+        if (signed is not null) ReceiveGossip(signed);
+    }
+
+    public void ReceiveGossip(RollupBlock signed)
+    {
+        if (!HasP2P) return;
         if (signed.Contains(Safe) && Executes(signed)) Execute(signed);
         else if (IsElSyncMode) Unsafe = signed;
     }

@@ -6,7 +6,7 @@ using OpSync.Sync.Heads.ForkChoice;
 namespace OpSync.SimulationKit.Derivation;
 
 /// <summary>Simulates L1, the sequencer and the batcher. Time advances in L1 slots, with one L2 block per slot.</summary>
-internal sealed class Rollup
+internal sealed class Rollup : IRollup
 {
     public const int Never = int.MaxValue;
 
@@ -59,6 +59,8 @@ internal sealed class Rollup
 
     public int FinalizedL1 { get; private set; }
 
+    public RollupBlock Finalized => Reference.Finalized;
+
     public int HighestBatched { get; private set; }
 
     public RollupBlock Tip { get; set; }
@@ -77,6 +79,8 @@ internal sealed class Rollup
     /// <summary>Until this slot, the sequencer stays on its branch even if derivation has left it.</summary>
     public int IgnoresL1Until { get; set; }
 
+    public ulong L1TimeOf(int number) => Chain.TimestampOf((ulong)number);
+
     public RollupBlock Build(RollupBlock parent, Transactions transactions, bool isOutdated = false)
     {
         L1Block origin = L1[Math.Max(0, parent.Number + 1 - Plan.OriginLag)];
@@ -92,7 +96,6 @@ internal sealed class Rollup
         return block;
     }
 
-    /// <summary>Returns the highest ancestor whose L1 origin is canonical.</summary>
     public RollupBlock TrimToL1(RollupBlock block)
     {
         while (L1[block.Origin.Number] != block.Origin) block = block.Parent;

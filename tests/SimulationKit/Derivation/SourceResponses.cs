@@ -6,7 +6,7 @@ using OpSync.Codec.Primitives;
 namespace OpSync.SimulationKit.Derivation;
 
 /// <summary>Writes the JSON of the real programs. <c>SourceResponseTests</c> compares it with their recordings.</summary>
-internal sealed class SourceResponses(Rollup rollup)
+internal sealed class SourceResponses(IRollup rollup)
 {
     private readonly ArrayBufferWriter<byte> _buffer = new();
 
@@ -69,7 +69,7 @@ internal sealed class SourceResponses(Rollup rollup)
         WriteId(json, block?.Id ?? default);
         Hash32 parent = block is { Number: > 0 } ? rollup.L1[block.Number - 1].Id.Hash : default;
         json.WriteString("parentHash", parent.ToString());
-        json.WriteNumber("timestamp", block is null ? 0 : rollup.Chain.TimestampOf(block.Id.Number));
+        json.WriteNumber("timestamp", block is null ? 0 : rollup.L1TimeOf(block.Number));
         json.WriteEndObject();
     }
 

@@ -1,5 +1,6 @@
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
+using OpSync.GrainSimulationKit.WholeService.Sources;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;
@@ -20,6 +21,8 @@ internal sealed class AlertOracle(ServiceWorld world)
     {
         [Halt] = (Deadline, ["chainSilent"]),
         [SourceLost] = (Deadline, ["sourceSilent"]),
+        [SourceFrozen] = (300, ["sourceStopped", "sourceLate"]),
+        [SourceLosesL1] = (Deadline, ["sourceStopped"]),
         [ChainDataLost] = (Deadline, ["unreadable", "chainSilent"]),
         [BrokenRollup] = (Deadline, ["chainNotLoaded"]),
         [StoreOutage] = (Deadline, ["databaseUnavailable", "unreadable", "chainSilent"]),   // this store reports no full disk
@@ -87,6 +90,7 @@ internal sealed class AlertOracle(ServiceWorld world)
     {
         if (fault.Kind == Kill) return !world.Has(GracefulRestart);
         if (!fault.AffectsInstance(instance.Index)) return false;
+        if (fault.Source is { } source) return CanSeeSource(instance, fault, world.Plan.Sources[source]);
         if (replica is null) return true;
         if (!instance.Views[replica].IsKnown || IsInMaintenance(replica) || IsStartingPod(instance, replica)) return false;
 
@@ -102,6 +106,10 @@ internal sealed class AlertOracle(ServiceWorld world)
             _ => true,
         };
     }
+
+    /// <summary>The documented limit: kona-node reports its L1 head as its position, wherever its derivation is.</summary>
+    private static bool CanSeeSource(Instance instance, ServiceEvent fault, SourcePlan source) =>
+        source.IsUsedBy(instance.Index) && !(fault.Kind == SourceFrozen && source.Program == SourceProgram.KonaNode);
 
     private bool IsInMaintenance(Replica replica) =>
         world.Operator[replica].Pause.Confirmed != false || world.Operator[replica].Drain.Confirmed != false

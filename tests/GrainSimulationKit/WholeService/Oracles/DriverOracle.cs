@@ -40,7 +40,8 @@ internal sealed class DriverOracle(ServiceWorld world)
         TrueChain chain = client.Chain;
         bool mayMissReorg = world.Heads.MayMissReorg(sender, chain);
         bool isOwnHead = update.Head == client.Model.Head;
-        Require(safe is null || chain.WasSafe(safe.Value), "a block without a batch was sent as safe");
+        bool wasReportedSafe = safe is not { } block || chain.WasSafe(block) || chain.WasMarked(block);
+        Require(wasReportedSafe, "a block without a batch was sent as safe");
         Require(mayMissReorg || safe is null || chain.IsCanonical(safe.Value), "a non-canonical block was sent as safe");
         Require(mayMissReorg || isOwnHead || IsCanonicalOrInvalid(client, update.Head), "a dead block was sent as the head");
         Require(MayDescend(client, update.Head, safe ?? update.Tags.Finalized), "a tag is no ancestor of the head");

@@ -25,8 +25,8 @@ internal sealed class HeadOracle(ServiceWorld world)
     private readonly Dictionary<Replica, Queue<(ulong Safe, ulong Finalized)>> _dueTags =
         world.Replicas.ToDictionary(static r => r, static _ => new Queue<(ulong, ulong)>());
 
-    /// <summary>Counts the seconds in which an instance had its store and its source, and the sequencer was running.</summary>
-    private readonly Dictionary<(Instance, TrueChain), int> _secondsSinceReorg = [];
+    /// <summary>The reorgs that an instance may not know of yet.</summary>
+    private readonly Dictionary<(Instance, TrueChain), RecentReorg> _reorgs = [];
 
     private readonly Dictionary<TrueChain, ulong> _finalizedWhenQuiet = [];
     private readonly Dictionary<Replica, Instance> _lastSenders = [];
@@ -41,10 +41,9 @@ internal sealed class HeadOracle(ServiceWorld world)
     {
         _lastSenders[client] = sender;
 
-        // The world never reorgs a block that L1 has finalized, and may reorg any other.
         TrueChain chain = client.Chain;
         HighestFinalized = Math.Max(HighestFinalized, finalized?.Number ?? 0);
-        if (finalized is { } block && (!chain.IsCanonical(block) || block.Number > chain.Finalized.Number))
+        if (finalized is { } block && !chain.IsFinalized(block))
             world.Violations.Fail("G1", "a block was finalized too early", $"{client.Name} got {block}");
 
         // The documented limit: the Engine API has no conditional update, so an op-node's change during the call is overwritten.
@@ -55,27 +54,31 @@ internal sealed class HeadOracle(ServiceWorld world)
 
         if (IsLowered(chain, finalizedBefore, client.Model.Finalized))
             world.Violations.Fail("G3", "a finalized head was lowered", $"{client.Name} had {finalizedBefore}, got {finalized}");
-        if (IsLowered(chain, safeBefore, client.Model.Safe) && !MayMissReorg(sender, chain))
+        if (IsLowered(chain, safeBefore, client.Model.Safe) && !MayFall(sender, chain, safeBefore!.Value))
             world.Violations.Fail("G3", "a safe head was lowered", $"{client.Name} had {safeBefore}, got {client.Model.Safe}");
         return response;
     }
 
     /// <summary>True from a reorg until an instance has had time to learn of it.</summary>
-    public bool MayMissReorg(Instance instance, TrueChain chain) =>
-        _secondsSinceReorg.TryGetValue((instance, chain), out int seconds) && seconds <= ReorgSeconds;
+    public bool MayMissReorg(Instance instance, TrueChain chain) => _reorgs.ContainsKey((instance, chain));
 
     /// <summary>Called when a chain reorgs, or begins a branch that it will leave.</summary>
-    public void OnReorg(TrueChain chain)
+    public void OnReorg(TrueChain chain, ulong forkPoint)
     {
-        foreach (Instance instance in world.Instances) _secondsSinceReorg[(instance, chain)] = 0;
+        foreach (Instance instance in world.Instances)
+        {
+            ulong earlier = _reorgs.GetValueOrDefault((instance, chain))?.ForkPoint ?? forkPoint;
+            _reorgs[(instance, chain)] = new RecentReorg(Math.Min(earlier, forkPoint));
+        }
     }
 
     public void OnSecond()
     {
-        foreach (((Instance instance, TrueChain chain), int seconds) in _secondsSinceReorg)
+        foreach (((Instance instance, TrueChain chain), RecentReorg reorg) in _reorgs)
         {
-            bool canLearn = instance.IsListening && HasSourceAndStore(instance, chain) && !world.IsHalted(chain);
-            if (canLearn) _secondsSinceReorg[(instance, chain)] = seconds + 1;
+            bool canLearn = instance.IsListening && instance.HasSourceAndStore(chain) && !world.IsHalted(chain);
+            if (canLearn) reorg.Seconds++;
+            if (reorg.Seconds > ReorgSeconds) _reorgs.Remove((instance, chain));
         }
 
         foreach (Replica replica in world.Replicas)
@@ -94,6 +97,10 @@ internal sealed class HeadOracle(ServiceWorld world)
     private static bool IsLowered(TrueChain chain, BlockId? before, BlockId? after) =>
         before is { } block && chain.IsCanonical(block) && after?.Number < block.Number;
 
+    /// <summary>True if a source was wrong about a safe block, or a recent reorg has reached down to it.</summary>
+    private bool MayFall(Instance sender, TrueChain chain, BlockId safe) =>
+        chain.WasMarked(safe) || safe.Number >= _reorgs.GetValueOrDefault((sender, chain))?.ForkPoint;
+
     /// <summary>The documented limit for a reorg after which the sequencer halts.</summary>
     private bool AwaitsHigherBranch(Instance instance, TrueChain chain) => world.IsHalted(chain) && MayMissReorg(instance, chain);
 
@@ -102,17 +109,14 @@ internal sealed class HeadOracle(ServiceWorld world)
         && world.Control.FindDefinition(instance, replica) is { IsDriven: true } definition
         && definition.Secret == replica.Secret && world.Operator[replica].Pause.At(instance) == false;
 
-    private bool HasSourceAndStore(Instance instance, TrueChain chain) =>
-        instance.HasWorkingStore && !instance.Has(SourceLost, chain) && !world.Has(ChainDataLost, chain);
-
     /// <summary>Without its source or its store, an instance has only gossip, which fills no gap.</summary>
     private bool HasBlocks(Instance instance, Replica replica) =>
-        HasSourceAndStore(instance, replica.Chain)
+        instance.HasSourceAndStore(replica.Chain)
         || (world.Plan.HasGossip && !world.Plan.Events.Any(e => e.At <= world.Now && MayCauseGap(e)));
 
     private static bool MayCauseGap(ServiceEvent e) => e.Kind is not (SourceLost or StoreOutage or StoreHung or DiskFull
         or HeadGrainDown or FlakyStore or PortClosed or PortFailing or PortHanging or WrongToken or Drain or Partition
-        or DnsOutage or ChainDataLost or BrokenRollup);
+        or DnsOutage or ChainDataLost or BrokenRollup or SourceFrozen or SourceLosesL1 or SourceRestart or SourceResync);
 
     /// <summary>A running op-node sets its client's tags itself.</summary>
     private void CheckTags(Replica replica, Instance[] drivers)
@@ -123,15 +127,18 @@ internal sealed class HeadOracle(ServiceWorld world)
         bool mayBeOnStandby = world.IsHalted(replica.Chain) && (replica.Plan.HasOpNode || drivers.Length < world.Instances.Count);
         bool isOnlyDriver = (!replica.Plan.HasOpNode || replica.Has(DeadOpNode)) && !mayBeOnStandby;
 
-        bool lacksInputs = _lastSenders.GetValueOrDefault(replica) is { IsListening: true } sender
-            && !HasSourceAndStore(sender, replica.Chain);
-        drivers = [.. drivers.Where(i => HasSourceAndStore(i, replica.Chain))];
+        Instance? sender = _lastSenders.GetValueOrDefault(replica);
+        bool lacksInputs = sender is { IsListening: true } && !sender.HasSourceAndStore(replica.Chain);
+        drivers = [.. drivers.Where(i => i.HasSourceAndStore(replica.Chain))];
         if (isOnlyDriver && lacksInputs) CheckTakeover(replica, drivers);
         if (!isOnlyDriver || lacksInputs || drivers is [] || !replica.IsOnCanonicalChain)
         {
             due.Clear();
             return;
         }
+
+        // The instances' heads differ with their sources. While blocks arrive, the one that sends them is the driver.
+        if (sender is not null && drivers.Contains(sender) && !world.IsHalted(replica.Chain)) drivers = [sender];
 
         ulong head = replica.Model.Head.Number;
         due.Enqueue((
@@ -162,11 +169,18 @@ internal sealed class HeadOracle(ServiceWorld world)
             world.Violations.FailAfter(TakeoverTagSeconds, "G2", "the safe head stalls beside a working instance", safe, replica);
     }
 
-    /// <summary>OpSync's own heads must advance too, or following them would prove nothing.</summary>
+    /// <summary>After the quiet phase, finality has resumed on every client, whatever its driver and its sources.</summary>
     private void CheckFinality(Replica replica)
     {
         if (world.Now == world.Plan.QuietAt) _finalizedWhenQuiet[replica.Chain] = replica.Chain.Finalized.Number;
         if (world.Now - world.QuietSince == 1_100 && !(replica.Model.Finalized?.Number > _finalizedWhenQuiet[replica.Chain]))
             world.Violations.Fail("G2", "finality does not resume", $"{replica.Name} has {replica.Model.Finalized}");
+    }
+
+    /// <param name="ForkPoint">Height of the highest block that no recent reorg has replaced.</param>
+    private sealed record RecentReorg(ulong ForkPoint)
+    {
+        /// <summary>Counts the seconds in which the instance had its store and a source, and the sequencer was running.</summary>
+        public int Seconds { get; set; }
     }
 }

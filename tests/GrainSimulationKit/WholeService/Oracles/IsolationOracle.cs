@@ -30,7 +30,7 @@ internal sealed class IsolationOracle(ServiceWorld world)
                 Fail(StallSeconds, "another chain's fault fails a check");
 
             ulong safe = instance.Process?.FindHeads(replica.Chain)?.Safe?.Id.Number ?? 0;
-            if (safe < replica.Chain.Safe.Number)
+            if (safe < TagOracle.FindDueSafe(instance, replica.Chain, world.Now).Number)
                 Fail(SafeSeconds, "another chain's fault stalls a safe head", (instance, safe));
 
             foreach (Incident warning in instance.Warnings.Where(w => w.ChainId == replica.Chain.Id))

@@ -1,0 +1,75 @@
+using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
+
+namespace OpSync.GrainSimulationKit.WholeService.Sources;
+
+/// <summary>Draws the sources of a plan and their faults.</summary>
+/// <remarks>It has its own random numbers, so that a change to it leaves the rest of each seed's plan as it is.</remarks>
+internal sealed class SourceGenerator(int seed)
+{
+    private const int FirstEventAt = 60;
+
+    /// <summary>Just under 3 minutes, from which a source beside a prompt one has an incident.</summary>
+    private const int ConfirmationsMax = 14;
+
+    private readonly Random _random = new(seed ^ 0x5EED_0000);
+
+    public ServicePlan AddTo(ServicePlan plan)
+    {
+        int?[] users = plan.InstanceCount > 1 && !OneIn(3) ? [0, 1] : [null];
+        List<SourcePlan> sources = [];
+        foreach (int? instance in users)
+        {
+            for (int count = OneIn(4) ? _random.Next(2, 4) : 1; count > 0; count--)
+                sources.Add(DrawSource(plan.Timing) with { Instance = instance });
+        }
+
+        plan = plan with { Sources = [.. sources] };
+        for (int count = OneIn(2) ? 0 : _random.Next(1, 4); count > 0; count--)
+        {
+            ServiceEvent added = DrawEvent(plan);
+            if (!plan.Events.Any(e => Overlap(e, added))) plan = plan with { Events = [.. plan.Events, added] };
+        }
+
+        return plan;
+    }
+
+    /// <summary>A node has one fault at a time.</summary>
+    private static bool Overlap(ServiceEvent a, ServiceEvent b) =>
+        a.Source == b.Source && a.Chain == b.Chain && a.At <= b.End && b.At <= a.End;
+
+    private SourcePlan DrawSource(ChainTiming timing)
+    {
+        SourceProgram program = OneIn(3) ? SourceProgram.OpNode : Pick(Enum.GetValues<SourceProgram>());
+        bool hasDatabase = program is SourceProgram.OpNode or SourceProgram.LightOpNode && OneIn(2);
+
+        // Even on a devnet, a healthy node is ahead of finalized L1.
+        int confirmations = Math.Min(Pick(0, 0, 4, ConfirmationsMax), (2 * timing.EpochSlots) - 2);
+        return new SourcePlan(program, hasDatabase, confirmations);
+    }
+
+    /// <remarks>Half of the faults begin shortly before another event, such as a reorg or a failover.</remarks>
+    private ServiceEvent DrawEvent(ServicePlan plan)
+    {
+        ServiceEventKind kind = Pick(SourceFrozen, SourceLosesL1, SourceRestart, SourceResync);
+        int secondsMax = kind switch
+        {
+            SourceRestart => 40,
+            SourceFrozen => 420,
+            _ => 200,
+        };
+        int seconds = Math.Min(_random.Next(2, secondsMax), plan.QuietAt - FirstEventAt);
+        int at = _random.Next(FirstEventAt, plan.QuietAt - seconds);
+        if (plan.Events is not [] && OneIn(2))
+            at = Math.Clamp(Pick(plan.Events).At - _random.Next(60), FirstEventAt, plan.QuietAt - seconds);
+
+        return new ServiceEvent(at, kind, seconds, Size: _random.Next(1_000))
+        {
+            Chain = _random.Next(plan.ChainCount),
+            Source = _random.Next(plan.Sources.Length),
+        };
+    }
+
+    private bool OneIn(int count) => _random.Next(count) == 0;
+
+    private T Pick<T>(params T[] values) => values[_random.Next(values.Length)];
+}
