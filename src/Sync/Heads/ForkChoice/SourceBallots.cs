@@ -82,7 +82,10 @@ public sealed class SourceBallots(SourceBallot[] all)
     public SourceProgress[] MeasureProgress(Predicate<SourceHeads> isDiverged)
     {
         bool awaitsAbsent = Reports.Any(static r => !r.MayMixNodes);
-        SourceBallots voters = WithSources(b => b.Reports.Length > 0 || (b.IsAbsent && awaitsAbsent));
+
+        // A report without a safe head does not show which blocks the source has derived.
+        SourceBallots voters = WithReports(static r => r.Safe is not null).WithSources(static b => b.Reports.Length > 0)
+            .WithAbstentions(all.Where(b => b.IsAbsent && awaitsAbsent));
         return [.. voters.All.Select(b => MeasureProgress(b, voters.WeightOf(b), isDiverged))];
     }
 
@@ -91,7 +94,7 @@ public sealed class SourceBallots(SourceBallot[] all)
     {
         SourceHeads[] reports = Array.FindAll(ballot.Reports, r => !isDiverged(r));
         if (reports is []) return new SourceProgress(weight, 0, 0, NeedsTimeout: false, IsDiverged: ballot.Reports.Length > 0);
-        ulong height = reports.Max(static r => Math.Max(r.Safe?.Id.Number ?? 0, r.LocalSafe?.Number ?? 0));
+        ulong height = reports.Max(static r => Math.Max(r.Safe!.Value.Id.Number, r.LocalSafe?.Number ?? 0));
         bool needsTimeout = Array.Exists(reports, static r => !r.ReportsDerivation);
         return new SourceProgress(weight, height, reports.Min(ReadBefore), needsTimeout, IsDiverged: false);
     }

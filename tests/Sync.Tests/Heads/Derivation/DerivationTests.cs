@@ -32,6 +32,9 @@ public sealed class DerivationTests
     public void Seed_that_loses_the_batch_above_an_execution_layer_sync_passes(int seed) =>
         Assert.Null(DerivationScenario.Run(seed, DerivationScenario.ProfileOf(seed), hasSlowNodes: false));
 
+    [Fact]
+    public void Sources_that_report_no_safe_head_do_not_release_it() => Assert.Null(DerivationScenario.Run(818));
+
     /// <summary>Without gossip, nothing reveals that the source's client has rejected a transaction (ADR 10, limits).</summary>
     [Long]
     [Theory]

@@ -11,6 +11,7 @@ internal sealed class DrivenReplica(Func<BlockId, BlockId, bool> contains)
 {
     private readonly ClientHeads _heads = new();
     private ForkchoicePlanner? _planner;
+    private bool _isStandby;
 
     public HeadTags Tags { get; private set; }
 
@@ -18,6 +19,7 @@ internal sealed class DrivenReplica(Func<BlockId, BlockId, bool> contains)
     public void FollowOpNode(BlockId safe, BlockId finalized)
     {
         Tags = new HeadTags(safe, finalized);
+        _isStandby = true;
         _planner?.OnStandby();
     }
 
@@ -30,6 +32,10 @@ internal sealed class DrivenReplica(Func<BlockId, BlockId, bool> contains)
         if (chain is not { ContiguousHead: { } head, ForkChoice: { } choice }) return;
         bool isAhead = Tags.Safe is { } safe && safe != head && contains(safe, head);
         if (isAhead || !IsOnChain(Tags.Finalized)) return;
+
+        // A failover needs a block that the client lacks.
+        if (_isStandby && head.Number < Tags.Safe?.Number) return;
+        _isStandby = false;
 
         NodeHeads client = new(head, Tags.Safe, Tags.Finalized);
         _heads.OnHeads(new(client, HeadRelation.Canonical) { IsSafeReorgedOut = !IsOnChain(Tags.Safe) }, blocks: null);
