@@ -22,7 +22,7 @@ config:
 configFiles: {}
 
 # Skips the Job that checks the configuration before an upgrade. Needed if the Job cannot get a file or Secret, for example one that
-# an injected container writes, or that the same upgrade creates.
+# an injected container writes, or that the same upgrade creates. Argo CD also runs the Job on the first sync.
 skipConfigCheck: false
 
 # The replicas: execution clients that OpSync discovers through their Service. List other nodes in config.nodes.

@@ -19,6 +19,10 @@ spec:
   template:
     metadata:
       labels: {{ merge (include "opsync.labels" . | fromYaml) $labels | toJson }}
+      # The check needs no network, and a service mesh's proxy would keep the Job from completing.
+      annotations:
+        linkerd.io/inject: disabled
+        sidecar.istio.io/inject: "false"
     spec:
       {{- include "opsync.pod" . | nindent 6 }}
       restartPolicy: Never
