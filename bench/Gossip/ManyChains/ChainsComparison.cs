@@ -29,30 +29,32 @@ internal static class ChainsComparison
                 }
                 catch (IOException e)
                 {
-                    rows.Add($"| {program} | {silos} | {e.Message} | | | | |");
+                    rows.Add($"| {program} | {silos} | {e.Message} | | | | | |");
                 }
             }
         }
 
         PrintLine($"\n{load.Chains} chains with a block every {load.BlockSeconds} s, per block over {load.Seconds} s:\n");
-        PrintLine($"| Program | Silos | SQL statements | Writes | CPU of each silo, ms | Busiest silo, relative | Peak memory |");
-        PrintLine($"|---|---|---|---|---|---|---|");
+        Console.WriteLine("| Program | Silos | SQL statements | Writes | CPU of PostgreSQL, ms | CPU of each silo, ms "
+            + "| Busiest silo, relative | Peak memory |");
+        PrintLine($"|---|---|---|---|---|---|---|---|");
         rows.ForEach(Console.WriteLine);
-        PrintLine($"\nOf that CPU time, each silo needs {MeasureValidation().TotalMilliseconds:0.00} ms to validate the block.");
+        PrintLine($"\nOf that CPU time, each silo needs {MeasureValidation().TotalMilliseconds:0.00} ms to validate 60 kB.");
     }
 
     private static string Format(ChainsResult result, double firstCpu)
     {
         string cpu = string.Join(", ", result.Cpu.Select(static ms => ms.ToString("0.0", CultureInfo.InvariantCulture)));
         double relative = result.Cpu.Max() / firstCpu;
-        return FormattableString.Invariant(
-            $"{result.Statements:0.0} | {result.Writes:0.00} | {cpu} | {relative:0.00} | {result.PeakMemory} MiB");
+        string database =
+            FormattableString.Invariant($"{result.Statements:0.0} | {result.Writes:0.00} | {result.PostgresCpu:0.0}");
+        return FormattableString.Invariant($"{database} | {cpu} | {relative:0.00} | {result.PeakMemory} MiB");
     }
 
     /// <summary>Returns the median time in which this build identifies, validates and encodes a gossiped block.</summary>
     private static TimeSpan MeasureValidation()
     {
-        SampleChain chain = new(new SampleChainOptions { Profile = SampleProfile.Small });
+        SampleChain chain = new(new SampleChainOptions { Profile = SampleProfile.Large });
         using SampleSequencer sequencer = new(chain.Spec.ChainId);
         GossipedBlockReader reader = new(chain.Spec);
         byte[] id = new byte[GossipedBlockReader.IdSize];

@@ -9,8 +9,9 @@ namespace OpSync.Bench.Gossip.ManyChains;
 /// <param name="Statements">Top-level SQL statements per block.</param>
 /// <param name="Writes">Statements per block that insert blocks.</param>
 /// <param name="Cpu">Processor time of each silo per block, in milliseconds.</param>
+/// <param name="PostgresCpu">Processor time of the database server per block, in milliseconds.</param>
 /// <param name="PeakMemory">The highest resident memory of a silo, in MiB.</param>
-internal sealed record ChainsResult(double Statements, double Writes, double[] Cpu, long PeakMemory);
+internal sealed record ChainsResult(double Statements, double Writes, double[] Cpu, double PostgresCpu, long PeakMemory);
 
 /// <summary>One run of silo processes on their own PostgreSQL server. This process hosts the chains and their clients.</summary>
 internal sealed class ChainsRun(ChainsLoad load, string program) : IAsyncDisposable
@@ -53,6 +54,7 @@ internal sealed class ChainsRun(ChainsLoad load, string program) : IAsyncDisposa
         await counter.ResetAsync();
         long blocksBefore = Blocks;
         TimeSpan[] before = [.. _silos.Select(static s => s.ProcessorTime)];
+        TimeSpan postgresBefore = PostgresCpu.Read(_postgres);
         Task measured = Task.Delay(TimeSpan.FromSeconds(load.Seconds));
         while (!measured.IsCompleted)
         {
@@ -62,6 +64,7 @@ internal sealed class ChainsRun(ChainsLoad load, string program) : IAsyncDisposa
 
         double blocks = Blocks - blocksBefore;
         double[] cpu = [.. _silos.Select((silo, i) => (silo.ProcessorTime - before[i]).TotalMilliseconds / blocks)];
+        double postgresCpu = (PostgresCpu.Read(_postgres) - postgresBefore).TotalMilliseconds / blocks;
         List<(string Sql, long Calls)> statements = await counter.ReadAsync();
         PrintLine($"{blocks} blocks; {Describe()}. Statements per block:");
         foreach ((string sql, long calls) in statements.Where(s => s.Calls / blocks >= PrintedMin))
@@ -72,7 +75,8 @@ internal sealed class ChainsRun(ChainsLoad load, string program) : IAsyncDisposa
         long writes = statements.Where(static s => s.Sql.Contains("INSERT INTO opsync_blocks ", StringComparison.Ordinal))
             .Sum(static s => s.Calls);
         return new ChainsResult(
-            statements.Sum(static s => s.Calls) / blocks, writes / blocks, cpu, _silos.Max(static s => s.Memory.Peak));
+            statements.Sum(static s => s.Calls) / blocks, writes / blocks, cpu, postgresCpu,
+            _silos.Max(static s => s.Memory.Peak));
     }
 
     public async ValueTask DisposeAsync()

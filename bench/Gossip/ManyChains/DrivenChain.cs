@@ -29,7 +29,7 @@ internal sealed class DrivenChain(LiveChain live, QuickEngine[] clients) : IAsyn
         {
             ChainId = SampleChainOptions.DefaultChainId + (ulong)index,
             Seed = 1 + (ulong)index,
-            Profile = SampleProfile.Small,
+            BlockBytes = 30_000 + (10_000 * (index % 8)),
             GenesisTime = (ulong)(now - (now % blockSeconds) - (past * blockSeconds) - (index % blockSeconds)),
             BlockMilliseconds = 1_000 * (ulong)blockSeconds,
         });

@@ -16,30 +16,35 @@ namespace OpSync.Bench.Micro.Storage;
 /// </summary>
 public static class StorageBench
 {
-    private const int Group = 256, RawRounds = 3;
+    /// <summary>About 8 MB with the default block sizes, which is the limit of a silo's group commit.</summary>
+    private const int Group = 128;
+
+    private const int RawRounds = 3;
 
     /// <summary>
-    /// Arguments: <c>[--blocks N] [--bytes N] [--dir D] [--ascending] [--postgres]</c>. Prints a table. <c>--postgres</c> adds
-    /// one for a private PostgreSQL server with default settings in the temporary directory.
+    /// Arguments: <c>[--blocks N] [--bytes N] [--dir D] [--ascending] [--postgres] [--append-only]</c>. Prints a table.
+    /// Blocks have 30 to 100 kB, or that spread around another mean of <c>--bytes</c>. <c>--postgres</c> adds a table for a
+    /// private PostgreSQL server with default settings in the temporary directory.
     /// </summary>
     public static async Task<int> Run(string[] args)
     {
-        int blocks = Number(args, "--blocks", 20_000), bytes = Number(args, "--bytes", 30_000);
+        int blocks = Number(args, "--blocks", 10_000), bytes = Number(args, "--bytes", 65_000);
         bool ascending = args.Contains("--ascending");
+        bool isAppendOnly = args.Contains("--append-only");
         string root = Path.Combine(Argument(args, "--dir") ?? Path.GetTempPath(), $"opsync-bench-{Environment.ProcessId}");
         ChainIdentity chain = new(901, default);
         try
         {
             string order = ascending ? "ascending" : "descending";
-            Console.WriteLine($"{blocks} blocks of {bytes} bytes, groups of {Group}, {order}, SQLite {SqliteNative.Version}");
+            Console.WriteLine($"{blocks} blocks, mean {bytes} B, groups of {Group}, {order}, SQLite {SqliteNative.Version}");
             Directory.CreateDirectory(root);
             Report("raw write + sync, before", blocks, bytes, RawWrite(root, blocks, bytes));
             await using (DataDirectory directory = DataDirectory.OpenWriter(Path.Combine(root, "data"), chain))
             {
                 await AppendAsync(directory.Blocks, blocks, bytes, ascending);
-                await ReadAsync(directory.Blocks, blocks, bytes);
+                if (!isAppendOnly) await ReadAsync(directory.Blocks, blocks, bytes);
             }
-            if (args.Contains("--postgres")) await PostgresAsync(root, chain, blocks, bytes, ascending);
+            if (args.Contains("--postgres")) await PostgresAsync(root, chain, blocks, bytes, ascending, isAppendOnly);
             Report("raw write + sync, after", blocks, bytes, RawWrite(root, blocks, bytes));
             return 0;
         }
@@ -49,7 +54,8 @@ public static class StorageBench
         }
     }
 
-    private static async Task PostgresAsync(string root, ChainIdentity chain, int blocks, int bytes, bool ascending)
+    private static async Task PostgresAsync(
+        string root, ChainIdentity chain, int blocks, int bytes, bool ascending, bool isAppendOnly)
     {
         if (PostgresServer.Obstacle is { } obstacle) throw new InvalidOperationException(obstacle);
         Report("raw write + sync, between", blocks, bytes, RawWrite(root, blocks, bytes));
@@ -58,7 +64,12 @@ public static class StorageBench
             new PostgresOptions { ConnectionString = server.ConnectionString });
         Console.WriteLine(await server.VersionAsync());
         PostgresBlockStore store = await database.OpenBlocksAsync(chain, default);
+        TimeSpan serverCpu = PostgresCpu.Read(server);
         await AppendAsync(store, blocks, bytes, ascending);
+        serverCpu = PostgresCpu.Read(server) - serverCpu;
+        Console.WriteLine($"{"append, in the server",-32} {serverCpu.TotalMicroseconds / blocks,10:F0} us CPU per block");
+        if (isAppendOnly) return;
+
         await ReadAsync(store, blocks, bytes);
         await using PostgresDatabase beside = await PostgresDatabase.OpenAsync(
             new PostgresOptions { ConnectionString = server.ConnectionString });
@@ -80,7 +91,7 @@ public static class StorageBench
     /// <summary>Simulates two silos that write alternating, adjacent groups to one chain.</summary>
     private static async Task AppendTogetherAsync(IBlockStore[] stores, string name, int from, int blocks, int bytes)
     {
-        byte[][] wires = [.. Enumerable.Range(0, 64).Select(seed => Random(bytes, seed))];
+        byte[][] wires = CreateWires(bytes);
         Stopwatch time = Stopwatch.StartNew();
         await Task.WhenAll(stores.Select((store, lane) => Task.Run(async () =>
         {
@@ -99,7 +110,7 @@ public static class StorageBench
     private static async Task AppendAsync(IBlockStore store, int blocks, int bytes, bool ascending)
     {
         AppendItem[] group = new AppendItem[Group];
-        byte[][] wires = [.. Enumerable.Range(0, 64).Select(seed => Random(bytes, seed))];
+        byte[][] wires = CreateWires(bytes);
         TimeSpan cpu = Process.GetCurrentProcess().TotalProcessorTime;
         Stopwatch time = Stopwatch.StartNew();
         for (int done = 0; done < blocks; done += Group)
@@ -205,6 +216,10 @@ public static class StorageBench
         }
         return new Hash32(bytes);
     }
+
+    /// <summary>Returns incompressible payloads whose sizes are spread evenly from 30/65 to 100/65 of their mean.</summary>
+    private static byte[][] CreateWires(int meanBytes) =>
+        [.. Enumerable.Range(0, 64).Select(i => Random((int)(meanBytes * (30 + (70.0 * i / 63)) / 65), i))];
 
     private static byte[] Random(int length, int seed)
     {
