@@ -35,6 +35,18 @@ public sealed class PendingCalls
         return call;
     }
 
+    /// <summary>Returns a call that starts after this moment, once the pending one has ended.</summary>
+    /// <inheritdoc cref="JoinOrStartAsync"/>
+    public async Task<T> JoinNextAsync<T>(object subject, Func<Task<T>> start)
+    {
+        Task? earlier;
+        lock (_lock) earlier = _calls.GetValueOrDefault((typeof(T), subject));
+        if (earlier is not null)
+            await earlier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+        return await JoinOrStartAsync(subject, start);
+    }
+
     /// <summary>Forgets the pending calls, because they may have been lost.</summary>
     public void Clear()
     {

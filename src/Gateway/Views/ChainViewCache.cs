@@ -62,7 +62,7 @@ internal sealed class ChainViewCache(
         HeadsReport? tip = await FindCurrentAsync(parts.Heads, () => heads.FindAsync(id));
 
         // Read after the heads, so that the runs include every block that the heads report as stored.
-        Task<Reading<BlockRun[]>> readingRuns = parts.Runs.ReadAsync(() => _storeCalls.JoinOrStartAsync(
+        Task<Reading<BlockRun[]>> readingRuns = parts.Runs.ReadAsync(() => _storeCalls.JoinNextAsync(
             id, async () => (await grains.GetReader(id).GetRuns(new BlockRange(0, long.MaxValue))).Runs));
         await Task.WhenAll(reading, readingRuns, store, state);
         (ChainReport report, TimeSpan? reportAge) = await reading;

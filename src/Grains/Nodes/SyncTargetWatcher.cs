@@ -168,6 +168,19 @@ public sealed class SyncTargetWatcher(
             return heads.HasStoreFailure || (lacksSource && !isLive) ? heads.Stored?.Number : null;
         }
 
+        private NodeSyncTarget WithChainState(NodeSyncTarget target, HeadsReport heads)
+        {
+            // Each report has a new array, which alone must not wake the nodes.
+            SourceProgress[]? previous = _target?.Sources;
+            return target with
+            {
+                IsSafeHeld = heads.IsSafeHeld,
+                Sources = previous.AsSpan().SequenceEqual(heads.SourceProgress) ? previous : heads.SourceProgress,
+                HeadTime = heads.Unsafe?.Block.Timestamp ?? 0,
+                UnconfirmedHeight = FindUnconfirmedHeight(heads),
+            };
+        }
+
         private async Task<NodeSyncTarget?> FindTargetAsync(HeadsReport now)
         {
             // A head that the trusted source reported earlier may have been reorged out. While the source is unresponsive or
@@ -179,16 +192,7 @@ public sealed class SyncTargetWatcher(
                 : links.FindTipAsync(id, now.Stored, safe, finalized, default));
             if (found is not { } tip) return null;
             if (now.AreRanksConfirmed) tip = tip with { Safe = safe, Finalized = finalized };
-
-            // Each report has a new array, which alone must not wake the nodes.
-            SourceProgress[]? previous = _target?.Sources;
-            tip = tip with
-            {
-                IsSafeHeld = now.IsSafeHeld,
-                Sources = previous.AsSpan().SequenceEqual(now.SourceProgress) ? previous : now.SourceProgress,
-                HeadTime = now.Unsafe?.Block.Timestamp ?? 0,
-                UnconfirmedHeight = FindUnconfirmedHeight(now),
-            };
+            tip = WithChainState(tip, now);
 
             // The chain's head may not be stored yet, in which case the previous one still serves.
             _aboveGap = await ConfirmAsync(now.Unsafe?.Id)
