@@ -172,7 +172,7 @@ internal sealed class DerivationWorld
     {
         HeadTags before = Replica.Tags;
         if (Rollup.Slot < OpNodeRunsUntil) Replica.FollowOpNode(Rollup.Reference.Safe.Ref.Id, Rollup.Reference.Finalized.Ref.Id);
-        else if (Rollup.Slot >= _startsAt) Replica.Drive(Follower.Heads, Now);
+        else if (Rollup.Slot >= _startsAt && !IsHeadInvalid()) Replica.Drive(Follower.Heads, Now);
         if (Replica.Tags == before) return;
 
         (BlockId? safe, BlockId? finalized) = Replica.Tags;
@@ -182,6 +182,9 @@ internal sealed class DerivationWorld
         Require(isAccepted, "safe head of the replica falls");
         Require(!(finalized?.Number < before.Finalized?.Number), "finalized head of the replica falls");
     }
+
+    /// <summary>A client rejects an invalid block, so it accepts no forkchoice update to that branch.</summary>
+    private bool IsHeadInvalid() => Find(Follower.Heads.ContiguousHead) is { } head && Rollup.Invalid.Exists(head.Contains);
 
     private void RunForkChoice(RollupBlock? signed)
     {
