@@ -41,9 +41,8 @@ public sealed class PendingCalls
     {
         Task? earlier;
         lock (_lock) earlier = _calls.GetValueOrDefault((typeof(T), subject));
-        if (earlier is not null)
-            await earlier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-
+        earlier ??= Task.CompletedTask;
+        await earlier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         return await JoinOrStartAsync(subject, start);
     }
 

@@ -1,4 +1,4 @@
-namespace OpSync.Sync.Nodes;
+namespace OpSync.Model;
 
 /// <summary>
 /// Measures how long a node's step waits for OpSync itself: for its store, for memory or for a thread. The node is not to blame
