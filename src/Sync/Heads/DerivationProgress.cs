@@ -6,13 +6,13 @@ namespace OpSync.Sync.Heads;
 /// <remarks>
 /// The safe head cannot show that, because some chains post a batch only every few hours. The position of the derivation
 /// pipeline can: <c>current_l1</c> advances with each L1 block, and the pending safe head while a long batch is applied.
-/// After a restart the position falls and climbs again, so any position is progress, except one that the source has already
-/// reported since its highest. Those repeat in a reset loop, and if several stalled nodes share a URL.
+/// After a restart the position falls and climbs again, so any change is progress. It falls repeatedly in a reset loop or a
+/// crash loop, and if several stalled nodes share a URL. Then only a position above all earlier ones is progress.
 /// </remarks>
 internal sealed class DerivationProgress
 {
-    /// <summary>Limit of the remembered positions. A restart goes back by a few hundred L1 blocks at most.</summary>
-    private const int VisitedMax = 256;
+    /// <summary>Falls without a new highest position that count as a loop. One restart can reset the pipeline twice.</summary>
+    private const int LoopFalls = 3;
 
     /// <summary>
     /// Leaves a restarted node time to find its position, and the upstream of a light node time to apply a long batch. With the
@@ -22,11 +22,10 @@ internal sealed class DerivationProgress
 
     private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
 
-    private readonly List<Position> _visited = [];
-    private Position _highest;
+    private Observation _highest;
+    private Observation _changed;   // the first report of the current position
+    private int _falls;
     private Instant _reportedAt;
-    private Instant _progressAt;
-    private ulong _l1TimeAtProgress;
     private bool _hasProgressed;
 
     /// <summary>True if the latest report shows that derivation has stopped.</summary>
@@ -42,27 +41,30 @@ internal sealed class DerivationProgress
     {
         // Execution clients and some light nodes never report a position. For other sources, zero is the one after a start.
         // Only a node that derives has a pending safe head.
-        bool isFirst = _highest == default;
+        bool isFirst = _highest.Position == default;
         if (isFirst && heads is { L1DerivedTime: 0, PendingSafe: 0 }) return;
 
         Position position = new(heads.L1DerivedTime, Math.Max(heads.PendingSafe, heads.Safe?.Id.Number ?? 0));
-        bool isHighest = position.IsAbove(_highest);
+        Observation current = new(position, heads.L1Time, now);
+        bool hasChanged = position != _changed.Position;
         bool wasDown = now - _reportedAt >= Timeouts.ReportLifetime;
         _reportedAt = now;
-        if (isHighest) _highest = position;
-        if (isHighest || (wasDown && !IsStalled)) _visited.Clear();
-        if (!_visited.Contains(position))
+        if (position.L1Time < _changed.Position.L1Time && _falls < LoopFalls) _falls++;
+        if (position.IsAbove(_highest.Position))
         {
-            if (_visited.Count == VisitedMax) _visited.RemoveAt(0);
-            _visited.Add(position);
-            _progressAt = now;
-            _l1TimeAtProgress = heads.L1Time;
-            _hasProgressed = !isFirst;
+            _highest = current;
+            _falls = 0;
         }
 
-        IsStalled = heads.L1Time > _l1TimeAtProgress && now - _progressAt >= StallThreshold;
+        if (hasChanged || (wasDown && !IsStalled)) _changed = current;
+        if (hasChanged) _hasProgressed = !isFirst;
+
+        Observation progress = _falls == LoopFalls ? _highest : _changed;
+        IsStalled = heads.L1Time > progress.L1HeadTime && now - progress.At >= StallThreshold;
         MayBeStalled = !_hasProgressed && heads.L1Time >= heads.L1DerivedTime + StallThreshold.TotalSeconds;
     }
+
+    private readonly record struct Observation(Position Position, ulong L1HeadTime, Instant At);
 
     /// <param name="L1Time">Unix time of the L1 block that the pipeline has reached.</param>
     /// <param name="Height">The highest L2 block that it has derived.</param>

@@ -79,9 +79,36 @@ public sealed class DerivationProgressTests
     {
         Run(60, () => Report(L1Head));
         ulong highest = L1Head;
-        Assert.Equal(256UL, Run(900, () => Report(highest - (_now % 16 * 3))));
+        Assert.Equal(240UL, Run(900, () => Report(highest - (_now % 16 * 3))));
         Run(PollSeconds, () => Report(highest + 12));
         Assert.False(_progress.IsStalled);
+    }
+
+    /// <summary>op-node resets its pipeline if a blob is missing. The polls see other positions in each round.</summary>
+    [Theory]
+    [InlineData(20UL, 23UL)]
+    [InlineData(90UL, 47UL)]
+    public void Source_in_a_reset_loop_is_stalled_after_4_minutes(ulong l1Blocks, ulong roundSeconds)
+    {
+        Run(60, () => Report(L1Head));
+        ulong highest = L1Head;
+        Assert.Equal(240UL, Run(3_600, () => Report(highest - (12 * (l1Blocks - BlocksRead())))));
+
+        ulong BlocksRead() => _now % roundSeconds * l1Blocks / roundSeconds;
+    }
+
+    [Fact]
+    public void Source_in_a_crash_loop_is_stalled_after_its_third_start()
+    {
+        Run(60, () => Report(L1Head));
+        ulong highest = L1Head;
+        for (int start = 1; start <= 3; start++)
+        {
+            _now += 36;
+            ulong startedAt = _now;
+            ulong? stalledAfter = Run(116, () => Report(highest - 1_200 + _now - startedAt));
+            Assert.Equal(start == 3, stalledAfter is not null);
+        }
     }
 
     [Theory]
