@@ -18,7 +18,7 @@ internal sealed class NodeDerivationRules
     /// <summary>How long the lag must last. One rare batch covers hours, and a restarted op-node derives it again.</summary>
     private static readonly TimeSpan StallThreshold = TimeSpan.FromMinutes(10);
 
-    /// <summary>A lag that was not observed for this long is measured anew: the node was down, or had a failover.</summary>
+    /// <summary>A lag that was not observed for this long is measured again: the node was down, or had a failover.</summary>
     private static readonly TimeSpan ObservationGapMax = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<(ulong Chain, string Node, string Head), Lag> _lags = [];
