@@ -80,6 +80,12 @@ public sealed record SourceUpdate(
     /// <inheritdoc cref="SourceReport.LacksSafeHeadDatabase"/>
     [Id(46)] public bool LacksSafeHeadDatabase { get; init; }
 
+    /// <summary>Why it has no proof although it may have a safe head database; or null.</summary>
+    [Id(47)] public string? ProofProblem { get; init; }
+
+    /// <summary>True for a consensus client that never reports L1 blocks; false up to 0.5.0.</summary>
+    [Id(48)] public bool OmitsL1 { get; init; }
+
     /// <summary>Height of its pending safe head; 0 if not reported, and up to 0.5.0.</summary>
     [Id(60)] public ulong PendingSafe { get; init; }
 }

@@ -160,8 +160,8 @@ internal sealed class HeadPublisher(
         bool isRecent = time.GetElapsedTime(_finalityMovedAt) < FinalityAdviceDelay;
         bool isNormalStart = isLive && !hasStopped && time.GetElapsedTime(_startedAt) < FinalityAdviceDelay;
         if (View.ProofMissing == 0 && isRecent)
-            return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait, isNormalStart, source.HasProofs);
-        if (View.ProofMissing == 0) return ForkChoiceTexts.Describe(choice.FinalityWait, source.HasProofs);
+            return ForkChoiceTexts.DescribeBriefly(choice.FinalityWait, isNormalStart, source.ProofAdvice);
+        if (View.ProofMissing == 0) return ForkChoiceTexts.Describe(choice.FinalityWait, source.ProofAdvice);
         string backfill = ForkChoiceTexts.Describe(FinalityWait.Link)!;
         return string.Create(CultureInfo.InvariantCulture, $"{backfill} The backfill has {View.ProofMissing:N0} blocks left.");
     }

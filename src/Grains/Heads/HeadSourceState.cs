@@ -41,9 +41,15 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     public bool HasFinalizedAllBatches => Endpoints.Where(IsResponding).Select(e => _responses.GetValueOrDefault(e.Key)?.Last)
         .All(static last => last?.Safe == last?.Finalized);
 
-    /// <summary>True if the latest response of each responding source has a proof of finality.</summary>
-    public bool HasProofs => IsAnyResponding
-        && Endpoints.Where(IsResponding).All(e => _responses.GetValueOrDefault(e.Key)?.Last?.ProofSafeHead is not null);
+    /// <summary>Explains how to get a proof of finality from the responding sources; null if each one gives one.</summary>
+    public string? ProofAdvice
+    {
+        get
+        {
+            string[] advice = [.. Endpoints.Where(e => IsResponding(e) && !HasProof(e)).Select(AdviseProof).Distinct()];
+            return advice is [] ? null : string.Join(' ', advice);
+        }
+    }
 
     /// <summary>Explains why a chain without a signer receives no new blocks; null while any trusted source responds.</summary>
     public string? OutageText => HasSources && Endpoints.All(e => _responses.GetValueOrDefault(e.Key) is { Problem: not null })
@@ -63,6 +69,19 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
 
     private bool IsResponding(SourceEndpoint endpoint) =>
         HealthOf(endpoint) is not (SourceHealth.Unresponsive or SourceHealth.WrongChain);
+
+    private bool HasProof(SourceEndpoint endpoint) =>
+        _responses.GetValueOrDefault(endpoint.Key)?.Last?.ProofSafeHead is not null
+        && quorum.FindProofFault(endpoint.Key) is null;
+
+    private string AdviseProof(SourceEndpoint endpoint)
+    {
+        string? problem = _responses.GetValueOrDefault(endpoint.Key)?.Last?.ProofProblem
+            ?? ForkChoiceTexts.DescribeProofFault(quorum.FindProofFault(endpoint.Key));
+        return problem is null
+            ? ForkChoiceTexts.SafeHeadDatabaseAdvice
+            : $"OpSync cannot use the proof of {endpoint.DisplayAddress}: {problem}.";
+    }
 
     /// <summary>Returns the latest block derived from L1; null if no source reports it or none responds.</summary>
     /// <param name="safe">Our safe head. It can trail the source's, which must not be shown as a wait for other chains.</param>
@@ -157,7 +176,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             HardforkMismatch = last.HardforkMismatch,
             HardforkTime = last.HardforkTime,
             LacksHardforkTimes = last.LacksHardforkTimes,
-            HasProof = last.ProofSafeHead is not null,
+            HasProof = HasProof(endpoint),
             LacksSafeHeadDatabase = last.LacksSafeHeadDatabase,
             MayBeStopped = problem is null && quorum.MayBeStalled(endpoint.Key),
         };
@@ -234,6 +253,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         L1FinalizedTime = update.L1FinalizedTime,
         EarlyFinalized = update.EarlyFinalized,
         HasDerivedSafe = update.HasDerivedSafe,
+        OmitsL1 = update.OmitsL1,
         Proof = update is { ProofL1Block: { } l1, ProofSafeHead: { } safeHead } ? new SafeHeadRecord(l1, safeHead) : null,
         SkipsParentCheck = update.SkipsParentCheck ?? true,
         HasUnknownImplementation = update.Kind == SourceKind.Execution || update.LacksHardforkTimes,

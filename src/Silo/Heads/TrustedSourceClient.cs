@@ -149,6 +149,8 @@ internal sealed class TrustedSourceClient(
         {
             ProofL1Block = proof?.L1Block,
             ProofSafeHead = proof?.SafeHead,
+            ProofProblem = proof is null ? _safeHeads.Problem : null,
+            OmitsL1 = SourceHeads.IsWithoutL1(status),   // a source that has reported L1 blocks before is only restarting
             LacksSafeHeadDatabase = proof is null && _safeHeads.LacksDatabase && SyncStatus.IsKnown(reported.PendingSafeL2),
             StatusJson = json.WrittenSpan.ToArray(),
             LocalSafe = FinalityCheck.Of(reported, spec.CurrentValue).Derived(localSafe),

@@ -8,20 +8,23 @@ public static class ForkChoiceTexts
     public const string UnprovenFinality =
         "Blocks are finalized as the trusted source reports them. On a live chain, set chains[].follow.finality to proven.";
 
+    public const string SafeHeadDatabaseAdvice =
+        "An op-node with --safedb.path avoids this wait once it has recorded a finalized batch.";
+
     private const string ForMocks = " For a static chain or a mock, set chains[].follow.finality to source.";
 
     /// <summary>Like <see cref="Describe"/>, but without the diagnosis for waits that usually end by themselves.</summary>
     /// <param name="isNormalStart">True shortly after a start, if new blocks arrive. Otherwise the wait may not end.</param>
-    /// <param name="hasProof">True if the sources already serve a proof.</param>
-    public static string? DescribeBriefly(FinalityWait wait, bool isNormalStart, bool hasProof = false)
+    /// <param name="proofAdvice">Explains how to get a proof from the sources; null if they give one.</param>
+    public static string? DescribeBriefly(FinalityWait wait, bool isNormalStart, string? proofAdvice = null)
     {
         string ending = isNormalStart ? ", which is normal after a start." : ".";
         return wait switch
         {
-            FinalityWait.LaterBatch => "Finality waits for another batch" + ending + AdviseProof(hasProof),
-            FinalityWait.Confirmation => "Finality waits for the next finalized batch" + ending + AdviseProof(hasProof),
+            FinalityWait.LaterBatch => "Finality waits for another batch" + ending + Append(proofAdvice),
+            FinalityWait.Confirmation => "Finality waits for the next finalized batch" + ending + Append(proofAdvice),
             FinalityWait.Growth => "Finality waits for new blocks or batches" + ending,
-            _ => Describe(wait, hasProof),
+            _ => Describe(wait, proofAdvice),
         };
     }
 
@@ -35,8 +38,8 @@ public static class ForkChoiceTexts
     };
 
     /// <summary>Names the condition for which finality waits, and what ends the wait; null if it does not wait.</summary>
-    /// <param name="hasProof">True if the sources already serve a proof.</param>
-    public static string? Describe(FinalityWait wait, bool hasProof = false) => wait switch
+    /// <param name="proofAdvice">Explains how to get a proof from the sources; null if they give one.</param>
+    public static string? Describe(FinalityWait wait, string? proofAdvice = null) => wait switch
     {
         FinalityWait.Majority =>
             "Finality waits until a majority of the trusted sources reports a safe block on this chain. Start, repair or remove "
@@ -51,11 +54,11 @@ public static class ForkChoiceTexts
         FinalityWait.LaterBatch =>
             "Finality waits until the trusted source derives another batch, because it has not shown that its finalized block "
             + "came from L1. Some chains post a batch only every few hours. If other nodes have a higher safe head, check the "
-            + "source's L1 and beacon endpoints." + AdviseProof(hasProof) + ForMocks,
+            + "source's L1 and beacon endpoints." + Append(proofAdvice) + ForMocks,
         FinalityWait.Confirmation =>
             "Finality waits until the trusted source finalizes its next batch, because it has not shown that its finalized "
             + "block came from L1. If that takes more than 20 minutes, check the source's L1 endpoint."
-            + AdviseProof(hasProof) + ForMocks,
+            + Append(proofAdvice) + ForMocks,
         FinalityWait.RecentBatch =>
             "Finality waits until the trusted source's safe block is less than half a sequencing window old. Unless the source "
             + "is catching up, check that it has not diverged, and check the batcher and this machine's clock." + ForMocks,
@@ -99,6 +102,14 @@ public static class ForkChoiceTexts
         return rejected + "execution clients returned INVALID for it." + advice;
     }
 
-    private static string AdviseProof(bool hasProof) =>
-        hasProof ? "" : " An op-node with --safedb.path avoids this wait once it has recorded a finalized batch.";
+    /// <summary>Explains why fork choice does not use a proof; null if there is no fault.</summary>
+    public static string? DescribeProofFault(ProofFault? fault) => fault switch
+    {
+        ProofFault.Unlinked => "no stored blocks link its block to the head",
+        ProofFault.OtherBranch => "its block is on another branch. Check each node behind that URL",
+        ProofFault.NotDerived => "the source has recorded a block that it did not derive from L1",
+        _ => null,
+    };
+
+    private static string Append(string? sentence) => sentence is null ? "" : " " + sentence;
 }

@@ -64,6 +64,9 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>True if each head was a separate request, which a load balancer may have sent to a different node.</summary>
     public bool MayMixNodes { get; init; }
 
+    /// <inheritdoc cref="IsWithoutL1"/>
+    public bool OmitsL1 { get; init; }
+
     public L2BlockRef?[] Blocks => [Unsafe, Safe, Finalized];
 
     /// <summary>Its highest block.</summary>
@@ -76,7 +79,8 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// False if <see cref="L1DerivedTime"/> may not show how far it has derived. An execution client reports none. kona-node
     /// reports its L1 head instead, and behind a proxy only <see cref="HasDerivedSafe"/> rules that program out.
     /// </summary>
-    internal bool ReportsDerivation => !MayMixNodes && !SkipsParentCheck && (HasDerivedSafe || !HasUnknownImplementation);
+    internal bool ReportsDerivation =>
+        !MayMixNodes && !OmitsL1 && !SkipsParentCheck && (HasDerivedSafe || !HasUnknownImplementation);
 
     /// <summary>False if it has no view of L1. An op-node that reports zero has only not started to derive.</summary>
     internal bool HasL1Position => ReportsDerivation || (!MayMixNodes && L1Time > 0);
@@ -110,10 +114,16 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
             L1FinalizedTime = status.FinalizedL1.Timestamp,
             EarlyFinalized = check.Claimed is null ? null : Known(status.FinalizedL2),
             HasDerivedSafe = Known(status.PendingSafeL2)?.Id.Number >= status.SafeL2.Id.Number,
+            OmitsL1 = IsWithoutL1(status),
         };
 
         L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block.WithTimestamp(chain) : null;
     }
+
+    /// <summary>True if the source's program reports no L1 blocks, as <c>base-consensus follow</c>.</summary>
+    /// <remarks>A starting op-node reports none either, but its status has a pending safe head, even if that is zero.</remarks>
+    public static bool IsWithoutL1(SyncStatus status) =>
+        status is { PendingSafeL2.L1Origin: null, HeadL1.Id.Hash.IsZero: true, CurrentL1.Id.Hash.IsZero: true };
 
     /// <summary>Returns the heads of an execution client that pass the <see cref="FinalityCheck"/>.</summary>
     /// <param name="l1FinalizedTime">Unix time of the finalized L1 block, or an estimate of it.</param>

@@ -10,6 +10,7 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
     private readonly Instant _start = start;
     private Instant _chainAdvancedAt = start;
     private SourceDivergence _divergence = new();
+    private IReadOnlyDictionary<string, ProofFault>? _proofFaults;
 
     /// <summary>Increases with each response.</summary>
     public long Version { get; private set; }
@@ -63,6 +64,10 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
     /// <inheritdoc cref="DerivationProgress.MayBeStalled"/>
     public bool MayBeStalled(string name) => _sources.TryGetValue(name, out SourceHistory? source) && source.MayBeStalled;
 
+    /// <summary>Returns why fork choice does not use a source's latest proof; or null.</summary>
+    public ProofFault? FindProofFault(string name) =>
+        _proofFaults is not null && _proofFaults.TryGetValue(name, out ProofFault fault) ? fault : null;
+
     /// <summary>Returns a snapshot of the recent reports.</summary>
     public SourceBallots GetBallots(Instant now) => new([.. _sources.Select(s => ToBallot(s.Key, s.Value, now))]);
 
@@ -70,6 +75,7 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
     public void Apply(ForkChoiceResult choice, Instant now)
     {
         _divergence = choice.Divergence;
+        _proofFaults = choice.ProofFaults;
         foreach (SourceHistory source in _sources.Values)
         {
             if (source.RecentAt(now).Max(static r => r.Safe?.Id.Number) is { } own && choice.HighestReportedSafe is { } highest)

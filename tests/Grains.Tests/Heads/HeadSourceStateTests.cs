@@ -146,11 +146,42 @@ public sealed class HeadSourceStateTests
         {
             string?[] texts =
             [
-                ForkChoiceTexts.Describe(wait, sources.HasProofs),
-                ForkChoiceTexts.DescribeBriefly(wait, isNormalStart: true, sources.HasProofs),
+                ForkChoiceTexts.Describe(wait, sources.ProofAdvice),
+                ForkChoiceTexts.DescribeBriefly(wait, isNormalStart: true, sources.ProofAdvice),
             ];
             Assert.All(texts, t => Assert.Equal(!hasSecondProof, t!.Contains("--safedb.path", StringComparison.Ordinal)));
         }
+    }
+
+    [Fact]
+    public void Proof_that_L1_blocks_is_explained_without_advising_the_safe_head_database()
+    {
+        HeadSourceState sources = Create(First);
+        sources.Apply(Update(First, 1) with { ProofProblem = "chains[].l1 failed" });
+
+        Assert.Equal($"OpSync cannot use the proof of {First.DisplayAddress}: chains[].l1 failed.", sources.ProofAdvice);
+    }
+
+    [Theory]
+    [InlineData(1, "no stored blocks link")]
+    [InlineData(2, "on another branch")]
+    public void Proof_that_fork_choice_rejects_is_not_shown_as_evidence(int branch, string reason)
+    {
+        HeadSourceState sources = Create(First);
+        sources.Apply(Update(First, 1) with { ProofL1Block = new BlockId(5, default), ProofSafeHead = Block(branch).Id });
+
+        _quorum.Apply(Choose(Block(1)), _steady.Now);
+
+        Assert.False(Assert.Single(sources.ReportEach()).HasProof);
+        Assert.Contains(reason, sources.ProofAdvice, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Source_without_L1_blocks_reaches_fork_choice_as_one_that_needs_the_timeout()
+    {
+        Create(First).Apply(Update(First, 1) with { OmitsL1 = true, SkipsParentCheck = false });
+
+        Assert.True(Choose(Block(1)).SourceProgress is [{ NeedsTimeout: true, ReadBefore: null }]);
     }
 
     [Fact]
@@ -272,7 +303,9 @@ public sealed class HeadSourceStateTests
         new(new FollowOptions { Sources = endpoints }, _quorum, _steady);
 
     /// <summary>Returns the safe head while the sequencer signs a block.</summary>
-    private BlockId? Vote(L2BlockRef signed) => ForkChoiceResult.Compute(new ForkChoiceContext(
+    private BlockId? Vote(L2BlockRef signed) => Choose(signed).Safe;
+
+    private ForkChoiceResult Choose(L2BlockRef signed) => ForkChoiceResult.Compute(new ForkChoiceContext(
         new ForkChoiceStore().WithSignedBlock(signed, _steady.Now), _quorum.GetBallots(_steady.Now), new AncestryIndex(), Chain,
-        new FollowOptions(), _steady.Now)).Safe;
+        new FollowOptions(), _steady.Now));
 }

@@ -20,6 +20,9 @@ internal sealed class ScriptedSourceHandler : HttpMessageHandler
 
     public bool IsL1Hanging { get; set; }
 
+    /// <summary>Runs for each request of a proof, whose response waits for the returned task.</summary>
+    public Func<Task> ProofDelay { get; set; } = static () => Task.CompletedTask;
+
     /// <summary>A method that returns a server error, or null.</summary>
     public string? FailingMethod { get; set; }
 
@@ -85,6 +88,7 @@ internal sealed class ScriptedSourceHandler : HttpMessageHandler
         if (Answer == "404") return new HttpResponseMessage(HttpStatusCode.NotFound);
         Path = request.RequestUri!.AbsolutePath;
         string method = (string)JsonNode.Parse(Asked)!["method"]!;
+        if (method == "optimism_safeHeadAtL1Block") await ProofDelay().WaitAsync(cancellationToken);
         if (method == LimitedMethod) return new HttpResponseMessage(HttpStatusCode.TooManyRequests);
         JsonNode? result = OfL1 is not null && request.RequestUri.Host == "l1.example" ? OfL1
             : Config is not null && method == "optimism_rollupConfig" ? Config

@@ -458,7 +458,55 @@ public sealed class TrustedSourceClientTests : IDisposable
         {
             SourceUpdate update = (await poll.PollAsync(Token)).Update;
             Assert.Equal((4UL, null), (update.Safe!.Value.Id.Number, update.ProofSafeHead));
+            Assert.StartsWith("chains[].l1 has not returned", update.ProofProblem, StringComparison.Ordinal);
         }
+
+        _time.Advance(TimeSpan.FromSeconds(10));
+        await TestTime.UntilAsync(
+            async () => (await poll.PollAsync(Token)).Update,
+            static u => u.ProofProblem!.StartsWith("chains[].l1 failed", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(20, true)]
+    [InlineData(30, false)]
+    public async Task Slow_proof_is_used_by_a_later_read_or_its_timeout_is_explained(int seconds, bool isUsed)
+    {
+        ServeProof(currentL1: 30, recordL1: 15);
+        TaskCompletionSource responded = new();
+        _endpoint.ProofDelay = () => responded.Task;
+        using JsonRpcClient client = new(_time, handler: _endpoint);
+        SourceEndpoint source = new(new Uri("http://source.example"), SourceKind.OpNode, []);
+        SafeHeadReader reader = new(client, _time, l1: null);
+
+        Task<SafeHeadRecord?> first = reader.ReadAsync(source, 20, Token);
+        _time.Advance(reader.CallTimeout);
+        Assert.Null(await first);
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        if (isUsed) responded.SetResult();
+
+        SafeHeadRecord? record = await TestTime.UntilAsync(
+            () => reader.ReadAsync(source, 20, Token),
+            r => r is not null || reader.Problem!.Contains("no response within 30 s", StringComparison.Ordinal));
+        Assert.Equal(isUsed, record is not null);
+    }
+
+    [Theory]
+    [InlineData(false, false, true)]
+    [InlineData(true, false, false)]
+    [InlineData(false, true, false)]
+    public async Task Source_omits_L1_only_if_it_is_no_op_node_and_has_never_reported_an_L1_block(
+        bool isOpNode, bool hasReportedL1, bool expected)
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        _endpoint.Result = Status(5, 4, 2, isKnown: hasReportedL1);
+        await poll.PollAsync(Token);
+        JsonObject status = Status(5, 4, 2, isKnown: false);
+        status["pending_safe_l2"]!["hash"] = Hash(0).ToString();
+        if (!isOpNode) status.Remove("pending_safe_l2");
+        _endpoint.Result = status;
+
+        Assert.Equal(expected, (await poll.PollAsync(Token)).Update.OmitsL1);
     }
 
     [Theory]

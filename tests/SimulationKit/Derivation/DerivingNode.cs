@@ -28,6 +28,9 @@ internal sealed class DerivingNode(IRollup rollup)
     /// <summary>True for a light node together with the node that it follows, which does the derivation.</summary>
     public bool IsLight { get; init; }
 
+    /// <summary>True for <c>base-consensus follow</c>, whose status has zero for every L1 block.</summary>
+    public bool OmitsL1 { get; init; }
+
     /// <summary>True if it serves <c>optimism_safeHeadAtL1Block</c>.</summary>
     public bool HasSafeHeadDatabase { get; init; }
 

@@ -16,15 +16,16 @@ internal sealed class SourceResponses(IRollup rollup)
     {
         bool isKona = node.SkipsParentCheck;
         L1Block position = isKona ? rollup.L1[node.HeadL1] : node.CurrentL1;
-        WriteL1(json, "current_l1", node.IsStarting ? null : position);
-        WriteL1(json, "current_l1_finalized", rollup.L1[finalizedL1]);
-        WriteL1(json, "head_l1", rollup.L1[node.HeadL1]);
-        WriteL1(json, "safe_l1", rollup.L1[finalizedL1]);
-        WriteL1(json, "finalized_l1", rollup.L1[finalizedL1]);
+        L1Block? finalized = node.OmitsL1 ? null : rollup.L1[finalizedL1];
+        WriteL1(json, "current_l1", node.IsStarting || node.OmitsL1 ? null : position);
+        WriteL1(json, "current_l1_finalized", finalized);
+        WriteL1(json, "head_l1", node.OmitsL1 ? null : rollup.L1[node.HeadL1]);
+        WriteL1(json, "safe_l1", finalized);
+        WriteL1(json, "finalized_l1", finalized);
         WriteL2(json, "unsafe_l2", node.Unsafe);
         WriteL2(json, "safe_l2", node.Safe);
         WriteL2(json, "finalized_l2", node.ReportedFinalized);
-        if (!isKona) WriteL2(json, "pending_safe_l2", node.PendingSafe);
+        if (!isKona && !node.OmitsL1) WriteL2(json, "pending_safe_l2", node.PendingSafe);
         WriteL2(json, "cross_unsafe_l2", node.Unsafe);
         WriteL2(json, "local_safe_l2", node.Safe);
     });

@@ -75,6 +75,9 @@ public sealed record ForkChoiceResult
     /// <summary>The highest safe height that any source reports on the head's chain, or null.</summary>
     internal ulong? HighestReportedSafe { get; private init; }
 
+    /// <summary>The faults of the sources' latest proofs, by source; null without a head.</summary>
+    internal IReadOnlyDictionary<string, ProofFault>? ProofFaults { get; private init; }
+
     internal SafeHeadHold? SafeHold { get; private init; }
 
     internal Instant? OpposedSince { get; private init; }
@@ -145,6 +148,7 @@ public sealed record ForkChoiceResult
             DisagreedAt = finality.DisagreedAt,
             Claimed = (FindClaimed(static r => r.Safe?.Id), FindClaimed(finalityRule.OfferOf)),
             ProofHeight = finalityRule.FindProofHeight(finality.Wait),
+            ProofFaults = new SafeHeadProof(context, chain).FindFaults(),
             Divergence = SourceDivergence.Find(context, chain, voting, hasMajority ? safe : null),
         };
 

@@ -8,7 +8,7 @@ namespace OpSync.Sync.Heads.ForkChoice;
 ///                               A source that has read up to C without reaching the head shows that L1 has lost the batch.
 /// </code>
 /// </remarks>
-/// <param name="L1Time">Unix time at which the safe head was first seen.</param>
+/// <param name="L1Time">Unix time at which the safe head was first seen, or was last derived again.</param>
 /// <param name="Since">Since when the sources report only lower safe heads; null while one reports this head.</param>
 public sealed record SafeHeadHold(ulong L1Time, Instant? Since = null)
 {

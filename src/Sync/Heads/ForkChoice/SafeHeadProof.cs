@@ -27,6 +27,29 @@ internal sealed class SafeHeadProof(ForkChoiceContext context, SelectedChain cha
         return isLinked && IsDerived(record) ? confirmed : null;
     }
 
+    /// <summary>Returns the sources whose latest record confirms nothing, for the status. No head depends on it.</summary>
+    public Dictionary<string, ProofFault> FindFaults()
+    {
+        Dictionary<string, ProofFault> faults = [];
+        foreach (SourceBallot ballot in context.Sources.All)
+        {
+            if (ballot.Reports is [.., { Proof: { } record }] && FindFault(record) is { } fault) faults[ballot.Name] = fault;
+        }
+
+        return faults;
+    }
+
+    private ProofFault? FindFault(SafeHeadRecord record)
+    {
+        // Such a block may be pruned, and each pass would then search the store for it.
+        BlockId block = record.SafeHead;
+        if (block == context.Chain.Genesis || block.Number < Math.Min(context.From, context.FinalizedHeight)) return null;
+        if (chain.Excludes(block)) return ProofFault.OtherBranch;
+        bool isStored = _ancestry.ContentOf(block) != BlockContent.Unknown;
+        if (isStored && !IsDerived(record)) return ProofFault.NotDerived;
+        return block.Number <= context.FinalizedHeight || (isStored && chain.Contains(block)) ? null : ProofFault.Unlinked;
+    }
+
     /// <summary>A batch follows its L1 origin. base-consensus records a head that it has not derived under that origin.</summary>
     private bool IsDerived(SafeHeadRecord record) => _ancestry.ContentOf(record.SafeHead) != BlockContent.Unknown
         && _ancestry.Find(record.SafeHead)?.Block.L1Origin?.Number < record.L1Block.Number;

@@ -59,7 +59,10 @@ internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chai
 
         // Any later time will do if the right one is unknown, as in the documents of 0.4.0.
         ulong seenAt = isTimeKnown ? hold!.L1Time : reportedAt ?? hold?.L1Time ?? voters.Reports.Max(TimeOf);
-        return new SafeHeadHold(seenAt, voters.Latest.Any(HasReached) ? null : hold?.Since ?? context.Now);
+        if (!voters.Latest.Any(HasReached)) return new SafeHeadHold(seenAt, hold?.Since ?? context.Now);
+
+        // If the sources had lost this head, an L1 reorg may have moved its batch to a later block.
+        return new SafeHeadHold(hold?.Since is null ? seenAt : Math.Max(seenAt, reportedAt!.Value));
 
         bool HasReached(SourceHeads report) => report.Safe?.Id.Number >= safe?.Number && !chain.Excludes(report.Safe?.Id);
 

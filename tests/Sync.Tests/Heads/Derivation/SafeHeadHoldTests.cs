@@ -88,10 +88,13 @@ public sealed class SafeHeadHoldTests
         Assert.Equal(249, ReplicaSafe);
     }
 
-    [Fact]
-    public void Kona_node_releases_the_safe_head_after_10_minutes()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Kona_node_or_a_source_without_L1_blocks_releases_the_safe_head_after_10_minutes(bool isKona)
     {
-        DerivingNode node = AddSource(new DerivingNode(_world.Rollup) { HasP2P = true, SkipsParentCheck = true });
+        DerivingNode node =
+            AddSource(new DerivingNode(_world.Rollup) { HasP2P = true, SkipsParentCheck = isKona, OmitsL1 = !isKona });
         _world.RunUntil(200);
         _world.Rollup.ReorgL1(1);
         _world.Rollup.BatcherDownUntil = Rollup.Never;
@@ -99,6 +102,28 @@ public sealed class SafeHeadHoldTests
         Assert.Equal(199, ReplicaSafe);
         _world.Run(1);
         Assert.Equal((194, 194), (node.Safe.Number, ReplicaSafe));
+    }
+
+    [Fact]
+    public void Restart_of_the_source_lowers_no_safe_head_whose_batch_L1_has_moved_to_the_next_block()
+    {
+        Rollup rollup = _world.Rollup;
+        DerivingNode node = AddSource(new DerivingNode(rollup) { HasP2P = true });
+        _world.RunUntil(200);
+        RollupBlock[][] batches = rollup.L1[200].Batches;
+        rollup.ReorgL1(1);
+        rollup.BatcherDownUntil = Rollup.Never;
+        _world.Run(1);
+        rollup.L1[201] = new L1Block(201, batches, reorg: 2);
+        _world.RunUntil(210);
+        Assert.Equal(199, node.Safe.Number);
+
+        node.Restart();
+        node.Speed = 196 - node.Finalized.Number;
+        node.Step(signed: null);
+        node.Speed = 0;
+        _world.Run(10);
+        Assert.Equal((201, 196, 199), (node.CurrentL1.Number, node.Safe.Number, ReplicaSafe));
     }
 
     /// <summary>The source has reported the safe head for 10 minutes, and need not read them all again.</summary>

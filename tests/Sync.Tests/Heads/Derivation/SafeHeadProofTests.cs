@@ -2,6 +2,7 @@ using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 
@@ -125,6 +126,9 @@ public sealed class SafeHeadProofTests
         _world.RunUntil(35);
         node.CompleteElSync(Rollup.Tip);
         RunWithoutEarlyFinality(until: 110);
+
+        // The parser already rejects the record of a light op-node.
+        Assert.Equal(isLight ? null : ProofFault.NotDerived, _world.Follower.Reconciler.Sources.FindProofFault("a"));
     }
 
     /// <summary>The sequencer signs another branch above block 90, although L1 has the batch of the first one.</summary>
