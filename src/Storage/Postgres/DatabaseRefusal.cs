@@ -28,4 +28,7 @@ public enum DatabaseRefusal
 
     /// <summary>The connection string's TLS parameters conflict. OpSync 0.5.0 ignored such conflicts.</summary>
     TlsConflict = 9,
+
+    /// <summary>A connection pooler shares the server's sessions among its clients.</summary>
+    SharedSessions = 10,
 }

@@ -98,9 +98,15 @@ public sealed class PostgresDatabase : IAsyncDisposable
     /// <returns>The number of applied migrations, and the number of blocks that the pending ones must read.</returns>
     /// <exception cref="DatabaseRefusedException">This version cannot use the database.</exception>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
-    public static Task<(int Applied, long Blocks)> InspectAsync(PostgresOptions options, CancellationToken cancellationToken) =>
-        QueryAsync(options, connection =>
-            PostgresSchema.InspectAsync(connection, PostgresMigration.All, cancellationToken), cancellationToken);
+    public static async Task<(int Applied, long Blocks)> InspectAsync(
+        PostgresOptions options, CancellationToken cancellationToken)
+    {
+        await using PostgresDatabase database = Create(options, null);
+        await PostgresPoolerCheck.RequireSessionsAsync(database, cancellationToken).ConfigureAwait(false);
+        return await database.RunAsync(
+            database.StateGate, c => PostgresSchema.InspectAsync(c, PostgresMigration.All, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+    }
 
     /// <summary>Runs a piece of work on a database that need not have the schema of this version.</summary>
     /// <exception cref="StoreUnavailableException">It cannot be reached.</exception>
@@ -269,7 +275,8 @@ public sealed class PostgresDatabase : IAsyncDisposable
         }
     }
 
-    private static PostgresDatabase Create(PostgresOptions options, TimeProvider? time)
+    /// <summary>Creates the pool without connecting.</summary>
+    internal static PostgresDatabase Create(PostgresOptions options, TimeProvider? time)
     {
         options.Validate();
         NpgsqlConnectionStringBuilder text = options.CompleteForPool();

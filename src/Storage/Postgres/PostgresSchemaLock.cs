@@ -60,12 +60,13 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
     /// <summary>Acquires the schema lock.</summary>
     /// <param name="isShared">True for a silo, which shares the lock with other silos.</param>
     /// <param name="chains">The chains that this process serves.</param>
-    /// <exception cref="DatabaseRefusedException">Another process holds the lock.</exception>
+    /// <exception cref="DatabaseRefusedException">Another process holds the lock, or a pooler would break it.</exception>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
     public static async Task<PostgresSchemaLock> TakeAsync(
         PostgresDatabase database, TimeProvider? time, CancellationToken cancellationToken, bool isShared = false,
         IEnumerable<ulong>? chains = null)
     {
+        await PostgresPoolerCheck.RequireSessionsAsync(database, cancellationToken).ConfigureAwait(false);
         PostgresSchemaLock use = new(database, time ?? TimeProvider.System, isShared, chains ?? []);
         long started = use._time.GetTimestamp();
         while (await database.RunAsync(database.StateGate, _ => use.TryTakeAsync(cancellationToken), cancellationToken)

@@ -1,0 +1,64 @@
+using Npgsql;
+
+namespace OpSync.Storage.Postgres;
+
+/// <summary>Checks what the service requires of a server, a role and a schema. Read-only.</summary>
+public static class PostgresRequirements
+{
+    private static readonly Requirement[] All =
+    [
+        new("current_setting('server_version_num')::int < 130000",
+            Severity.Critical, "The server is older than PostgreSQL 13. Upgrade it."),
+        new("current_setting('transaction_read_only') = 'on'",
+            Severity.Critical, $"The server does not accept writes. {PostgresFaults.ReadOnlyAdvice}"),
+        new("current_schema() IS NULL",
+            Severity.Critical, "The search path has no schema that the role may use. Create it, and grant USAGE and CREATE."),
+        new("NOT (SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = current_schema())",
+            Severity.Critical, "The role cannot create tables. Grant it CREATE on the schema."),
+        new("NOT has_database_privilege(current_database(), 'TEMPORARY')",
+            Severity.Critical, "The role cannot create temporary tables. Grant it TEMPORARY on the database."),
+        new("NOT (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = to_regclass('opsync_blocks'))",
+            Severity.Critical, "The role does not own the tables, so it cannot add partitions. Use the role that migrated them."),
+
+        // Some managed services turn these off and provide an equivalent, so they prove no fault.
+        new("current_setting('fsync') = 'off'",
+            Severity.Notice, "The server runs without fsync, so a power loss can corrupt the database. Set fsync = on."),
+        new("current_setting('autovacuum') = 'off'",
+            Severity.Notice, "The server runs without autovacuum, and OpSync never runs VACUUM. Set autovacuum = on."),
+    ];
+
+    /// <summary>Returns the requirements that are not met.</summary>
+    /// <exception cref="DatabaseRefusedException">The service would refuse the pooler or the schema's version.</exception>
+    /// <exception cref="IOException">The server cannot be reached, or rejects the connection.</exception>
+    public static async Task<IReadOnlyList<PostgresFinding>> CheckAsync(
+        PostgresOptions options, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        await using PostgresDatabase database = PostgresDatabase.Create(options, null);
+        await PostgresPoolerCheck.RequireSessionsAsync(database, cancellationToken).ConfigureAwait(false);
+        return await database.RunAsync(
+            database.StateGate, c => FindAsync(c, options.MigrateAtStart, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    private static async Task<List<PostgresFinding>> FindAsync(
+        NpgsqlConnection connection, bool mayMigrate, CancellationToken cancellationToken)
+    {
+        List<PostgresFinding> findings = [];
+        foreach (Requirement requirement in All)
+        {
+            if (await connection.ScalarAsync($"SELECT {requirement.Violation}").ConfigureAwait(false) is true)
+                findings.Add(new PostgresFinding(requirement.Level, requirement.Text));
+        }
+
+        // Without the privileges, reading the schema's version would fail with a less specific message.
+        if (findings.Exists(static f => f.Level == Severity.Critical)) return findings;
+        if (mayMigrate)
+            await PostgresSchema.InspectAsync(connection, PostgresMigration.All, cancellationToken).ConfigureAwait(false);
+        else await PostgresSchema.CheckAsync(connection, PostgresMigration.All, cancellationToken).ConfigureAwait(false);
+        return findings;
+    }
+
+    /// <param name="Violation">An SQL expression that is true if the requirement is not met.</param>
+    private sealed record Requirement(string Violation, Severity Level, string Text);
+}
