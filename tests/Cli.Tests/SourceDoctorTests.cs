@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using OpSync.Cli.Diagnostics;
 using OpSync.Hosting.Configuration;
+using OpSync.Model;
 using OpSync.TestKit;
 using Xunit;
 
@@ -43,5 +44,15 @@ public sealed class SourceDoctorTests : IDisposable
 
         CheckResult check = Assert.Single(checkResults, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
         Assert.Equal(isAdvised, check.FullText.Contains("--safedb.path", StringComparison.Ordinal));
+
+        // The running service's failure of this source replaces a passing result, but that of another chain does not.
+        CheckResult passing = check with { Level = null };
+        Assert.True(passing.IsSupersededBy(FailureOn(DevnetBlocks.ChainId)));
+        Assert.False(passing.IsSupersededBy(FailureOn(10)));
+
+        CheckResult FailureOn(ulong chain) => new("chain", Severity.Warning, "Stopped.")
+        {
+            Subjects = [CheckResult.SourceSubject(chain, $"{source.Url.Authority}/{chain}")],
+        };
     }
 }

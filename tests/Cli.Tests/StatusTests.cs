@@ -103,6 +103,45 @@ public sealed class StatusTests
         Assert.Equal((Severity.Warning, $"The source has a problem: {problem}."), (check.Level, check.FullText));
     }
 
+    /// <summary>After a restart, the incident stays open while the source's own status has no problem yet.</summary>
+    [Fact]
+    public void Doctor_lists_the_stopped_source_of_each_chain_once_as_a_failure()
+    {
+        ChainDetailJson sample = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples");
+        (StatusJson status, _) = Read(Stopped(1), Stopped(2));
+
+        IReadOnlyList<CheckResult> checks = ServiceChecks.Evaluate(status, [], [Chain(1), Chain(2)]);
+
+        Assert.Equal([Stopped(1).Text, Stopped(2).Text], checks.Select(static c => c.Text));
+
+        ChainDetailJson Chain(ulong id) => sample with
+        {
+            Chain = sample.Chain with { ChainId = id },
+            Sources = [sample.Sources[0] with { Host = $"10.0.0.{id}:9545", Problem = null }],
+        };
+
+        static Incident Stopped(ulong id) => Unreachable with
+        {
+            Code = Conditions.SourceStopped.Code,
+            Cause = 1,
+            ChainId = id,
+            Node = null,
+            Text = $"10.0.0.{id}:9545: The source responds, but is still not deriving blocks from L1.",
+        };
+    }
+
+    [Fact]
+    public void Doctor_advises_a_running_service_of_a_missing_source_and_a_missing_Engine_API()
+    {
+        (StatusJson status, NodeReport[] nodes) = Read();
+        ChainDetailJson detail = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples") with { Sources = [] };
+
+        IReadOnlyList<CheckResult> checks = ServiceChecks.Evaluate(status, nodes, [detail]);
+
+        Assert.Contains(checks, static c => c.FullText.Contains("chains[].source", StringComparison.Ordinal));
+        Assert.Contains(checks, static c => c is { About: "op-node node-2", Level: Severity.Notice });
+    }
+
     [Fact]
     public void Status_shows_the_evidence_of_each_source_and_doctor_advises_the_safe_head_database()
     {

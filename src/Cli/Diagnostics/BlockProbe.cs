@@ -19,6 +19,9 @@ namespace OpSync.Cli.Diagnostics;
 /// <summary>Fetches one block from a data source and verifies its hash, as the service does when it backfills.</summary>
 internal sealed class BlockProbe(ChainSpec chain, JsonRpcClient rpc, TimeProvider time) : IReadBudget
 {
+    /// <summary>The failure of a peer that supports no protocol for requesting blocks.</summary>
+    public const string OnlyGossips = "only gossips";
+
     /// <summary>No budget is needed for single blocks.</summary>
     ValueTask IReadBudget.ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
@@ -55,7 +58,7 @@ internal sealed class BlockProbe(ChainSpec chain, JsonRpcClient rpc, TimeProvide
         GetBlockRequest request = new(number);
         ExchangeResult result = await Exchange.RequestAsync(
             swarm, peer.PeerId!, request.ProtocolsOf(chain.ChainId), request.Write(), new ExchangeLimits(), cancellationToken);
-        if (result.Outcome == ExchangeOutcome.Unsupported) return "only gossips";
+        if (result.Outcome == ExchangeOutcome.Unsupported) return OnlyGossips;
         if (!result.IsOk) return $"failed to return block {number}";
         using PooledResponse response = result.Response;
         return request.Check(response.Memory.Span, chain).Value is null ? $"has no valid block {number}" : null;

@@ -15,9 +15,6 @@ namespace OpSync.Cli.Diagnostics;
 internal sealed class BlockSourceChecks(
     ServiceConfig config, ChainConfig chain, BlockProbe probe, IReadOnlyDictionary<Uri, ProbedNode> probed, TimeProvider time)
 {
-    private const string AddEndpoint =
-        "Add the JSON-RPC URL of the trusted source's execution client, usually port 8545, to chains[].endpoints.";
-
     /// <summary>Distance of the requested block below the head: too old for gossip, but kept by every pruned client.</summary>
     private const ulong Depth = 100;
 
@@ -34,7 +31,10 @@ internal sealed class BlockSourceChecks(
             .Where(n => n.Setup.ChainId == chain.Spec.ChainId && n.Setup.Kind == NodeKind.Engine),
     ];
 
-    private string About => $"backfill of {chain.Name}";
+    private string About => BackfillRule.AboutOf(chain.Name);
+
+    /// <summary>True if the service may have stored blocks, or peers and nodes that were added by command.</summary>
+    private bool MayHaveData => config.Postgres is not null || Directory.Exists(chain.DataDir);
 
     /// <summary>True if the service also fetches from discovered or devp2p peers, which this check cannot query.</summary>
     private bool HasUncheckedPeers =>
@@ -84,7 +84,7 @@ internal sealed class BlockSourceChecks(
     {
         if (Array.Find(attempts, static a => a is { Failure: null, Source.IsDriven: false }) is { } independent)
         {
-            return new CheckResult(About, null, independent.Text);
+            return BackfillRule.Supplied(chain.Name, independent.Text);
         }
 
         string details = Describe(attempts.Where(static a => a.Failure is not null));
@@ -92,7 +92,19 @@ internal sealed class BlockSourceChecks(
             ? $"{fleet.Text} But while OpSync drives every client, none of them has a block that OpSync missed, for example "
                 + "during a restart."
             : "No data source served an old block, so nodes can stall at the first block that OpSync misses.";
-        return new CheckResult(About, Severity.Notice, text + details, AddEndpoint);
+        string[] dependents =
+        [
+            .. from client in _clients
+               where BackfillRule.DependsOnOpSync(client.Setup.Driver, client.Setup.SyncMode)
+               select client.Name,
+        ];
+        bool hasOtherClients = dependents.Length < _clients.Length
+            || config.NodeGroups.Any(g => g.Setup.ChainId == chain.Spec.ChainId && g.Canary is not null);
+
+        // A data source that lacks the old block may still serve a recent one.
+        bool mayBeSupplied = HasUncheckedPeers || MayHaveData || (config.Silo.NodeSources.IsOn && hasOtherClients)
+            || attempts.Any(static a => a is { Source.IsDriven: false, Failure: not BlockProbe.OnlyGossips });
+        return BackfillRule.Unsupplied(chain.Name, text + details, dependents, mayBeSupplied);
     }
 
     /// <summary>Returns a result if no data source has the next block of the client that is furthest behind.</summary>
@@ -110,8 +122,7 @@ internal sealed class BlockSourceChecks(
         if (attempts.Any(static a => a.Failure is null)) return null;
 
         // Its own op-node, a peer that was not checked, or OpSync's store may still supply the block.
-        bool mayBeStored = config.Postgres is not null || Directory.Exists(chain.DataDir);
-        bool isStuck = lowest.IsSoleDriver && !HasUncheckedPeers && !mayBeStored;
+        bool isStuck = lowest.IsSoleDriver && !HasUncheckedPeers && !MayHaveData;
         return new CheckResult(
             $"catch-up of {lowest.Name}", isStuck ? Severity.Warning : Severity.Notice,
             $"The node needs block {lowest.Next}, and no data source served it.{Describe(attempts)}",

@@ -25,15 +25,27 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
     /// <summary>Names of the nodes that an incident affects; empty for other results.</summary>
     public IReadOnlyList<string> Nodes { get; init; } = [];
 
+    /// <summary>Keys that match a result for the configuration file with the running service's for the same item.</summary>
+    public IReadOnlyList<string> Subjects { get; init; } = [];
+
     /// <summary>The text followed by the advice.</summary>
     public string FullText => Advice is null ? Text : $"{Text} {Advice}";
 
     public static CheckResult Skipped(string about, string reason) =>
         new(about, Severity.Notice, $"Not checked: {reason}") { IsSkipped = true };
 
-    /// <summary>True if this is a node's passing result, and the other result reports a failure of that node.</summary>
-    public bool IsSupersededBy(CheckResult other) =>
-        Level is null && other.NeedsAction && other.Nodes.Any(name => About == $"node {name}");
+    /// <summary>Returns the key of a trusted source for <see cref="Subjects"/>.</summary>
+    /// <param name="address">Host and port. The path of an op-supernode's chain is ignored, because it is optional.</param>
+    public static string SourceSubject(ulong chainId, string address) => $"source {chainId} {address.Split('/')[0]}";
+
+    /// <summary>True if this result passes, and the other result reports a failure of the same item.</summary>
+    public bool IsSupersededBy(CheckResult other)
+    {
+        if (NeedsAction || !other.NeedsAction) return false;
+        return SharesSubjectWith(other) || (Level is null && other.Nodes.Any(name => About == $"node {name}"));
+    }
+
+    public bool SharesSubjectWith(CheckResult other) => Subjects.Intersect(other.Subjects).Any();
 
     /// <summary>Adds a notice that a trusted op-node runs without its safe head database.</summary>
     public CheckResult NoSafeHeadDatabase() => this with

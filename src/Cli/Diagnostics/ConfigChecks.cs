@@ -40,17 +40,13 @@ internal sealed class ConfigChecks(
         }
 
         List<Task<CheckResult>> checks = [];
-        foreach ((string name, NodeSetup node) in config.Nodes) checks.Add(CheckNodeAsync(name, node, cancellationToken));
-        checks.AddRange(
-            from node in config.Nodes
-            where node.Value is { Rpc: not null, HasOnlyRpc: false }
-            select CheckRpcAsync(node.Key, node.Value, cancellationToken));
+        List<KeyValuePair<string, NodeSetup>> nodes = [.. config.Nodes];
         foreach (NodeGroup group in config.NodeGroups)
         {
             try
             {
                 var found = await new NodeGroupResolver(group, DnsNodeDiscovery.ResolveAsync).ResolveAsync(cancellationToken);
-                checks.AddRange(found.Select(n => CheckNodeAsync(n.Key, group.SetupAt(n.Key, n.Value), cancellationToken)));
+                nodes.AddRange(found.Select(n => KeyValuePair.Create(n.Key, group.SetupAt(n.Key, n.Value))));
             }
             catch (Exception e) when (e is SocketException or ArgumentException)
             {
@@ -60,6 +56,11 @@ internal sealed class ConfigChecks(
             }
         }
 
+        foreach ((string name, NodeSetup node) in nodes) checks.Add(CheckNodeAsync(name, node, cancellationToken));
+        checks.AddRange(
+            from node in nodes
+            where node.Value is { Rpc: not null, HasOnlyRpc: false }
+            select CheckRpcAsync(node.Key, node.Value, cancellationToken));
         foreach (ChainConfig chain in config.Chains) checks.AddRange(CheckChain(chain, cancellationToken));
         if (config.Gateway is not null) checks.Add(CheckPortsAsync(cancellationToken));
         if (config.Postgres is null) checks.AddRange(config.Paths.All.Select(static d => Task.FromResult(CheckDisk(d))));
@@ -101,7 +102,6 @@ internal sealed class ConfigChecks(
         }
 
         if (IsServiceRunning) yield break;
-        if (config.Postgres is not null) yield return CheckResult.Skipped("PostgreSQL", "'opsync upgrade-check' connects to it.");
         if (config.Silo.Pair is not null) yield return CheckResult.Skipped("HA pair", "only a running service connects to it.");
     }
 
@@ -168,6 +168,13 @@ internal sealed class ConfigChecks(
         ProbedNode found = await prober.ProbeAsync(new Uri(node.Url), secrets, cancellationToken);
         if (node.Driver == NodeSetup.Observe)
             return await EvaluateAsync($"node {name}", found, secrets, node.ChainId, isDriven: false, cancellationToken);
+        if (await prober.IsSequencingAsync(found, cancellationToken))
+        {
+            return new CheckResult(
+                $"node {name}", Severity.Warning, "The op-node is an active sequencer, which OpSync must not drive.",
+                $"Remove it and its execution client from nodes, or set their driver to \"{NodeSetup.Observe}\".");
+        }
+
         if (node.IsReadOnly) found = found with { AcceptsPayloads = true };   // only its op-supernode sends any
         bool isProxy = node is { Kind: NodeKind.Engine, IsReadOnly: false } && found.Kind == ProbedNodeKind.Execution
             && await prober.MayAcceptPayloadsAsync(found.Url, SecretOf(node), cancellationToken);
@@ -200,10 +207,7 @@ internal sealed class ConfigChecks(
         }
         else if (chain.Gateway.Sources.Count == 0)
         {
-            CheckResult missing = new(
-                chain.Name, Severity.Notice, "The chain has no trusted source, so its safe and finalized heads do not advance.",
-                "Set chains[].source to a trusted op-node or op-supernode.");
-            yield return Task.FromResult(missing with { IsConfigWarning = true });
+            yield return Task.FromResult(SetupAdvice.MissingSource(chain.Name) with { IsConfigWarning = true });
         }
 
         if (SetupAdvice.FindMissingL1(chain.Name, id, chain.Following.L1 is not null) is { } notice)
@@ -257,6 +261,7 @@ internal sealed class ConfigChecks(
         }
 
         CheckResult check = await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);
+        check = check with { Subjects = [CheckResult.SourceSubject(chain, url.Authority)] };
         if (await prober.LacksSafeHeadDatabaseAsync(found, cancellationToken)) check = check.NoSafeHeadDatabase();
         bool mayMiss = kind != SourceKind.Supernode && found.Fault is null && found.ChainId == chain
             && SetupAdvice.MayHaveInterop(spec);

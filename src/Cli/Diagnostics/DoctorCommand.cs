@@ -70,7 +70,7 @@ internal static class DoctorCommand
     {
         string? file = isSpecified ? null : client.ConfigFile ?? RestoredConfig.Find(AmbientConfig.Read().DataDir);
         if (file is not null && !json)
-            Terminal.WriteError($"Not checked: the configuration, ports, clock and backfill. To check them, add --config {file}");
+            Terminal.WriteError($"Not checked: the configuration, ports, clock and storage. To check them, add --config {file}");
         try
         {
             (IReadOnlyList<CheckResult> checks, string text) = await ServiceChecks.RunAsync(client, cancellationToken);
@@ -121,6 +121,8 @@ internal static class DoctorCommand
         checks.AddRange(await configChecks.RunAsync(cancellationToken));
         if (role != Role.Gateway)
         {
+            if (serviceConfig.Postgres is { } postgres)
+                checks.AddRange(await DatabaseChecks.RunAsync(postgres, cancellationToken));
             checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, cancellationToken));
             checks.AddRange(await new GossipChecks(serviceConfig, rpc, time).RunAsync(cancellationToken));
         }

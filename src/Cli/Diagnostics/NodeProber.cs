@@ -67,6 +67,15 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
         return reader.LacksDatabase;
     }
 
+    /// <summary>True if an op-node reports that it builds blocks. That needs its admin API.</summary>
+    public async Task<bool> IsSequencingAsync(ProbedNode node, CancellationToken cancellationToken)
+    {
+        if (node is not { Kind: ProbedNodeKind.OpNode, Fault: null, AcceptsPayloads: true }) return false;
+        NodeRpc admin = Connect(node.Url, secret: null, cancellationToken);
+        (JsonElement isActive, _) = await admin.CallAsync("admin_sequencerActive", "[]", JsonValueKind.True);
+        return isActive.ValueKind == JsonValueKind.True;
+    }
+
     /// <summary>Returns the number of an execution client's latest block, or null if the call fails.</summary>
     public async Task<ulong?> ReadHeadAsync(Uri url, JwtSecret? secret, CancellationToken cancellationToken)
     {

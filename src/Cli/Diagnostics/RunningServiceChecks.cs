@@ -33,6 +33,7 @@ internal static class RunningServiceChecks
         bool IsNew(CheckResult check)
         {
             if (check.NeedsAction) return !reported.Any(r => r.About == check.About && r.NeedsAction);
+            if (reported.Any(r => r.Level is not null && r.SharesSubjectWith(check))) return false;
             bool isNode = check.About.StartsWith("node ", StringComparison.Ordinal);
             return check.Level is not null || (isNode && !reported.Any(r => r.About == check.About));
         }

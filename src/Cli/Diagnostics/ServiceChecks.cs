@@ -24,7 +24,13 @@ internal static class ServiceChecks
             chains.Add(await client.GetAsync<ChainDetailJson>(path, cancellationToken));
         }
 
-        return (Evaluate(status, nodes, chains), status.Verdict?.DisplayText ?? "The health status is unavailable.");
+        List<CheckResult> checks = [.. Evaluate(status, nodes, chains)];
+        foreach (ChainJson chain in status.Chains)
+        {
+            if (await ServiceBackfillCheck.RunAsync(client, chain, nodes, cancellationToken) is { } check) checks.Add(check);
+        }
+
+        return (checks, status.Verdict?.DisplayText ?? "The health status is unavailable.");
     }
 
     /// <summary>Returns the service's problems, most severe first, followed by the remaining components.</summary>
@@ -34,10 +40,11 @@ internal static class ServiceChecks
         Incident[] problems = status.Verdict?.Troubles ?? [];
         List<CheckResult> checks =
         [
-            .. Incidents.GroupByCause(problems)
+            .. Incidents.GroupByCause(problems).SelectMany(group => SplitByServer(group, chains))
                 .Select(t => new CheckResult(AboutOf(t, status), t[0].Level, t[0].Text, t[0].Advice)
                 {
                     Nodes = [.. t.Select(static i => i.Node).OfType<string>()],
+                    Subjects = [.. t.Where(static i => i.Level > Severity.Notice).SelectMany(i => SourcesOf(i, chains))],
                 }),
         ];
         checks.AddRange(nodes.Where(n => !problems.Any(t => t.Node == n.Name)).Select(EvaluateNode));
@@ -45,12 +52,45 @@ internal static class ServiceChecks
         {
             ChainJson chain = detail.Chain;
             bool hasProblem = problems.Any(t => t.ChainId == chain.ChainId && t.Node is null);
-            checks.AddRange(
-                detail.Sources.Where(s => s.Problem is null || !hasProblem).Select(s => EvaluateSource(s, chain)));
-            if (!hasProblem) checks.AddRange(EvaluateChain(chain));
+            CheckResult[] sources =
+                [.. detail.Sources.Select(s => EvaluateSource(s, chain)).Where(s => !checks.Exists(s.SharesSubjectWith))];
+            checks.AddRange(sources);
+            if (hasProblem) continue;
+            checks.AddRange(EvaluateChain(chain));
+            if (detail is { Sources: [], Chain.Signer: not null }) checks.Add(SetupAdvice.MissingSource(chain.Name));
         }
 
+        checks.AddRange(FindMissingEngines(nodes, problems));
         return checks;
+    }
+
+    /// <summary>An op-node with an incident already has a result.</summary>
+    private static IEnumerable<CheckResult> FindMissingEngines(IReadOnlyList<NodeReport> nodes, Incident[] problems) =>
+        SetupAdvice.FindMissingEngines(
+        [
+            .. from node in nodes
+               where !node.IsObserved && NodeSetup.TryReadUrl(node.Address, out _)
+               where node.Kind == NodeKind.Engine || !problems.Any(t => t.Node == node.Name)
+               select ($"op-node {node.Name}", node.ChainId, new Uri(node.Address), node.Kind),
+        ]);
+
+    /// <summary>
+    /// Separates the incidents of different sources and peers. The service ignores digits when it compares causes, and a result
+    /// has only the first incident's text, which would hide the other addresses.
+    /// </summary>
+    private static IEnumerable<Incident[]> SplitByServer(IReadOnlyList<Incident> group, IReadOnlyList<ChainDetailJson> chains) =>
+        group.GroupBy(i => i.Peer ?? string.Join(' ', HostsOf(i, chains))).Select(static g => g.ToArray());
+
+    private static IEnumerable<string> SourcesOf(Incident incident, IReadOnlyList<ChainDetailJson> chains) =>
+        HostsOf(incident, chains).Select(host => CheckResult.SourceSubject(incident.ChainId.GetValueOrDefault(), host));
+
+    /// <summary>Returns the addresses of the trusted sources that an incident names. It has them only in its text.</summary>
+    private static IEnumerable<string> HostsOf(Incident incident, IReadOnlyList<ChainDetailJson> chains)
+    {
+        if (incident.Node is not null) return [];
+        IEnumerable<string> words = incident.Text.Split(' ').Select(static word => word.TrimEnd(':', ',', ';', '.'));
+        return chains.Where(c => c.Chain.ChainId == incident.ChainId)
+            .SelectMany(static c => c.Sources).Select(static s => s.Host).Intersect(words);
     }
 
     private static CheckResult EvaluateNode(NodeReport node)
@@ -70,10 +110,13 @@ internal static class ServiceChecks
 
     private static CheckResult EvaluateSource(SourceJson source, ChainJson chain)
     {
-        string about = $"source {source.Host}";
+        CheckResult check = new(
+            $"source {source.Host}", null, $"The source reports the safe and finalized heads of {chain.Name}.")
+        {
+            Subjects = [CheckResult.SourceSubject(chain.ChainId, source.Host)],
+        };
         if (source.Problem is { } problem)
-            return new CheckResult(about, Severity.Warning, $"The source has a problem: {problem}.");
-        CheckResult check = new(about, null, $"The source reports the safe and finalized heads of {chain.Name}.");
+            return check with { Level = Severity.Warning, Text = $"The source has a problem: {problem}." };
         return source.LacksSafeHeadDatabase ? check.NoSafeHeadDatabase() : check;
     }
 

@@ -23,7 +23,18 @@ internal static class SetupAdvice
         select new CheckResult(
             node.About, Severity.Notice, "No Engine API is configured on this op-node's host.",
             "If it is a light node (--l2.follow.source), add its execution client's Engine API as a node too. A light node "
-                + "that falls behind cannot catch up otherwise.");
+                + "that falls behind cannot catch up otherwise.")
+        {
+            Subjects = [$"engine of {node.About}"],
+        };
+
+    /// <summary>Returns the notice for a chain without a trusted source.</summary>
+    public static CheckResult MissingSource(string chain) => new(
+        chain, Severity.Notice, "The chain has no trusted source, so its safe and finalized heads do not advance.",
+        "Set chains[].source to a trusted op-node or op-supernode.")
+    {
+        Subjects = [$"sources of {chain}"],
+    };
 
     /// <summary>Returns a notice if a chain relies on its built-in signer address; otherwise null.</summary>
     public static CheckResult? FindMissingL1(string name, ulong chainId, bool hasL1) =>

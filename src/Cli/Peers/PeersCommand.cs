@@ -13,8 +13,7 @@ internal static class PeersCommand
     public static Command Create()
     {
         RemoteOptions remote = new();
-        RemoteCommands<PeerReport> peers = new(
-            remote, "peer", "/v1/peers", Print, static p => p.PeerId);
+        RemoteCommands<PeerReport> peers = Of(remote);
         return peers.Group(
             "peers", "Manage the peers of a running service.",
             peers.List("List peers with score and counters."),
@@ -28,6 +27,14 @@ internal static class PeersCommand
             peers.One("protect", "Protect a peer from bans: it gets a cooldown instead.", HttpMethod.Post, "/protect"),
             peers.One("unprotect", "Remove a peer's protection from bans.", HttpMethod.Post, "/unprotect"));
     }
+
+    /// <summary>Returns all data sources of a chain.</summary>
+    public static Task<IReadOnlyList<PeerReport>> AllAsync(
+        GatewayClient client, string chain, CancellationToken cancellationToken) =>
+        Of(new RemoteOptions()).AllAsync(client, chain, cancellationToken);
+
+    private static RemoteCommands<PeerReport> Of(RemoteOptions remote) =>
+        new(remote, "peer", "/v1/peers", Print, static p => p.PeerId);
 
     private static Command Add(RemoteOptions remote, RemoteCommands<PeerReport> peers)
     {

@@ -44,6 +44,33 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
         Assert.NotEmpty(chain.Rpc.BlockReads);
     }
 
+    /// <summary>The chart's <c>helm test</c> runs <c>doctor --gateway</c>.</summary>
+    [Long]
+    [Theory]
+    [InlineData(false, "warning")]
+    [InlineData(true, "ok")]
+    public async Task Sole_driver_needs_an_endpoint_both_offline_and_in_the_running_service(bool hasEndpoint, string level)
+    {
+        await using LiveChain chain = await LiveChain.StartAsync(_temp.Path);
+        await using ScriptedEngine replica = chain.CreateReplica(head: 20);
+        await InitAsync(chain.SourceUrl, replica.Url);
+        Edit(static json => json["nodes"]![0]!["driver"] = "opsync");
+        if (hasEndpoint) Edit(json => json["chains"]![0]!["endpoints"] = $"{chain.Rpc.Url}");
+
+        Assert.Equal(level, (string?)(await DoctorAsync("backfill"))["level"]);
+
+        Edit(json => json["chains"]![0]!["signer"] = chain.OpNode.Signer);
+        await using Service service = await Service.StartAsAsync("up", "--config", Config);
+        await TestTime.UntilAsync(() => Task.FromResult(chain.OpNode.HasSubscriber), static isConnected => isConnected);
+        await TestTime.UntilAsync(
+            async () => (await Opsync.RunAsync("doctor", "--json", "--gateway", service.Address)).Json,
+            json => (bool?)json["ok"] == hasEndpoint && json["trials"]!.AsArray().Any(IsExpected),
+            static json => json.ToJsonString());
+
+        bool IsExpected(JsonNode? check) =>
+            (string?)check!["about"] == $"backfill of chain-{chain.Spec.ChainId}" && (string?)check["level"] == level;
+    }
+
     [Fact]
     public async Task Client_whose_next_block_no_source_serves_fails_doctor_but_not_init()
     {

@@ -162,6 +162,21 @@ public sealed class TopologyCheckTests : IDisposable
     }
 
     [Theory]
+    [InlineData("true", "warning")]
+    [InlineData("false", "ok")]
+    public async Task Driven_op_node_fails_if_it_is_an_active_sequencer(string isActive, string level)
+    {
+        await using RpcEndpoint opNode = new(DevnetBlocks.ChainId, static _ => null)
+        {
+            Listed = ["optimism_rollupConfig", "admin_postUnsafePayload", "admin_sequencerActive"],
+            Method = m => m == "admin_sequencerActive" ? $"\"result\":{isActive}" : DevnetOpNode.Answer(m),
+        };
+        WriteConfig($$""", "nodes": [ { "name": "a", "opNode": "{{opNode.Url}}" } ]""");
+
+        Assert.Equal(level, LevelOf(await DoctorAsync(), "node a"));
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Doctor_in_a_cluster_does_not_need_the_secrets_of_the_other_role(bool isSilo)
@@ -180,7 +195,7 @@ public sealed class TopologyCheckTests : IDisposable
         Opsync.Result doctor = await Opsync.RunAsync("doctor", "--config", Config);
 
         // The checks after the configuration run only if it is valid.
-        Assert.Contains(isSilo ? "PostgreSQL" : "nodes and peers", doctor.Output, StringComparison.Ordinal);
+        Assert.Contains(isSilo ? "PostgreSQL at" : "nodes and peers", doctor.Output, StringComparison.Ordinal);
         Assert.DoesNotMatch("tokens|jwtSecret", doctor.Output);
     }
 

@@ -1,6 +1,7 @@
 {{- $tokens := include "opsync.tokens" . | fromJson -}}
 {{- $token := default $tokens.operator $tokens.reader -}}
-# Fails if the Service or the token does not work, a source or replica is unreachable, or a warning is open.
+# Fails if the Service or the token does not work, a source or replica is unreachable, a warning is open, or a sole driver has
+# no data source for a missed block.
 apiVersion: v1
 kind: Pod
 metadata:

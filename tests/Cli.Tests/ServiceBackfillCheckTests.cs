@@ -1,0 +1,48 @@
+using OpSync.Cli.Diagnostics;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Peers;
+using OpSync.Model;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary>The backfill check of a running service whose chain has no usable peer or endpoint.</summary>
+public sealed class ServiceBackfillCheckTests
+{
+    private static readonly NodeReport Driven = new() { Name = "a", ChainId = 10, Address = "", Driver = NodeSetup.SoleDriver };
+    private static readonly PeerReport Peer = new() { PeerId = "peer", Chains = [10], Connected = true };
+
+    [Theory]
+    [InlineData(NodeSetup.SoleDriver, true, Severity.Warning)]
+    [InlineData(null, true, Severity.Notice)]
+    [InlineData(NodeSetup.Observe, true, null)]
+    [InlineData(NodeSetup.Observe, false, Severity.Warning)]
+    public void Second_client_helps_only_if_it_has_another_driver_and_is_connected(
+        string? driver, bool isConnected, Severity? expected)
+    {
+        NodeReport[] nodes = [Driven, Driven with { Name = "b", Driver = driver }];
+        PeerReport[] sources = [Peer with { PeerId = "node:a" }, Peer with { PeerId = "node:b", Connected = isConnected }];
+
+        Assert.Equal(expected, ServiceBackfillCheck.Evaluate("chain", nodes, sources).Level);
+    }
+
+    [Fact]
+    public void Sole_driver_fails_only_if_every_peer_is_ruled_out()
+    {
+        Assert.Equal(Severity.Warning, LevelOf(Driven, Peer with { GossipOnly = true }));
+        Assert.Equal(Severity.Warning, LevelOf(Driven, Peer with { Problem = "does not serve the chain" }));
+        Assert.Equal(Severity.Warning, LevelOf(Driven, Peer with { BannedUntil = DateTimeOffset.MaxValue }));
+        Assert.Equal(Severity.Notice, LevelOf(Driven, Peer with { RestingUntil = DateTimeOffset.MaxValue }));
+        Assert.Equal(Severity.Notice, LevelOf(Driven, new PeerReport { PeerId = "unreadable" }));
+    }
+
+    [Fact]
+    public void Client_that_may_fill_a_gap_itself_gets_a_notice()
+    {
+        Assert.Equal(Severity.Notice, LevelOf(Driven with { Driver = null }));
+        Assert.Equal(Severity.Notice, LevelOf(Driven with { SyncMode = NodeSyncMode.ExecutionLayer }));
+    }
+
+    private static Severity? LevelOf(NodeReport node, params PeerReport[] sources) =>
+        ServiceBackfillCheck.Evaluate("chain", [node], sources).Level;
+}
