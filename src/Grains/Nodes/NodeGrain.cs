@@ -137,7 +137,7 @@ internal sealed class NodeGrain
     public async Task<NodeReport?> Pause(bool on)
     {
         if (!Document.Exists) return null;
-        await ChangePauseAsync(Document.Pause.SetPaused(on, _time.GetUtcNow()));
+        if (on || NeedsResume()) await ChangePauseAsync(Document.Pause.SetPaused(on, _time.GetUtcNow()));
         return _reports.Build();
     }
 
@@ -179,7 +179,7 @@ internal sealed class NodeGrain
         if (!Document.Exists) return null;
         DateTimeOffset now = _time.GetUtcNow();
         IndividualPause pause = new(isPaused, now, isPaused ? now + remaining : null, reason);
-        await ChangePauseAsync(Document.Pause.SetIndividual(pause, isResumed));
+        if (isPaused || NeedsResume()) await ChangePauseAsync(Document.Pause.SetIndividual(pause, isResumed));
         return await GetOverrides();
     }
 
@@ -209,6 +209,14 @@ internal sealed class NodeGrain
 
     private NodeHandoff CreateHandoff() =>
         new(GetLatestReport(), WasActive: _session.Driver is EngineDriver { IsActive: true }, _session.Progress.Refused);
+
+    /// <summary>False if a resume would only restart a working driver, which stalls the node for the standby period.</summary>
+    private bool NeedsResume()
+    {
+        // A failed write, or a duplicate activation, may have stored a pause.
+        if (Document.Pause.IsPaused || _isInDoubt || _placement.IsDatabaseDown || _placement.MayHaveDuplicates) return true;
+        return _session.Progress.Refused is not null || _session.Driver?.Status.State is NodeState.Stopped or NodeState.Refusing;
+    }
 
     private Task ChangePauseAsync(NodePauseState pause) => ChangeAsync(d => d with { Pause = pause });
 
