@@ -66,7 +66,7 @@ public sealed class NodeSettingCopyTests
 
     private static async Task AssertCopiesAsync(NodeSetup setup)
     {
-        Assert.NotEqual(PairGrain.Fingerprint(Plain), PairGrain.Fingerprint(setup));
+        Assert.NotEqual(PairDecisionFormat.Fingerprint(Plain), PairDecisionFormat.Fingerprint(setup));
 
         string document = JsonSerializer.Serialize(new NodeDocument().WithSetup(setup));
         AssertSame(setup, JsonSerializer.Deserialize<NodeDocument>(document)!.ToSetup());

@@ -7,7 +7,7 @@ namespace OpSync.Contracts.Nodes;
 /// Synchronizes with the other instance of the HA pair, if one is configured. A singleton, accessed through
 /// <see cref="PairGrainKey"/>.
 /// </summary>
-[Alias("opsync.IPairGrain"), Version(2)]
+[Alias("opsync.IPairGrain"), Version(3)]
 public interface IPairGrain : IGrainWithIntegerKey
 {
     /// <summary>Handles a sync message from the other instance.</summary>
@@ -22,10 +22,13 @@ public interface IPairGrain : IGrainWithIntegerKey
     Task<PairReport?> ExchangeStatus(string healthText, string[] alertedKeys);
 
     /// <summary>
-    /// Stores the result of a command as the latest decision, with the current time, which a restart would otherwise advance.
-    /// Call it only if <see cref="NodeReport.IsPaired"/>.
+    /// Stores a command as the latest decision, applies it, and starts sending it to the other instance. A stored decision that
+    /// fails to apply is retried. Call it only if <see cref="RollingRestartReport.AcceptsPairCommands"/>.
     /// </summary>
-    /// <remarks>A command counts even if it changed nothing here, because the other instance may have had its opposite.</remarks>
+    [Alias("decide")]
+    Task<NodeChangeOutcome> Decide(PairCommand command);
+
+    /// <summary>Records the current state as the latest decision. Gateways of version 0.5.0 call it after a command.</summary>
     /// <returns>False if a decision of the other instance may have overwritten the command, which must be repeated.</returns>
     [Alias("recordDecision")]
     Task<bool> TryRecordDecision(string[] nodes, DecisionSubject subject);

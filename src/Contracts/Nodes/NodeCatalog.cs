@@ -14,7 +14,7 @@ namespace OpSync.Contracts.Nodes;
 public sealed class NodeCatalog(IGrainFactory grains)
 {
     /// <summary>Maximum attempts of a change. An attempt fails only if another change to the node succeeded.</summary>
-    private const int AttemptsMax = 16;
+    public const int AttemptsMax = 16;
 
     /// <summary>The settings that the grain of a node without a definition compares with.</summary>
     private static readonly NodeSetup Undefined = new() { ChainId = 0, Kind = default, Url = "" };

@@ -21,7 +21,7 @@ public enum NodeChangeOutcome
     /// <summary>A command named a node that is not registered.</summary>
     NotFound,
 
-    /// <summary>The caller supplied no settings.</summary>
+    /// <summary>The caller supplied no settings, or the condition of a command does not hold.</summary>
     Skipped,
 
     /// <summary>The limit of nodes is reached.</summary>

@@ -54,6 +54,9 @@ public sealed record RollingRestartReport
     /// <summary>The rolling restarts of single chains, which this report combines; null if silos do not support them.</summary>
     [Id(11), JsonIgnore] public Dictionary<ulong, RollingRestartReport>? ByChain { get; init; }
 
+    /// <summary>True in an HA pair. False from silos up to version 0.5.0, which detect commands by scanning the nodes.</summary>
+    [Id(20), JsonIgnore] public bool AcceptsPairCommands { get; init; }
+
     /// <summary>Returns the chains whose rolling restarts are running; null if a fleet-wide one is, or may be.</summary>
     public ulong[]? FindRestartingChains()
     {

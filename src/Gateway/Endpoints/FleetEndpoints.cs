@@ -111,11 +111,17 @@ internal static class FleetEndpoints
     private static IResult NoPair() => Problem.Conflict("no-pair", "This instance is not configured as part of an HA pair.");
 
     /// <summary>Formats a decision for the audit log. The value for a node is only a fingerprint of its setup.</summary>
-    private static string Describe(PairEntry decision)
+    internal static string Describe(PairEntry decision)
     {
-        string action;
-        if (decision.Key.StartsWith("node/", StringComparison.Ordinal)) action = decision.Value.Length > 0 ? "added" : "removed";
-        else action = decision.Value.StartsWith("paused", StringComparison.Ordinal) ? "paused" : "resumed";
+        bool isSet = decision.Value.Length > 0;
+        string action = DecisionKey.Parse(decision.Key)?.Subject switch
+        {
+            DecisionSubject.Definition => isSet ? "added" : "removed",
+            DecisionSubject.Drain => isSet ? "drained" : "undrained",
+            DecisionSubject.Pause or DecisionSubject.FleetPause =>
+                decision.Value.StartsWith("paused", StringComparison.Ordinal) ? "paused" : "resumed",
+            null => "ignored",
+        };
         return PlainText.Clean($"{decision.Key}={action}");
     }
 
@@ -137,13 +143,10 @@ internal static class FleetEndpoints
 
         if (seconds is not { } length)
             return Problem.Bad("bad-seconds", "seconds is required, because a fleet-wide pause must expire.");
-        await ApplyAsync();
-        await PairDecisions.RecordAsync(grains, DecisionSubject.FleetPause, await reports.OfNodesAsync(null), ApplyAsync);
+        await new NodeCommandRouter(grains).PauseFleetAsync(TimeSpan.FromSeconds(length), PlainText.Clean(why ?? ""), time);
         IReadOnlyList<NodeReport> nodes = await reports.OfNodesAsync(null);
         NodeReport[] confirmed = await Task.WhenAll(nodes.Select(n => PauseConfirmation.WaitAsync(n, grains, time)));
         return TypedResults.Ok(new PageJson<NodeReport>(confirmed, null));
-
-        Task ApplyAsync() => grains.GetFleet().PauseAll(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
     }
 
     private static async Task<IResult> ResumeAsync(
@@ -157,17 +160,14 @@ internal static class FleetEndpoints
                 : ChainEndpoints.NoChain(chain);
         }
 
-        IFleetGrain fleet = grains.GetFleet();
-        await fleet.ResumeAll();
-
-        // This also applies pending pauses of single nodes, so it must precede their resume.
-        await PairDecisions.RecordAsync(grains, DecisionSubject.FleetPause, await reports.OfNodesAsync(null), fleet.ResumeAll);
+        NodeCommandRouter commands = new(grains);
+        await commands.ResumeFleetAsync();
         if (fleetOnly != true)
         {
-            // Read from the grains, because a cached report may predate a pause. Other nodes are skipped to keep their drivers.
-            await Task.WhenAll((await grains.GetNodeRegistry().List()).Select(grains.GetNode).Select(static async node =>
+            // Read from the grains, because a cached report may predate a pause.
+            await Task.WhenAll((await grains.GetNodeRegistry().List()).Select(grains.GetNode).Select(async node =>
             {
-                if (await node.GetReport() is { State: NodeState.Paused or NodeState.Stopped }) await node.Pause(false);
+                if (await node.GetReport() is { } report) await commands.ResumeIfHaltedAsync(report);
             }));
         }
 
@@ -177,25 +177,19 @@ internal static class FleetEndpoints
     private static async Task<IResult> PauseChainAsync(
         ulong chainId, int? seconds, string? why, IGrainFactory grains, GrainReportReader reports, TimeProvider time)
     {
-        DateTimeOffset? until = seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null;
         string? reason = why is null ? null : PlainText.Clean(why);
-        NodeCatalog catalog = new(grains);
+        NodeCommandRouter commands = new(grains);
         NodeReport[] nodes = await ReadNodesAsync(chainId, grains, reports);
-        NodeReport?[] paused = await ApplyAsync();
-        await PairDecisions.RecordAsync(grains, DecisionSubject.Pause, paused, ApplyAsync);
+        NodeReport?[] paused = await Task.WhenAll(nodes.Select(n => commands.PauseAsync(n, seconds, reason, time)));
         NodeReport[] confirmed =
             await Task.WhenAll(paused.OfType<NodeReport>().Select(n => PauseConfirmation.WaitAsync(n, grains, time)));
         return TypedResults.Ok(new PageJson<NodeReport>(confirmed, null));
-
-        Task<NodeReport?[]> ApplyAsync() => Task.WhenAll(nodes.Select(n => catalog.PauseAsync(n.Name, until, reason)));
     }
 
     private static async Task<IResult> ResumeChainAsync(ulong chainId, IGrainFactory grains, GrainReportReader reports)
     {
-        await PairDecisions.ApplyPendingAsync(grains, await reports.OfNodesAsync(chainId));
         NodeReport[] nodes = await ReadNodesAsync(chainId, grains, reports);
-        IEnumerable<NodeReport> halted = nodes.Where(static n => n.State is NodeState.Paused or NodeState.Stopped);
-        await Task.WhenAll(halted.Select(n => grains.GetNode(n.Name).Pause(false)));
+        await Task.WhenAll(nodes.Select(new NodeCommandRouter(grains).ResumeIfHaltedAsync));
         return TypedResults.Ok(new PageJson<NodeReport>([.. await reports.OfNodesAsync(chainId)], null));
     }
 

@@ -54,7 +54,7 @@ internal static class NodeEndpoints
     }
 
     private static async Task<IResult> ShowAsync(string node, IGrainFactory grains, GrainReportReader reports) =>
-        await ToResultAsync(node, await FindAsync(node, grains), reports);
+        await ToResultAsync(node, await new NodeCommandRouter(grains).FindAsync(node), reports);
 
     private static async Task<IResult> ShowSettingsAsync(string node, IGrainFactory grains)
     {
@@ -74,7 +74,7 @@ internal static class NodeEndpoints
     {
         if (Validate(body, chains) is { } error) return error;
         return await ChangeAsync(
-            body.Name, PutAsync(body.Name, _ => ToSetup(body, chains), grains),
+            body.Name, new NodeCommandRouter(grains).PutAsync(body.Name, _ => ToSetup(body, chains)),
             change => TypedResults.Created($"/v1/nodes/{body.Name}", change.Report));
     }
 
@@ -82,7 +82,8 @@ internal static class NodeEndpoints
     {
         if (!await new NodeCatalog(grains).IsRegisteredAsync(node)) return NoNode(node);
         IResult? error = null;
-        IResult result = await ChangeAsync(node, PutAsync(node, Merge, grains), static change => TypedResults.Ok(change.Report));
+        IResult result = await ChangeAsync(
+            node, new NodeCommandRouter(grains).PutAsync(node, Merge), static change => TypedResults.Ok(change.Report));
         return error ?? result;
 
         NodeSetup? Merge(NodeSetup? previous)
@@ -95,27 +96,7 @@ internal static class NodeEndpoints
     }
 
     internal static Task<IResult> RemoveAsync(string node, IGrainFactory grains) =>
-        ChangeAsync(node, DeleteAsync(node, grains), static _ => TypedResults.NoContent());
-
-    private static async Task<NodeChangeResult> DeleteAsync(string node, IGrainFactory grains)
-    {
-        NodeReport? before = await FindAsync(node, grains);
-        NodeChangeResult change = await ApplyAsync();
-        if (change.Outcome == NodeChangeOutcome.Done)
-            await PairDecisions.RecordAsync(grains, DecisionSubject.Definition, [before], ApplyAsync);
-        return change;
-
-        Task<NodeChangeResult> ApplyAsync() => new NodeCatalog(grains).DeleteAsync(node, NodeOrigin.Command);
-    }
-
-    private static async Task<NodeChangeResult> PutAsync(string node, Func<NodeSetup?, NodeSetup?> define, IGrainFactory grains)
-    {
-        NodeChangeResult change = await ApplyAsync();
-        await PairDecisions.RecordAsync(grains, DecisionSubject.Definition, [change.Report], ApplyAsync);
-        return change;
-
-        Task<NodeChangeResult> ApplyAsync() => new NodeCatalog(grains).PutAsync(node, NodeOrigin.Command, define);
-    }
+        ChangeAsync(node, new NodeCommandRouter(grains).DeleteAsync(node), static _ => TypedResults.NoContent());
 
     /// <summary>Awaits a change of the catalog, and converts its outcome to a response.</summary>
     private static async Task<IResult> ChangeAsync(
@@ -200,23 +181,18 @@ internal static class NodeEndpoints
         GrainReportReader reports)
     {
         if (FleetEndpoints.Check(seconds, why) is { } error) return error;
-        DateTimeOffset? until = seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null;
-        NodeReport? paused = await ApplyAsync();
-        await PairDecisions.RecordAsync(grains, DecisionSubject.Pause, [paused], ApplyAsync);
+        NodeCommandRouter commands = new(grains);
+        if (await commands.FindAsync(node) is not { } report) return NoNode(node);
+        NodeReport? paused = await commands.PauseAsync(report, seconds, why is null ? null : PlainText.Clean(why), time);
         if (paused is not null) paused = await PauseConfirmation.WaitAsync(paused, grains, time);
         return await ToResultAsync(node, paused, reports);
-
-        Task<NodeReport?> ApplyAsync() =>
-            new NodeCatalog(grains).PauseAsync(node, until, why is null ? null : PlainText.Clean(why));
     }
 
     internal static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports)
     {
-        NodeReport? resumed = await ApplyAsync();
-        await PairDecisions.RecordAsync(grains, DecisionSubject.Pause, [resumed], ApplyAsync);
-        return await ToResultAsync(node, resumed, reports);
-
-        Task<NodeReport?> ApplyAsync() => new NodeCatalog(grains).ResumeAsync(node);
+        NodeCommandRouter commands = new(grains);
+        if (await commands.FindAsync(node) is not { } report) return NoNode(node);
+        return await ToResultAsync(node, await commands.ResumeAsync(report), reports);
     }
 
     private static Task<IResult> DrainAsync(
@@ -230,21 +206,12 @@ internal static class NodeEndpoints
     internal static async Task<IResult> SetDrainedAsync(
         string node, bool isDrained, IGrainFactory grains, NodeStatusCache statusCache, GrainReportReader reports)
     {
-        if (await FindAsync(node, grains) is not { } report) return NoNode(node);
-        RollingRestartReport fleet = await ApplyAsync();
-        await PairDecisions.RecordAsync(grains, DecisionSubject.Drain, [report], ApplyAsync);
+        NodeCommandRouter commands = new(grains);
+        if (await commands.FindAsync(node) is not { } report) return NoNode(node);
+        RollingRestartReport fleet = await commands.SetDrainedAsync(report, isDrained);
+        statusCache.InvalidateFleet();
         return TypedResults.Ok(await reports.WithServingAsync(report, fleet));
-
-        async Task<RollingRestartReport> ApplyAsync()
-        {
-            RollingRestartReport changed = await grains.GetFleet().SetDrained(node, isDrained);
-            statusCache.InvalidateFleet();
-            return changed;
-        }
     }
-
-    private static async Task<NodeReport?> FindAsync(string name, IGrainFactory grains) =>
-        await new NodeCatalog(grains).IsRegisteredAsync(name) ? await grains.GetNode(name).GetReport() : null;
 
     private static async Task<IResult> ToResultAsync(string name, NodeReport? node, GrainReportReader reports) =>
         node is null ? NoNode(name) : TypedResults.Ok(await reports.WithServingAsync(node));

@@ -345,6 +345,7 @@ internal sealed class FleetGrain(
 
     private RollingRestartReport BuildReport(RollingRestartController[] shown) => Describe(shown) with
     {
+        AcceptsPairCommands = pair.Address is not null,
         Elsewhere = Remote,
         Drained = Drained,
         PlannedRestarts = _planned.List(),

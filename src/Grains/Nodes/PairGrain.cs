@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
@@ -7,6 +5,7 @@ using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes.Pair;
 using OpSync.Sync.Storing;
+using Orleans.Concurrency;
 
 namespace OpSync.Grains.Nodes;
 
@@ -14,59 +13,41 @@ namespace OpSync.Grains.Nodes;
 /// Replicates operator decisions between the two instances of an HA pair: pauses, drains, and nodes added or removed by command.
 /// <see cref="PairDecisionReplica"/> resolves conflicts.
 /// </summary>
-/// <remarks>
-/// It finds decisions by comparing the current state with the last known one: every 2 seconds, and before a command for a node
-/// is acknowledged.
-/// <para>
-/// Resuming a node during a fleet-wide pause exempts it from that version of the pause only. Each instance reports its exemptions
-/// and adopts the other's for the same version, so a resume cannot end a pause that its instance has not received yet.
-/// </para>
-/// </remarks>
+/// <remarks>Reentrant, so that a hung node blocks no other. <see cref="PairDecisionCoordinator"/> orders the decisions.</remarks>
+[Reentrant]
 [GrainType("pair")]
 internal sealed class PairGrain(
     [PersistentState("pair", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink link, TimeProvider time,
     IBlockStores stores, IHeadSourcePoller chains, PairView? view = null)
     : GrainWithDocument<PairDocument>(state, new FencingEpoch(time)), IPairGrain
 {
-    private const string All = "all";
-    private const string Node = "node/";
-    private const string Pause = "pause/";
-    private const string Paused = "paused ";
-    private const string Resumed = "on";
-    private const string Drained = "drained";
-
-    /// <summary>Has no slash, so that older versions skip the key as an invalid name instead of applying it as a pause.</summary>
-    private const string Drain = "drain:";
-
-    /// <summary>Marks a node defined in the local configuration, which takes precedence over any command.</summary>
-    private const string Configured = "configured";
-
-    /// <summary>Marks a removal that waits until the node's entry leaves the local configuration.</summary>
-    private const string Deferred = "deferred";
-
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
     /// <summary>Time to live of the other instance's last message.</summary>
     private static readonly TimeSpan MessageTtl = TimeSpan.FromSeconds(15);
 
-    /// <summary>Maximum error in the relative age of two decisions in one message.</summary>
-    private static readonly TimeSpan AgeTolerance = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ReconcilePeriod = TimeSpan.FromSeconds(1);
+
+    /// <summary>Maximum wait of a timer for work that may hang. Deactivation waits for the timers.</summary>
+    private static readonly TimeSpan TimerWaitMax = TimeSpan.FromMilliseconds(500);
 
     // Changes on each start; its prefix keeps the sort order.
     private string _runId = "";
     private readonly SteadyTime _steady = new(time);
     // Versions the other instance has acknowledged.
     private readonly Dictionary<string, (long, long)> _acknowledged = [];
-    private readonly Dictionary<string, NodeSetup> _setups = [];
-    private readonly List<string> _exempt = [];
-    // From the last response; null if there was none, or the other instance is too old to report them.
-    private PauseExemptions? _remoteExemptions;
     private string[]? _chainDifferences;
     private bool _acceptsRestartChains;   // the other instance's last response had that member, so a request may have it too
 
     // Set on activation, once the document is loaded.
     private PairDecisionReplica _replica = null!;
+    private PairDecisionApplier _applier = null!;
+    private PairDecisionCoordinator _decisions = null!;
+    private IGrainTimer? _sendTimer;
+    private Task _sending = Task.CompletedTask;
+    private Task _storing = Task.CompletedTask;
     private long _stored = -1;
+    private Dictionary<string, (long, long)> _storedVersions = [];
     private (PairSyncMessage Message, Instant At)? _lastReceived;
     private (Task<(PairSyncMessage? Answer, string? Problem)> Answer, PairEntry[] Sent, Instant At)? _pendingSend;
     private string? _problem = "it has not responded yet";
@@ -79,8 +60,13 @@ internal sealed class PairGrain(
         Document = Document with { Id = Document.Id ?? $"{Guid.NewGuid():N}"[..16] };
         _runId = $"{Document.Id}-{Guid.NewGuid():N}";
         _replica = new PairDecisionReplica(Document.Decisions.Select(d => d.Read(_steady)));
-        if (link.Address is not null)
-            this.RegisterGrainTimer(OnTick, new GrainTimerCreationOptions(Period, Period) { KeepAlive = true });
+        _storedVersions = VersionsOf(_replica.All);
+        _applier = new PairDecisionApplier(_replica, () => GrainFactory, _steady);
+        _decisions = new PairDecisionCoordinator(_replica, _applier, StoreAsync, () => GrainFactory, _steady, time);
+        if (link.Address is null) return Task.CompletedTask;
+
+        _sendTimer = this.RegisterGrainTimer(OnSendTick, new GrainTimerCreationOptions(Period, Period) { KeepAlive = true });
+        this.RegisterGrainTimer(OnReconcileTick, ReconcilePeriod, ReconcilePeriod);
         return Task.CompletedTask;
     }
 
@@ -93,38 +79,16 @@ internal sealed class PairGrain(
     public async Task<PairSyncMessage?> Exchange(PairSyncMessage message)
     {
         if (link.Address is null) return null;
-        await DetectLocalChangesAsync();
         await OnMessageAsync(message);
-        List<PairEntry> due = [];
-        // Nodes sort before pauses.
-        foreach (PairEntry entry in message.Decisions.OrderBy(static d => d.Key, StringComparer.Ordinal))
-        {
-            if (entry.Key != All && !NodeGrainKey.IsValidName(NameOf(entry.Key))) continue;
-            PairDecision theirs = new(entry.Key, entry.Value, entry.Others, entry.Own, Now + TimeSpan.FromSeconds(-entry.Age))
-            {
-                End = entry.Left is { } remaining ? Now + TimeSpan.FromSeconds(remaining) : null,
-            };
+        PairEntry[] entries = [.. message.Decisions.Where(static e => DecisionKey.Parse(e.Key) is not null)];
+        foreach (PairEntry entry in entries) _acknowledged[entry.Key] = (entry.Others, entry.Own);
 
-            // Each new version of the fleet-wide pause ends the exemptions, even if its value is the same.
-            bool isNewFleetPause = entry.Key == All && theirs.Others > _replica.Find(All)?.Others;
-            if (_replica.Merge(theirs) || isNewFleetPause) due.Add(entry);
-            if (_replica.Find(theirs.Key) is { } known && (known.Own, known.Others) == (theirs.Own, theirs.Others))
-                _acknowledged[theirs.Key] = (known.Own, known.Others);
-        }
-
-        // Persist before applying: otherwise, after a crash in between, the change would appear to be a local decision.
-        await StoreAsync();
-        foreach (PairEntry entry in due)
+        // The response acknowledges the decisions, and the sender relies on their having been applied.
+        await _decisions.MergeAsync(entries);
+        RollingRestartReport fleet = await GrainFactory.GetFleet().GetReport();
+        return BuildMessage(fleet, [], isRequest: false) with
         {
-            if (!IsDrain(entry.Key)) await ApplyDecisionAsync(entry.Key, entry.Setup);
-            else if (_replica.Find(entry.Key) is { } drain) await ApplyDrainAsync(drain);
-        }
-
-        await StoreAsync();
-        PairDecision? fleet = _replica.Find(All);
-        return await BuildMessageAsync([], isRequest: false) with
-        {
-            Exemptions = new PauseExemptions { Own = fleet?.Own ?? 0, Others = fleet?.Others ?? 0, Nodes = [.. _exempt] },
+            Exemptions = _applier.GetExemptions(fleet.Pause),
             Chains = PairConfigComparer.ReadChains(stores.ChainIds, chains),
         };
     }
@@ -145,35 +109,58 @@ internal sealed class PairGrain(
         });
     }
 
-    public async Task<bool> TryRecordDecision(string[] nodes, DecisionSubject subject)
+    public async Task<NodeChangeOutcome> Decide(PairCommand command)
     {
-        if (!_replica.TryRecordCommand([.. nodes.Select(KeyOf).Distinct()], Now)) return false;
-
-        await DetectLocalChangesAsync();
-        await StoreAsync();
-        return true;
-
-        string KeyOf(string node) => subject switch
-        {
-            DecisionSubject.Definition => Node + node,
-            DecisionSubject.Pause => Pause + node,
-            DecisionSubject.Drain => Drain + node,
-            DecisionSubject.FleetPause => All,
-        };
+        NodeChangeOutcome outcome = await _decisions.DecideAsync(command);
+        if (outcome == NodeChangeOutcome.Done) _sendTimer?.Change(TimeSpan.Zero, Period);
+        return outcome;
     }
 
-    private async Task OnTick()
+    public async Task<bool> TryRecordDecision(string[] nodes, DecisionSubject subject)
     {
+        DecisionKey[] keys = subject == DecisionSubject.FleetPause
+            ? [DecisionKey.FleetPause]
+            : [.. nodes.Select(n => new DecisionKey(subject, n))];
+        if (_replica.TakeOverwritten([.. keys.Select(static k => k.Text)])) return false;
+        await Task.WhenAll(keys.Select(_decisions.AdoptAsync));
+
+        // The caller may select nodes by their state next, so the received decisions must be applied.
+        await _decisions.ReconcileAsync(scansAll: false);
+        return true;
+    }
+
+    private async Task OnReconcileTick()
+    {
+        Task pass = _decisions.ReconcileAsync(scansAll: true);
+        pass.Ignore();
+        try
+        {
+            await pass.WaitAsync(TimerWaitMax, time);
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            // The next pass retries, and skips the nodes for which this one still waits.
+        }
+    }
+
+    private Task OnSendTick()
+    {
+        if (_sending.IsCompleted) _sending = SendAsync();
+        return _sending;
+    }
+
+    private async Task SendAsync()
+    {
+        // One message is in flight at a time. A new decision follows it without waiting for another period.
+        if (_pendingSend is { } previous) await previous.Answer.WaitAtMostAsync(TimerWaitMax, time);
         if (_pendingSend is { Answer.IsCompleted: false }) return;
         try
         {
             if (_pendingSend is { } reported) await HandleResponseAsync(await reported.Answer, reported.Sent, reported.At);
-            await DetectLocalChangesAsync();
-            await AdoptExemptionsAsync();
-            await StoreAsync();
+            RollingRestartReport fleet = await GrainFactory.GetFleet().GetReport();
             PairEntry[] due = [.. _replica.All.Where(IsDue).Take(PairSyncMessage.DecisionsMax).Select(ToEntry)];
             if (due.Any(IsResume)) view?.SetResumePending(true);
-            _pendingSend = (link.SendAsync(await BuildMessageAsync(due, isRequest: true)), due, Now);
+            _pendingSend = (link.SendAsync(BuildMessage(fleet, due, isRequest: true)), due, Now);
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
@@ -190,11 +177,14 @@ internal sealed class PairGrain(
         // A response waits for the next tick. It would undo a request since then, and return a drained node to the load balancer.
         bool isOutdated = _lastReceived is { } last && last.At > sentAt && last.Message.Run == response.Run;
         if (!isOutdated) await OnMessageAsync(response);
-        _remoteExemptions = response.Exemptions;
+        _applier.RemoteExemptions = response.Exemptions;
         _chainDifferences = response.Chains is { } remote
             ? [.. PairConfigComparer.CompareChains(PairConfigComparer.ReadChains(stores.ChainIds, chains), remote)]
             : null;
         foreach (PairEntry entry in sent) _acknowledged[entry.Key] = (entry.Own, entry.Others);
+
+        // The other instance's report may predate the resume, so a later pause needs its own acknowledgment.
+        if (_replica.All.Any(IsUnacknowledgedPause)) return;
         view?.SetResumePending(false);
     }
 
@@ -208,138 +198,28 @@ internal sealed class PairGrain(
         if (!isIdle) await GrainFactory.GetFleet().SetRemoteRestarts(message.Turn with { IsFirst = IsSenderFirst(message) });
     }
 
-    private async Task AdoptExemptionsAsync()
-    {
-        if (_remoteExemptions is not { } remote || _replica.Find(All) is not { Mark: not null } fleet) return;
-        if ((fleet.Own, fleet.Others) != (remote.Others, remote.Own)) return;
-        await Task.WhenAll(_setups.Keys.Intersect(remote.Nodes).Select(n => GrainFactory.GetNode(n).ResumeWithFleet()));
-    }
-
-    /// <summary>Detects decisions made on this instance.</summary>
-    private async Task DetectLocalChangesAsync()
-    {
-        RollingRestartReport restart = await GrainFactory.GetFleet().GetReport();
-        _replica.RecordLocal(
-            All, Fingerprint(restart.Pause), restart.Pause is { } all ? Paused + all.Why : "", Now + restart.Pause?.Left, Now);
-        await DetectDrainsAsync(restart);
-        string[] names = await GrainFactory.GetNodeRegistry().List();
-        NodeOverrides?[] overrides = await Task.WhenAll(names.Select(n => GrainFactory.GetNode(n).GetOverrides()));
-        _setups.Clear();
-        _exempt.Clear();
-        foreach ((string name, NodeOverrides? node) in names.Zip(overrides))
-        {
-            if (node is null) continue;   // its encryption keys are lost
-            _setups[name] = node.GetDecidedSetup();
-            string setup = Fingerprint(_setups[name]);
-            string pause = Pause + name;
-            if (node.ExemptSince >= restart.Pause?.Begun) _exempt.Add(name);
-
-            // The command that added a node is a decision, but a file entry that overrides it for a while is not.
-            PairDecision? added = _replica.Find(Node + name);
-            if (node.WasAddedByCommand && added is { Mark: Deferred })
-            {
-                if (!node.Setup.IsConfigured) await ApplyDecisionAsync(Node + name, null);
-            }
-            else if (node.WasAddedByCommand ? added is null or { Value: "" } : !node.Setup.IsConfigured)
-            {
-                _replica.RecordLocal(Node + name, setup, setup, null, Now);
-            }
-
-            PairDecision? known = _replica.Find(pause);
-            // re-added to the file: not an operator decision
-            bool isBack = node is { Setup.IsConfigured: true } && node.At == default;
-            if (known is { Mark: null } || (isBack && known is not null)) await ApplyDecisionAsync(pause, null);
-            else _replica.RecordLocal(pause, Fingerprint(node), ValueOf(node), Now + node.Left, Now);
-        }
-
-        foreach (PairDecision gone in _replica.All.Where(IsNode).Where(d => !names.Contains(NameOf(d.Key))).ToArray())
-            if (gone.Mark != Configured) _replica.RecordLocal(gone.Key, "", "", null, Now);
-    }
-
-    private async Task DetectDrainsAsync(RollingRestartReport fleet)
-    {
-        if (fleet.Drained is not { } drained) return;
-        IEnumerable<string> known = _replica.All.Select(static d => d.Key).Where(IsDrain);
-        foreach (string key in known.Union(drained.Select(static name => Drain + name)).ToArray())
-        {
-            string value = fleet.IsDrained(NameOf(key)) ? Drained : "";
-            if (_replica.Find(key) is { Mark: null } pending) await ApplyDrainAsync(pending);
-            else _replica.RecordLocal(key, value, value, null, Now);
-        }
-    }
-
-    private async Task ApplyDrainAsync(PairDecision decision)
-    {
-        _replica.OnApplying(decision.Key);
-        await GrainFactory.GetFleet().SetDrained(NameOf(decision.Key), decision.Value == Drained);
-        _replica.MarkApplied(decision.Key, decision.Value);
-    }
-
-    /// <summary>
-    /// Applies a decision from the other instance. A decision that cannot be applied yet stays pending. The recorded fingerprint
-    /// is that of this exact change, so a local decision made right afterward is detected as a new one.
-    /// </summary>
-    private async Task ApplyDecisionAsync(string key, NodeSetup? setup)
-    {
-        if (_replica.Find(key) is not { } decision) return;   // evicted in favor of newer decisions
-        _replica.OnApplying(key);
-        TimeSpan? remaining = decision.End - Now;
-        bool isResumed = decision.Value == Resumed;
-        bool isOn = decision.Value.Length > 0 && !isResumed && (remaining is null || remaining > TimeSpan.Zero);
-        string reason = decision.Value.Length > Paused.Length ? decision.Value[Paused.Length..] : "";
-        if (key == All)
-        {
-            _exempt.Clear();
-            _replica.MarkApplied(
-                key,
-                Fingerprint(await GrainFactory.GetFleet().ApplyPairPause(isOn ? remaining ?? default(TimeSpan) : null, reason)));
-            return;
-        }
-
-        if (IsNode(decision))
-        {
-            await ApplyDefinitionAsync(key, isOn, setup);
-            return;
-        }
-
-        // From an instance that reports no exemptions, a resume ends a fleet-wide pause that was decided before it.
-        bool isLatest = _replica.Find(All) is not { } fleetPause || fleetPause.At - decision.At <= AgeTolerance;
-        bool isExempt = isResumed && _remoteExemptions is null && isLatest;
-        if (await GrainFactory.GetNode(NameOf(key)).ApplyPairPause(isOn, isExempt, remaining, reason) is { } overrides)
-            _replica.MarkApplied(key, Fingerprint(overrides));
-    }
-
-    /// <param name="setup">Null for a removal, or if the other instance could not read the settings.</param>
-    private async Task ApplyDefinitionAsync(string key, bool exists, NodeSetup? setup)
-    {
-        NodeCatalog catalog = new(GrainFactory);
-        NodeChangeResult change = exists
-            ? await catalog.PutAsync(NameOf(key), NodeOrigin.Pair, _ => setup)
-            : await catalog.DeleteAsync(NameOf(key), NodeOrigin.Pair);
-        string? mark = (change.Outcome, exists) switch
-        {
-            (NodeChangeOutcome.Done, true) => Fingerprint(setup!),
-            (NodeChangeOutcome.Deferred, true) => Fingerprint(change.Previous!.Setup),
-            (NodeChangeOutcome.Deferred, false) => Deferred,
-            (NodeChangeOutcome.Refused, true) => Configured,
-            (NodeChangeOutcome.Done or NodeChangeOutcome.Refused, false) => "",
-            _ => null,
-        };
-        if (mark is not null) _replica.MarkApplied(key, mark);
-    }
-
+    /// <summary>Persists all changes up to now. Concurrent callers share a write.</summary>
     private async Task StoreAsync()
     {
-        if (_stored == _replica.Changes) return;
         long changes = _replica.Changes;
-        await ReplaceAsync(
-            Document with { Decisions = [.. _replica.All.Select(d => PairDecisionDocument.Of(d, _steady))] });
-        _stored = changes;
+        while (_stored < changes)
+        {
+            if (_storing.IsCompleted) _storing = WriteDecisionsAsync();
+            await _storing;
+        }
     }
 
-    private async Task<PairSyncMessage> BuildMessageAsync(PairEntry[] decisions, bool isRequest)
+    private async Task WriteDecisionsAsync()
     {
-        RollingRestartReport restart = await GrainFactory.GetFleet().GetReport();
+        long changes = _replica.Changes;
+        PairDecision[] decisions = [.. _replica.All];
+        await ReplaceAsync(Document with { Decisions = [.. decisions.Select(d => PairDecisionDocument.Of(d, _steady))] });
+        _stored = changes;
+        _storedVersions = VersionsOf(decisions);
+    }
+
+    private PairSyncMessage BuildMessage(RollingRestartReport restart, PairEntry[] decisions, bool isRequest)
+    {
         RollingRestartNodeReport[] gone = restart.IsHeld ? [.. restart.Nodes.Where(static n => n.IsOut)] : [];
         return new PairSyncMessage
         {
@@ -360,8 +240,19 @@ internal sealed class PairGrain(
 
     private bool IsSenderFirst(PairSyncMessage message) => string.CompareOrdinal(_runId, message.Run) > 0;
 
-    private bool IsDue(PairDecision known) =>
-        known.Mark is not null && _acknowledged.GetValueOrDefault(known.Key) != (known.Own, known.Others);
+    private bool IsDue(PairDecision known)
+    {
+        if (known.Mark is null || IsAcknowledged(known)) return false;
+
+        // After a crash, a version that was not stored would be used again for another decision.
+        if (_storedVersions.GetValueOrDefault(known.Key) != (known.Own, known.Others)) return false;
+        return AddedNodeOf(known) is not { } node || _applier.FindNode(node) is not null;
+    }
+
+    private bool IsAcknowledged(PairDecision known) => _acknowledged.GetValueOrDefault(known.Key) == (known.Own, known.Others);
+
+    private bool IsUnacknowledgedPause(PairDecision known) =>
+        known.Mark is not null && !IsAcknowledged(known) && IsPause(known.Key);
 
     private PairEntry ToEntry(PairDecision known) => new()
     {
@@ -371,33 +262,17 @@ internal sealed class PairGrain(
         Others = known.Others,
         Age = (Now - known.At).TotalSeconds,
         Left = (known.End - Now)?.TotalSeconds,
-        Setup = IsNode(known) && known.Value.Length > 0 ? _setups.GetValueOrDefault(NameOf(known.Key)) : null,
+        Setup = AddedNodeOf(known) is { } node ? _applier.FindNode(node)?.GetDecidedSetup() : null,
     };
 
-    private static bool IsNode(PairDecision known) => known.Key.StartsWith(Node, StringComparison.Ordinal);
+    private static Dictionary<string, (long, long)> VersionsOf(IEnumerable<PairDecision> decisions) =>
+        decisions.ToDictionary(static d => d.Key, static d => (d.Own, d.Others));
 
-    private static bool IsResume(PairEntry entry) =>
-        entry.Value is Resumed or "" && (entry.Key == All || entry.Key.StartsWith(Pause, StringComparison.Ordinal));
+    private static string? AddedNodeOf(PairDecision known) =>
+        known.Value.Length > 0 && DecisionKey.Parse(known.Key) is { Subject: DecisionSubject.Definition } key ? key.Node : null;
 
-    private static bool IsDrain(string key) => key.StartsWith(Drain, StringComparison.Ordinal);
+    private static bool IsPause(string key) =>
+        DecisionKey.Parse(key) is { Subject: DecisionSubject.Pause or DecisionSubject.FleetPause };
 
-    private static string NameOf(string key) =>
-        IsDrain(key) ? key[Drain.Length..] : key[(key.IndexOf('/', StringComparison.Ordinal) + 1)..];
-
-    private static string Fingerprint(FleetPauseReport? pause) => pause is null ? "" : $"{pause.Begun:O}";
-
-    private static string ValueOf(NodeOverrides node) => node switch
-    {
-        { IsPaused: true } => Paused + node.Why,
-        { IsResumed: true } => Resumed,
-        _ => "",
-    };
-
-    private static string Fingerprint(NodeOverrides node) => $"{node.IsPaused} {node.At:O}";
-
-    /// <summary>Returns a fingerprint that distinguishes setups without revealing the secret.</summary>
-    internal static string Fingerprint(NodeSetup setup) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(
-        $"{setup.ChainId} {setup.Kind} {setup.Url} {Convert.ToHexStringLower(setup.JwtSecret ?? [])} {setup.SyncMode} "
-            + $"{setup.SkipsStartCheck} {setup.Rpc} {setup.Head} {setup.HasSupernode}"
-            + (setup.IsSoleDriver ? $" {NodeSetup.SoleDriver}" : ""))));
+    private static bool IsResume(PairEntry entry) => entry.Value is PairDecisionFormat.Resumed or "" && IsPause(entry.Key);
 }

@@ -1,5 +1,7 @@
 using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Endpoints;
 using OpSync.Grains.Nodes;
+using OpSync.GrainSimulationKit.Hosting;
 
 namespace OpSync.Simulation.Nodes;
 
@@ -20,6 +22,22 @@ internal static class Fleet
         public bool? IsPaused(string name) => world.Node(name) is { } node ? node.State == NodeState.Paused : null;
 
         public void Pause(string name, bool on) => world.Wait(world.Grains.GetNode(name).Pause(on));
+
+        /// <summary>Sends a command as a gateway does, and waits for its result.</summary>
+        public void Command(Func<NodeCommandRouter, Task> send)
+        {
+            Task? command = null;
+            new SimBackground(world.Silo).Start(() => command = send(new NodeCommandRouter(world.Grains)));
+            while (command is null) world.RunOn(TimeSpan.FromMilliseconds(1));
+            world.Wait(command);
+        }
+
+        public NodeChangeOutcome Decide(PairCommandKind kind, string node = "", int? seconds = null, string? reason = null)
+        {
+            TimeSpan? duration = seconds is { } length ? TimeSpan.FromSeconds(length) : null;
+            PairCommand command = new() { Kind = kind, Node = node, Duration = duration, Reason = reason };
+            return world.Wait(world.Grains.GetPair().Decide(command));
+        }
 
         public void AddNode(string name, bool isConfigured = false)
         {

@@ -19,9 +19,6 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     /// <summary>Maximum number of decisions. Those that restore the default are evicted first, oldest first.</summary>
     public const int DecisionsMax = 4_096;
 
-    /// <summary>A mark that no local state has.</summary>
-    private const string Superseded = "superseded";
-
     /// <summary>Ages are accurate to one round trip, so decisions within this interval are treated as simultaneous.</summary>
     private static readonly TimeSpan SameTime = TimeSpan.FromSeconds(10);
 
@@ -56,26 +53,24 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         else Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end, Mark = mark });
     }
 
-    /// <summary>Makes the local state the latest decision, even if unchanged. Call <see cref="RecordLocal"/> next.</summary>
-    /// <remarks>A received decision that has not been applied yet, as after a store outage, is dropped.</remarks>
-    /// <returns>False if one was applied since the last call, because that may have been after the command's write.</returns>
-    public bool TryRecordCommand(IReadOnlyCollection<string> keys, Instant now)
+    /// <summary>Records a command as a pending decision, which replaces every version that this instance has received.</summary>
+    /// <remarks>A command counts even if it changes nothing here, because the other instance may have had its opposite.</remarks>
+    public void Decide(string key, string value, Instant? end, Instant now)
     {
-        if (_overwritten.Overlaps(keys))
-        {
-            _overwritten.ExceptWith(keys);
-            return false;
-        }
-
-        foreach (string key in keys)
-        {
-            PairDecision last = Find(key) ?? new PairDecision(key, Value: "", Own: 0, Others: 0, now) { Mark = "" };
-            if (last.Mark is null) Set(last with { Mark = Superseded });
-            else Set(last with { Own = last.Own + 1, At = now });
-        }
-
-        return true;
+        PairDecision? last = Find(key);
+        Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end });
     }
+
+    /// <summary>Undoes <see cref="Decide"/>. The decision must not have been applied or sent.</summary>
+    public void Revert(string key, PairDecision? previous)
+    {
+        _all.Remove(key);
+        Changes++;
+        if (previous is not null) Set(previous);
+    }
+
+    /// <summary>Returns true if one of the decisions was applied since the last call.</summary>
+    public bool TakeOverwritten(IReadOnlyCollection<string> keys) => _overwritten.RemoveWhere(keys.Contains) > 0;
 
     /// <summary>Records that a decision is about to overwrite the local state.</summary>
     public void OnApplying(string key) => _overwritten.Add(key);
@@ -111,7 +106,10 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     }
 
     /// <summary>Records that a decision was applied locally.</summary>
-    public void MarkApplied(string key, string mark) => Set(_all[key] with { Mark = mark });
+    public void MarkApplied(string key, string mark) => SetMark(key, mark);
+
+    /// <summary>Records that a decision must be applied again.</summary>
+    public void MarkPending(string key) => SetMark(key, mark: null);
 
     /// <summary>
     /// Returns the later decision. For simultaneous decisions both instances must choose the same one, so the greater value wins.
@@ -131,6 +129,11 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
             (null, null) => true,
             _ => false,
         };
+
+    private void SetMark(string key, string? mark)
+    {
+        if (Find(key) is { } decision && decision.Mark != mark) Set(decision with { Mark = mark });
+    }
 
     private void Set(PairDecision decision)
     {
