@@ -32,13 +32,18 @@ public static class ServingPolicy
         ReplicaObservation[] rivals = FindRivals(node, [.. others]);
 
         // If no port is known to work, the fault is probably in OpSync's own access to them.
-        if (!rivals.Append(node).Any(r => HasWorkingPort(r, limits)))
-        {
-            rivals = Array.ConvertAll(rivals, static r => r with { IsRpcFailing = false });
-            if (node.IsRpcFailing) return WithUnknownPort(Compare(node with { IsRpcFailing = false }, rivals, limits, failsOpen));
-        }
+        bool hasWorkingPort = rivals.Append(node).Any(r => HasWorkingPort(r, limits));
 
-        return Compare(node, rivals, limits, failsOpen);
+        // Only a current replica can relieve an overloaded one. A stale one would get the whole load, and serve old blocks.
+        bool hasCurrentRival = Array.Exists(rivals, r => FitnessOf(r, limits) >= Fitness.CurrentByPort);
+        ReplicaObservation[] compared = Array.ConvertAll(rivals, DisregardPortErrors);
+        ServingVerdict verdict = Compare(DisregardPortErrors(node), compared, limits, failsOpen);
+        return node.IsRpcFailing ? WithUnknownPort(verdict, node) : verdict;
+
+        ReplicaObservation DisregardPortErrors(ReplicaObservation replica) =>
+            replica.IsRpcFailing && (!hasWorkingPort || (replica.IsRpcRateLimited && !hasCurrentRival))
+                ? replica with { IsRpcFailing = false }
+                : replica;
     }
 
     /// <summary>False if <see cref="Decide"/> does not read the other nodes, so that a caller need not collect them.</summary>
@@ -110,10 +115,14 @@ public static class ServingPolicy
     private static bool IsCandidate(ReplicaObservation replica) =>
         replica is { IsDrained: false, IsRestarting: false } && (!replica.IsOnExcludedBranch || replica.IsReorgedOut);
 
-    private static ServingVerdict WithUnknownPort(ServingVerdict verdict) => verdict.Status == ServingStatus.Serving
-        ? new ServingVerdict(
-            ServingStatus.Unknown, $"{FailingPortReason} No other replica's port works either, so users may be unaffected.")
-        : verdict;
+    private static ServingVerdict WithUnknownPort(ServingVerdict verdict, ReplicaObservation node)
+    {
+        if (verdict.Status != ServingStatus.Serving) return verdict;
+        string reason = node.IsRpcRateLimited
+            ? "It is rate-limited, and no other replica serves current blocks."
+            : "No other replica's port works either, so users may be unaffected.";
+        return new ServingVerdict(ServingStatus.Unknown, $"{FailingPortReason} {reason}");
+    }
 
     private static ServingVerdict Compare(
         ReplicaObservation node, ReplicaObservation[] rivals, ServingLimits limits, bool failsOpen)

@@ -228,6 +228,9 @@ public sealed record NodeReport
     /// <inheritdoc cref="ReplicaObservation.IsRpcFailing"/>
     [Id(141), JsonIgnore] public bool IsRpcFailing { get; init; }
 
+    /// <inheritdoc cref="ReplicaObservation.IsRpcRateLimited"/>
+    [Id(143), JsonIgnore] public bool IsRpcRateLimited { get; init; }
+
     /// <summary>True if the node is configured as taking no user traffic; omitted otherwise.</summary>
     [Id(142), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool TakesNoTraffic { get; init; }

@@ -18,6 +18,7 @@ public static class NodeServing
         Head = node.Head is { } head ? new ReplicaHead(head.Number, node.LagSeconds, node.LateSeconds, node.Behind) : null,
         Rpc = node.RpcPort,
         IsRpcFailing = node.IsRpcFailing,
+        IsRpcRateLimited = node.IsRpcRateLimited,
         RpcHead = node.RpcHead is { } rpc
             ? new ReplicaHead(rpc.Block.Number, rpc.LagSeconds, rpc.LateSeconds, (node with { Head = rpc.Block }).Behind)
             : null,

@@ -122,6 +122,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
             IsSafeToShow(problem) ? problem.ShortRemoteMessage : problem.Text)
         {
             IsConnectionRefused = problem is { Fault: CallFault.Unreachable, Text: ConnectionErrorMessages.Refused },
+            IsRateLimited = problem.Fault == CallFault.Limited,
             IsTransient = problem is { Fault: CallFault.Limited or CallFault.Unreachable or CallFault.Timeout }
                 or { Code: 408 or (>= 500 and < 600) },
         };

@@ -8,6 +8,9 @@ public sealed record NodeRpcResponse(NodeStatusCode Status, string Text = "", Ti
     /// <summary>True if the host is reachable, but nothing listens on the port.</summary>
     public bool IsConnectionRefused { get; init; }
 
+    /// <summary>True if the node or its proxy rejected the call with a rate limit.</summary>
+    public bool IsRateLimited { get; init; }
+
     /// <summary>True if a rate limit, an HTTP server error or the network failed the call, so a retry may succeed.</summary>
     public bool IsTransient { get; init; }
 }

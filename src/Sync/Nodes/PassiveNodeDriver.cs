@@ -40,6 +40,9 @@ public sealed class PassiveNodeDriver : NodeDriver
     /// <summary>True if the client is polled on the port that its users call, and that port fails every request.</summary>
     public bool IsRpcFailing => HasOnlyRpc && _port.IsFailing;
 
+    /// <inheritdoc cref="RpcPortTracker.IsRateLimited"/>
+    public bool IsRpcRateLimited => HasOnlyRpc && _port.IsRateLimited;
+
     /// <summary>The latest stall in which OpSync would have taken over, or null.</summary>
     public NodeStall? LatestStall => _stalls?.Latest;
 

@@ -31,6 +31,7 @@ public sealed class RpcPortTracker(RpcPortHistory history)
 
     private RpcPortStatus _lastPoll;
     private int _failures;
+    private long? _pollsSinceRateLimit;
     private int _agreements;
     private int _contradictions;
 
@@ -45,6 +46,9 @@ public sealed class RpcPortTracker(RpcPortHistory history)
 
     /// <summary>True if the port has responded before, and now accepts connections but fails every request.</summary>
     public bool IsFailing => History == RpcPortHistory.Responded && _failures >= FailuresMin;
+
+    /// <summary>True if a rate limit caused one of the latest failures. An overloaded port also times out in between.</summary>
+    public bool IsRateLimited => IsFailing && _pollsSinceRateLimit < FailuresMin;
 
     /// <summary>True if the port's head does not fit the heads that the Engine API reported before and after it.</summary>
     /// <param name="tolerance">Number of blocks by which the heads may differ, for example because of a caching proxy.</param>
@@ -87,6 +91,7 @@ public sealed class RpcPortTracker(RpcPortHistory history)
     {
         _contradictions = 0;
         _failures = IsFailure(error) ? Math.Min(_failures + 1, FailuresMin) : 0;
+        _pollsSinceRateLimit = error is { IsRateLimited: true } ? 0 : _pollsSinceRateLimit + 1;
         _lastPoll = error switch
         {
             null => RpcPortStatus.Responding,

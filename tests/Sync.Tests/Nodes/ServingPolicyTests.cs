@@ -21,6 +21,7 @@ public sealed class ServingPolicyTests
         ["invalid"] = Aged(1) with { IsOnExcludedBranch = true },
         ["port-only"] = Aged(700) with { IsUnreachable = true, RpcHead = HeadAged(1) },
         ["failing"] = Aged(1) with { Rpc = RpcPortStatus.Unknown, IsRpcFailing = true },
+        ["limited"] = Aged(1) with { Rpc = RpcPortStatus.Unknown, IsRpcFailing = true, IsRpcRateLimited = true },
         ["no-rpc"] = Aged(1) with { Rpc = RpcPortStatus.Unknown },
     };
 
@@ -38,6 +39,9 @@ public sealed class ServingPolicyTests
     [InlineData("failing current", "current")]
     [InlineData("failing no-rpc", "no-rpc")]
     [InlineData("failing stale", "stale")]
+    [InlineData("limited limited stale", "limited limited")]
+    [InlineData("limited failing stale", "limited")]
+    [InlineData("limited current stale", "current")]
     [InlineData("failing failing source", "failing failing source")]
     public void Fail_open_passes_the_replicas_that_serve_users_best(string fleet, string expected)
     {
@@ -108,6 +112,19 @@ public sealed class ServingPolicyTests
         RpcPortTracker port = new(history);
         port.OnPolled(new NodeRpcResponse(error) { IsConnectionRefused = isRefused });
         Assert.Equal(expected, port.Status);
+    }
+
+    [Fact]
+    public void Port_stays_rate_limited_through_a_few_timeouts_but_not_once_it_hangs()
+    {
+        RpcPortTracker port = new(RpcPortHistory.Responded);
+
+        for (int poll = 0; poll < 10; poll++) port.OnPolled(new NodeRpcResponse(NodeStatusCode.Failed) { IsRateLimited = true });
+        port.OnPolled(new NodeRpcResponse(NodeStatusCode.Timeout));
+        Assert.True(port.IsRateLimited);
+
+        for (int poll = 0; poll < 10; poll++) port.OnPolled(new NodeRpcResponse(NodeStatusCode.Timeout));
+        Assert.False(port.IsRateLimited);
     }
 
     [Theory]
