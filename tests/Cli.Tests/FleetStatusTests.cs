@@ -79,10 +79,10 @@ public sealed class FleetStatusTests
     }
 
     [Theory]
-    [InlineData(0, "Users are served by 3 of 3 replicas.")]
-    [InlineData(2, "Users are served by 1 of 3 replicas.")]
+    [InlineData(0, "Health checks pass on 3 of 3 replicas.")]
+    [InlineData(2, "Health checks pass on 1 of 3 replicas.")]
     [InlineData(3, "Users may get old blocks or errors: no replica serves current blocks.")]
-    public void First_line_states_whether_users_are_served(int failing, string expected) =>
+    public void First_line_states_how_many_replicas_pass_their_checks(int failing, string expected) =>
         Assert.Equal(expected, Draw(3, failing, Height)[0]);
 
     [Fact]
@@ -102,8 +102,8 @@ public sealed class FleetStatusTests
         Assert.Equal(
             [
                 "c2: Users may get old blocks or errors: no replica serves current blocks.",
-                "c3: Unknown whether users are served: no status of 1 of 2 replicas.",
-                "c1: Users are served by 1 of 1 replica.",
+                "c3: Health checks are inconclusive: no status of 1 of 2 replicas.",
+                "c1: Health checks pass on 1 of 1 replica.",
             ],
             ServingSummary.Describe(nodes, static id => $"c{id}").Select(static line => line.Text));
         Assert.Equal(["yes", "-", "-", "no", "unknown", "no"], nodes.Select(n => ServingSummary.CellOf(n, nodes)));
@@ -133,6 +133,15 @@ public sealed class FleetStatusTests
         Assert.Equal("Unhealthy: 2 problems.", lines[3]);
         Assert.Equal(2, lines.Count(static l => l.StartsWith("node-", StringComparison.Ordinal)));
         Assert.Contains("100 chains and 298 nodes", string.Join(' ', lines), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(ServingStatus.ExcludedBranch, "old blocks")]
+    [InlineData(ServingStatus.Unreachable, "fail-open")]
+    public void Replica_that_passes_by_fail_open_is_shown_as_taking_requests(ServingStatus serving, string expected)
+    {
+        NodeReport node = new() { Name = "a", ChainId = 1, Address = "", Serving = serving, PassesByFailOpen = true };
+        Assert.Equal(expected, ServingSummary.CellOf(node, [node]));
     }
 
     [Fact]

@@ -16,7 +16,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <c>opsync status</c> starts with whether users are served, shows nodes before chains, and ends with the health status.
+/// <c>opsync status</c> starts with the health checks, shows nodes before chains, and ends with the health status.
 public sealed class StatusTests
 {
     private static readonly DateTimeOffset Now = new(2026, 12, 1, 9, 0, 0, TimeSpan.Zero);

@@ -18,6 +18,7 @@ internal static class NodeDetails
         PrintField("state", NodeColumns.StateOf(node));
         PrintField("note", node.Note);
         PrintField("serving", node.Serving is { } status ? Describe(ServingPolicy.Verdict(status)) : null);
+        if (node.PassesByFailOpen) PrintField("fail-open", "passes, so it takes requests");
         PrintField("driver", NodeColumns.DriverOf(node));
         PrintProgress(node);
         PrintField("chain", $"{node.ChainId}");

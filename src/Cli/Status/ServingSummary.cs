@@ -4,7 +4,7 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Cli.Status;
 
-/// <summary>Describes whether users are served, from the serving status of each chain's replicas.</summary>
+/// <summary>Describes which replicas pass their health checks. OpSync cannot see whether users reach them.</summary>
 internal static class ServingSummary
 {
     /// <summary>The result for one chain, from worst to best.</summary>
@@ -34,6 +34,7 @@ internal static class ServingSummary
     {
         if (!node.IsReplicaIn(nodes)) return "-";
         if (IsUnknown(node)) return "unknown";
+        if (node.PassesByFailOpen) return node.Serving == ServingStatus.Unreachable ? "fail-open" : "old blocks";
         return Serves(node) ? "yes" : "no";
     }
 
@@ -46,8 +47,8 @@ internal static class ServingSummary
         return outcome switch
         {
             Outcome.NotServed => ("Users may get old blocks or errors: no replica serves current blocks.", Tone.Bad),
-            Outcome.Unknown => ($"Unknown whether users are served: no status of {unknown} of {total}.", Tone.Warn),
-            _ => ($"Users are served by {serving} of {total}.{others}", serving == replicas.Length ? Tone.Good : Tone.Warn),
+            Outcome.Unknown => ($"Health checks are inconclusive: no status of {unknown} of {total}.", Tone.Warn),
+            _ => ($"Health checks pass on {serving} of {total}.{others}", serving == replicas.Length ? Tone.Good : Tone.Warn),
         };
     }
 

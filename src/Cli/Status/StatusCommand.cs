@@ -24,7 +24,7 @@ internal static class StatusCommand
         Option<bool> wide = new("--wide") { Description = "Show all columns, such as addresses, versions and rates" };
         Option<string?> chainOption =
             RemoteChain.Filter("Show only this chain, and ignore the problems of others in the exit code");
-        Command command = new("status", "Show whether users are served, and the nodes, chains and health.")
+        Command command = new("status", "Show how many replicas pass their checks, and the nodes, chains and health.")
         {
             watch, wide, exitCode, chainOption,
         };

@@ -11,7 +11,7 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Status;
 
-/// <summary>Renders a one-screen summary of a service: whether users are served, nodes, chains, and its health.</summary>
+/// <summary>Renders a one-screen summary of a service: the replicas' health checks, nodes, chains, and its health.</summary>
 /// <param name="isCompact">True to shorten each problem to one line.</param>
 internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
 {

@@ -208,6 +208,10 @@ public sealed record NodeReport
     [Id(44), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonConverter(typeof(EnumText<ServingStatus>))]
     public ServingStatus? Serving { get; init; }
 
+    /// <summary>True if the node fails that check, but passes it with <c>failOpen=true</c>; omitted otherwise.</summary>
+    [Id(144), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool PassesByFailOpen { get; init; }
+
     /// <summary>Status of an execution client's regular JSON-RPC port; omitted if it is unknown.</summary>
     [AllowedValues("responding", "closed", "mismatch")]
     [Id(45), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault), JsonConverter(typeof(EnumText<RpcPortStatus>))]

@@ -80,12 +80,24 @@ internal sealed class GrainReportReader(
     {
         fleet ??= await FindFleetAsync();
         NodeReport current = WithPair(node);
-        bool needsOthers = ServingPolicy.DependsOnOthers(current.ToObservation(fleet), limits: default, failsOpen: false);
-        return WithServing(new NodeReading(node, current), needsOthers ? await OfNodesAsync(node.ChainId) : [], fleet);
+        NodeReading reading = new(node, current);
+        NodeReport alone = WithServing(reading, [], fleet);
+        bool needsOthers = ServingPolicy.DependsOnOthers(current.ToObservation(fleet), limits: default, alone.PassesByFailOpen);
+        if (!needsOthers) return alone;
+
+        // A command that has succeeded must not fail because the other nodes are unavailable.
+        IReadOnlyList<NodeReport> others =
+            await QueryAsync("nodes", () => OfNodesAsync(node.ChainId), static () => [], catchesTimeout: true);
+        return WithServing(reading, others, fleet);
     }
 
-    private static NodeReport WithServing(NodeReading node, IEnumerable<NodeReport> current, RollingRestartReport? fleet) =>
-        node.Shown with { Serving = NodeServing.Decide(node.Shown.Name, node.Current, current, fleet).Status };
+    private static NodeReport WithServing(NodeReading node, IEnumerable<NodeReport> current, RollingRestartReport? fleet)
+    {
+        ServingVerdict plain = NodeServing.Decide(node.Shown.Name, node.Current, current, fleet);
+        bool passesByFailOpen =
+            !plain.Passes && NodeServing.Decide(node.Shown.Name, node.Current, current, fleet, failsOpen: true).Passes;
+        return node.Shown with { Serving = plain.Status, PassesByFailOpen = passesByFailOpen };
+    }
 
     /// <summary>Returns the report from which the health check decides, so that the status agrees with it.</summary>
     private NodeReport WithPair(NodeReport node) => PairObservation.IsNeeded(node, limits: default)

@@ -80,3 +80,8 @@ test('A node at the tip that fails its health check shows the reason, and is not
     assert.deepEqual([row.tone, row.label, row.isHealthy], [tone, label, false]);
   }
 });
+
+test('A replica that passes by fail-open is shown as serving old blocks', () => {
+  assert.equal(servesOf({ serving: 'excludedBranch', passesByFailOpen: true }), 'old blocks');
+  assert.equal(servesOf({ serving: 'excludedBranch' }), 'no');
+});

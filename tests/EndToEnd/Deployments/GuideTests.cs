@@ -70,7 +70,7 @@ public sealed partial class GuideTests(ITestOutputHelper output)
 
     /// <summary>Matches what is the same in every run: node states, both verdicts, incident codes and HTTP statuses.</summary>
     [GeneratedRegex(
-        @"^replica-\d +[a-z]+(?: [a-z]+)*|^Users are served by \d of \d|^(?:Healthy|Unhealthy)|\(node[A-Z]\w+|HTTP \d{3}",
+        @"^replica-\d +[a-z]+(?: [a-z]+)*|^Health checks pass on \d of \d|^(?:Healthy|Unhealthy)|\(node[A-Z]\w+|HTTP \d{3}",
         RegexOptions.Multiline)]
     private static partial Regex Fact();
 }

@@ -33,7 +33,7 @@ public sealed class DemoTests
                 Regex.Matches(output, @"^replica-(\d) +(at the tip|\w+)", RegexOptions.Multiline)
                     .Select(static m => $"{m.Groups[1]} {m.Groups[2]}")
                     .Chunk(3).SelectMany(static table => table.Order(StringComparer.Ordinal)));
-            Assert.Equal(3, output.Split('\n').Count(static l => l == "Users are served by 3 of 3 replicas."));
+            Assert.Equal(3, output.Split('\n').Count(static l => l == "Health checks pass on 3 of 3 replicas."));
             Assert.EndsWith("\nHealthy.\n", output, StringComparison.Ordinal);
 
             // The last columns of the chain's row are the highest, safe and finalized blocks, and the peers.

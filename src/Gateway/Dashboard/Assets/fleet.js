@@ -17,12 +17,14 @@ const notServing = { drained: ['plain', 'drained'], rpcClosed: ['bad', 'RPC clos
 /** Returns the result of the node's default health check, or null if it is unknown. */
 export function healthCheckOf(node) {
   if (!node.serving || node.serving === 'unknown') return null;
+  if (node.passesByFailOpen) return 'passes only by fail-open';
   return node.serving === 'serving' ? 'passes' : 'fails';
 }
 
 /** Returns whether a replica serves its users, or a dash for a node that takes no traffic. */
 export function servesOf(node) {
   if (node.takesNoTraffic) return '–';
+  if (node.passesByFailOpen) return node.serving === 'unreachable' ? 'fail-open' : 'old blocks';
   return { passes: 'yes', fails: 'no' }[healthCheckOf(node)] ?? 'unknown';
 }
 

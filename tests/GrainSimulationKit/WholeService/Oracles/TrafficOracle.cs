@@ -148,6 +148,8 @@ internal sealed class TrafficOracle(ServiceWorld world)
 
         if (status.Serving != check.Status)
             world.Violations.FailAfter(5, "G12", "the node list and the health check differ", instance, replica);
+        if (status.PassesByFailOpen != (instance.Views[replica].FailOpenCheck?.Status == ServingStatus.FailOpen))
+            world.Violations.FailAfter(5, "G12", "the node list and the fail-open check differ", instance, replica);
         if (status.State == NodeState.AtTip && check.Status == ServingStatus.Behind)
             world.Violations.FailAfter(5, "G12", "a replica at the tip fails as behind", instance, replica);
     }
