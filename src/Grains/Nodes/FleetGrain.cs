@@ -307,10 +307,15 @@ internal sealed class FleetGrain(
         return (await GrainFactory.GetNode(name).GetReport(), requestedAt);
     }
 
-    private FleetNode ToFleetNode(NodeReport node, bool isFresh, IEnumerable<NodeReport> ofChain) => FleetNodeMapper.Map(
-        node, isFresh, Drained.Contains(node.Name),
-        _pairNodes?.FirstOrDefault(n => n.Name == node.Name && n.ChainId == node.ChainId),
-        node.OthersIn(ofChain, new RollingRestartReport { Drained = Drained }));
+    private FleetNode ToFleetNode(NodeReport node, bool isFresh, IEnumerable<NodeReport> ofChain)
+    {
+        // A stale node passes by fail-open while a rolling restart keeps the current ones out of service.
+        string[] outOfService = [.. Drained, .. Controllers.SelectMany(static c => c.Out), .. Remote.Out];
+        return FleetNodeMapper.Map(
+            node, isFresh, Drained.Contains(node.Name),
+            _pairNodes?.FirstOrDefault(n => n.Name == node.Name && n.ChainId == node.ChainId),
+            node.OthersIn(ofChain, new RollingRestartReport { Drained = outOfService }));
+    }
 
     private async Task ReadPairNodesAsync() => _pairNodes = await pair.GetNodesAsync();
 

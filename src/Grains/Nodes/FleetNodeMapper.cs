@@ -14,11 +14,13 @@ internal static class FleetNodeMapper
     {
         ServingVerdict verdict = ServingPolicy.Decide(node.ToObservation(), others);
         bool isReady = isFresh && node.IsAtTip && verdict.Status is ServingStatus.Serving or ServingStatus.Behind;
+        bool passesHere = ServingPolicy.Decide(node.ToObservation(), others, failsOpen: true).Passes;
+        bool passesInPair = remote is { Serving: ServingStatus.Serving } or { PassesByFailOpen: true };
         return new FleetNode(node.Name, node.ChainId)
         {
-            IsAtTip = isReady && node.KeptAt is null && !isDrained,
+            IsAtTip = isReady && verdict.Passes && node.KeptAt is null && !isDrained,
             IsAtTarget = isReady,
-            MayServe = !isFresh || verdict.Passes || node.State == NodeState.Starting,
+            MayServe = !isFresh || passesHere || passesInPair || node.State == NodeState.Starting,
             IsKeptBehind = node.KeptAt is not null,
             IsReplica = ServingPolicy.IsReplica(node.ToObservation(), others),
             IsObserved = node.IsObserved,

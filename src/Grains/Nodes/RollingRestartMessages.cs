@@ -18,7 +18,7 @@ internal static class RollingRestartMessages
         null when wait is { Least: 0 } => $"{wait.Node} is paused. It will be restarted after it is resumed.",
         null when wait is not null =>
             $"{wait.Node} waits until {wait.Least} other nodes are at the tip (now {wait.AtTip}). "
-            + $"Not at the tip: {Incidents.FormatNames(wait.Late)}.",
+            + $"Not at the tip: {Incidents.FormatNames(wait.Late)}.{OverrideHint(wait)}",
         null => state?.Nodes.Select(DescribeRecovery).FirstOrDefault(static text => text is not null),
     };
 
@@ -36,6 +36,10 @@ internal static class RollingRestartMessages
 
     private static string DriverHint(RollingRestartNode node) => node.Obstacle == RecoveryObstacle.Driver
         ? $" If its op-node was removed on purpose, run 'opsync nodes add {node.Name} --driver opsync'." : "";
+
+    /// <summary>After a missed hardfork, no node reaches the tip until one is restarted.</summary>
+    private static string OverrideHint(RollingRestartWaitReason wait) =>
+        wait.AtTip == 0 ? " To restart it anyway, run the command with --min-available 0." : "";
 
     private static string SkipHint(RollingRestartState? state) =>
         state is { IsAll: true } ? " To skip the node, pause it." : "";

@@ -119,6 +119,16 @@ public sealed class NodeServingTests
     }
 
     [Fact]
+    public void Stale_replica_may_serve_unless_another_is_current_and_never_counts_as_available()
+    {
+        NodeReport stale = Standby with { State = NodeState.Ahead, Head = TestChain.Right.IdAt(5), LateSeconds = 100 };
+        NodeReport current = stale with { Head = TestChain.Right.IdAt(55), LateSeconds = 0 };
+
+        Assert.True(FleetNodeMapper.Map(stale, isFresh: true, isDrained: false, null, []) is { MayServe: true, IsAtTip: false });
+        Assert.False(FleetNodeMapper.Map(stale, isFresh: true, isDrained: false, null, [current.ToObservation()]).MayServe);
+    }
+
+    [Fact]
     public void Planned_restarts_are_no_crash_loop()
     {
         NodeReport node = Standby with { RecentRestarts = 3 };

@@ -15,7 +15,7 @@ public sealed class WholeServiceTests
     private static readonly ReplicaPlan Pod = new(Driver: null) { Origin = ReplicaOrigin.Dns };
     private static readonly ReplicaPlan DrivenPod = Driven with { Origin = ReplicaOrigin.Dns, HasRpc = false };
 
-    /// <summary>Combinations that broke a guarantee in 0.4.0. They are explicit, because a seed's meaning changes.</summary>
+    /// <summary>Combinations that once broke a guarantee. They are explicit, because a seed's meaning changes.</summary>
     private static readonly Dictionary<string, ServicePlan> Regressions = new()
     {
         ["reorg of all observed replicas"] = Short(
@@ -32,6 +32,9 @@ public sealed class WholeServiceTests
         {
             ListsSource = true,
         },
+        ["restart of the last replica of a halted chain"] = Short(
+            [Driven, Driven], new ServiceEvent(40, Halt, 250), new ServiceEvent(50, Crash, 240, Replica: 1),
+            new ServiceEvent(100, RollingRestart, 150)),
         ["rolling restart through a store outage"] = Short(
             [new(Driver: null), Driven], new ServiceEvent(60, RollingRestart, 200), new ServiceEvent(64, StoreOutage, 50)) with
         {

@@ -13,7 +13,7 @@ public sealed record FleetNode(string Name, ulong ChainId)
     /// </summary>
     public bool IsAtTarget { get => field || IsAtTip; init; }
 
-    /// <summary>True if load balancers may still use the node: it passes their health check, or its status is unknown.</summary>
+    /// <summary>True if load balancers may still use the node: it passes, if only by fail-open, or is unknown.</summary>
     public bool MayServe { get; init; }
 
     /// <summary>True if the node is held at a lagging head, and therefore never serves traffic.</summary>

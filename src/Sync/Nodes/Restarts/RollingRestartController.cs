@@ -204,7 +204,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     {
         if (node.IsPaused) return new RollingRestartWaitReason(node.Name, 0, 0, []);
 
-        // A node that serves no traffic costs no availability. After a missed hardfork, that may be every node.
+        // A node that serves no traffic costs no availability.
         if (node is { IsAtTarget: false, MayServe: false } or { IsDrained: true }) return null;
         HashSet<string> gone = [.. Out, node.Name];
         FleetNode[] others = [.. fleet.Where(f => CanReplace(f, node) && !gone.Contains(f.Name))];

@@ -26,10 +26,13 @@ internal sealed class TrafficOracle(ServiceWorld world)
     /// <summary>Called when a rolling restart stops a replica.</summary>
     public void OnScript(Replica replica, int minAvailable, Instance via)
     {
-        bool wasServing = replica.Responds && IsCurrent(replica) && world.Operator[replica].Drain.At(via) == false
-            && world.Now - _lastUnavailableAt.GetValueOrDefault((via, replica)) > 15;
         int others = world.Replicas.Count(r => r != replica && r.Chain == replica.Chain
             && world.Now - _lastAvailableAt.GetValueOrDefault((via, r)) <= 3 + ViolationLog.PollDelay);
+
+        // Without a current replica, one near the sequencer's head passes by fail-open.
+        bool passes = IsCurrent(replica) || (others == 0 && replica.IsOnCanonicalChain);
+        bool wasServing = replica.Responds && passes && world.Operator[replica].Drain.At(via) == false
+            && world.Now - _lastUnavailableAt.GetValueOrDefault((via, replica)) > 15;
         if (wasServing && others < minAvailable && !world.Operator.MayListTwice(replica.Chain))
             world.Violations.Fail("G6", "too few replicas were left", $"{others} of {minAvailable} beside {replica.Name}");
     }
@@ -63,7 +66,7 @@ internal sealed class TrafficOracle(ServiceWorld world)
         int silence = world.Now - _lastRespondedAt.GetValueOrDefault(replica);
         int portSeconds = IsPortRefusing(replica) ? 0 : 60;
         bool isOut = instance.Views[replica].HasPortResponded ? silence > portSeconds : !replica.IsUp && silence > 20;
-        if (!isOut && replica.IsNearTip && world.Operator[replica].Drain.At(instance) != true)
+        if (!isOut && replica.IsNearTip && replica.Age <= AllowedLag && world.Operator[replica].Drain.At(instance) != true)
             _lastAvailableAt[(instance, replica)] = world.Now;
     }
 
