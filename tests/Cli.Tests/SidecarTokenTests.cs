@@ -10,7 +10,7 @@ namespace OpSync.Cli.Tests;
 public sealed class SidecarTokenTests
 {
     [Fact]
-    public async Task Rejected_token_is_read_again_from_its_file()
+    public async Task Rejected_token_is_tried_for_every_name_and_read_again_from_its_file()
     {
         CancellationToken stop = TestContext.Current.CancellationToken;
         using TempDirectory temp = new();
@@ -20,7 +20,7 @@ public sealed class SidecarTokenTests
         {
             Rpc = new Uri("http://client.invalid"),
             Gateways = [new Uri("http://gateway.invalid")],
-            Nodes = ["a"],
+            Nodes = ["a", "b"],
             Listen = new IPEndPoint(IPAddress.Loopback, 0),
             Token = "old",
             TokenFile = temp["token"],
@@ -28,6 +28,7 @@ public sealed class SidecarTokenTests
         SidecarGateways gateways = new(settings, null!, http, new SidecarLog(TimeProvider.System), TimeProvider.System);
 
         GatewayObservation? withoutFile = await gateways.ReadHealthAsync(stop);
+        Assert.Equal("/v1/nodes/b/health", gateway.LastPath);
         await File.WriteAllTextAsync(temp["token"], "new\n", stop);
         await gateways.ReadHealthAsync(stop);
 
@@ -37,12 +38,17 @@ public sealed class SidecarTokenTests
 
     private sealed class StubGateway : HttpMessageHandler
     {
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            Task.FromResult(request.Headers.Authorization?.Parameter == "new"
+        public string? LastPath { get; private set; }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            LastPath = request.RequestUri?.AbsolutePath;
+            return Task.FromResult(request.Headers.Authorization?.Parameter == "new"
                 ? new HttpResponseMessage(HttpStatusCode.ServiceUnavailable)
                 {
                     Content = new StringContent("""{"status":"drained"}"""),
                 }
                 : new HttpResponseMessage(HttpStatusCode.Unauthorized));
+        }
     }
 }

@@ -160,6 +160,20 @@ spec:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node's rpc URL has given no result for 5 minutes, so health checks cannot test it."
             description: "Check the client's HTTP flags, nodes[].rpc and any firewall. If OpSync must not reach that port, remove nodes[].rpc."
             runbook_url: docs/runbooks/config-error.md
+        - alert: OpSyncSidecarRejected
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sidecarRejected"}[1m]))
+          labels: { code: sidecarRejected }
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}For 2 minutes, a node's sidecar or load balancer has used a token that is no longer valid."
+            description: "Give it the current read token. A sidecar rereads --token-file, but needs a restart for OPSYNC_TOKEN."
+            runbook_url: docs/runbooks/health-check-lost.md
+        - alert: OpSyncNodeNotInDns
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeNotInDns"}[1m]))
+          labels: { code: nodeNotInDns }
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}DNS discovery removed a node, but its health checks have continued for 2 minutes."
+            description: "Set publishNotReadyAddresses: true on the headless Service. If the replica is gone, remove it from the load balancer."
+            runbook_url: docs/runbooks/health-check-lost.md
         - alert: OpSyncNodeLags
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeBehind"}[1m]))
           labels: { code: nodeBehind }

@@ -138,17 +138,21 @@ internal sealed class SidecarGateways
     {
         try
         {
+            HttpStatusCode status = HttpStatusCode.NotFound;
             foreach (string node in _settings.Nodes)
             {
                 using HttpRequestMessage request = new(HttpMethod.Get, new Uri(gateway, $"v1/nodes/{node}/{route}"));
                 if (_token is { } token) request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
                 using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
-                if (response.StatusCode == HttpStatusCode.NotFound) continue;
+                status = response.StatusCode;
+
+                // OpSync reports a rejected token only for a name that it knows, which may be a later one.
+                if (status is HttpStatusCode.NotFound or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden) continue;
                 byte[] body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-                return (response.StatusCode, Encoding.UTF8.GetString(body));
+                return (status, Encoding.UTF8.GetString(body));
             }
 
-            return (HttpStatusCode.NotFound, "");
+            return (status, "");
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
         {

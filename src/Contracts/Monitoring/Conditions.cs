@@ -64,6 +64,14 @@ public static class Conditions
         "nodeRpcUnknown", Warning, "A node's rpc URL has given no result for 5 minutes, so health checks cannot test it.",
         "Check the client's HTTP flags, nodes[].rpc and any firewall. If OpSync must not reach that port, remove nodes[].rpc."));
 
+    public static readonly Condition SidecarRejected = Add(new(
+        "sidecarRejected", Warning, "For 2 minutes, a node's sidecar or load balancer has used a token that is no longer valid.",
+        "Give it the current read token. A sidecar rereads --token-file, but needs a restart for OPSYNC_TOKEN."));
+
+    public static readonly Condition NodeNotInDns = Add(new(
+        "nodeNotInDns", Warning, "DNS discovery removed a node, but its health checks have continued for 2 minutes.",
+        "Set publishNotReadyAddresses: true on the headless Service. If the replica is gone, remove it from the load balancer."));
+
     public static readonly Condition NodeDrained = Add(new(
         "nodeDrained", Notice, "A node is drained and fails its health check.",
         "Return the node to service with 'opsync nodes undrain NAME'."));

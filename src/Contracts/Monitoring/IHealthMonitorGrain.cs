@@ -84,6 +84,9 @@ public static class MonitoringGrainKey
     /// <summary>Returns the health monitor grain.</summary>
     public static IHealthMonitorGrain GetHealthMonitor(this IGrainFactory grains) => grains.GetGrain<IHealthMonitorGrain>(0);
 
+    /// <summary>Returns the health monitor grain's interface for health requests.</summary>
+    public static IProbeMonitorGrain GetProbeMonitor(this IGrainFactory grains) => grains.GetGrain<IProbeMonitorGrain>(0);
+
     /// <summary>The history of a chain.</summary>
     public static IHistoryGrain GetHistory(this IGrainFactory grains, ulong chainId) =>
         grains.GetGrain<IHistoryGrain>(unchecked((long)chainId));

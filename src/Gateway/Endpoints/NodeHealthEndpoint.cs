@@ -20,7 +20,7 @@ internal static class NodeHealthEndpoint
 
     public static void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/nodes/{node}/health", ShowAsync).RequireAuthorization(Policies.Read)
+        routes.MapGet("/nodes/{node}/health", ShowAsync).RequireAuthorization(Policies.Read).WithMetadata(ProbeRecorder.Marker)
             .Produces<string>(StatusCodes.Status200OK, "text/plain")
             .Produces<string>(StatusCodes.Status503ServiceUnavailable, "text/plain").WithProblems(400, 404)
             .WithTags("nodes").WithName("showNodeHealth")

@@ -160,6 +160,7 @@ public static class GatewayHosting
         app.UseAuthentication();
         app.UseMiddleware<RevocationGuard>();
         app.UseMiddleware<RateGuard>();
+        app.UseMiddleware<ProbeRecorder>();
         app.UseAuthorization();
         app.UseMiddleware<AuditLog>();
         app.UseMiddleware<QueryGuard>();

@@ -29,6 +29,14 @@ internal sealed class BearerHandler(
 
     private readonly TokenRegistry _tokens = new(settings.Tokens, settings.JwtSecret, time);
 
+    /// <summary>Returns the token that a request presents, whether or not it is valid; or null.</summary>
+    public static string? FindToken(HttpContext context)
+    {
+        StringValues header = context.Request.Headers.Authorization;
+        if (header.Count == 0) return PathKeys.Of(context);
+        return IsBearer(header) ? header.ToString()[Start.Length..].Trim() : null;
+    }
+
     protected override Task<AuthenticateResult> HandleAuthenticateAsync()
     {
         StringValues header = Request.Headers.Authorization;
@@ -40,7 +48,7 @@ internal sealed class BearerHandler(
         }
 
         if (header.Count == 0) return Task.FromResult(Anonymous());
-        GatewayToken? token = IsBearer(header) ? _tokens.Find(header.ToString()[Start.Length..].Trim()) : null;
+        GatewayToken? token = FindToken(Context) is { } text ? _tokens.Find(text) : null;
         return Task.FromResult(token is null
             ? AuthenticateResult.Fail("The token is not known.")
             : Success(token, token.Scopes));

@@ -12,6 +12,7 @@ internal static class NodeViewRegistration
         services.TryAddSingleton<Outages>();
         services.TryAddSingleton<NodeStatusCache>();
         services.TryAddSingleton<NodeHealthChecker>();
+        services.TryAddSingleton<ProbeReporter>();
         services.TryAddSingleton<GrainReportReader>();
     }
 }

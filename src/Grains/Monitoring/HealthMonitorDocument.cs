@@ -31,6 +31,9 @@ internal sealed partial class HealthMonitorDocument : IDocument
     /// <inheritdoc cref="MaintenanceTracker.SettledPods"/>
     public Dictionary<string, string>? SettledPods { get; set; }
 
+    /// <inheritdoc cref="ProbeHistory"/>
+    public ProbeHistory Probes { get; set; } = new([], []);
+
     /// <summary>The last assigned incident id.</summary>
     public long LastId { get; set; }
 

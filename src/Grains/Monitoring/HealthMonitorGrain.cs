@@ -20,7 +20,7 @@ internal sealed class HealthMonitorGrain(
     [PersistentState("watch", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log,
     IClusterStatus? clusterStatus = null, PairView? pairView = null, IHeadSourcePoller? sources = null)
-    : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain
+    : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain, IProbeMonitorGrain
 {
     /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
     private const int EndedShown = 4;
@@ -50,10 +50,11 @@ internal sealed class HealthMonitorGrain(
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
     private readonly PendingCalls _calls = new();
     private readonly long _activatedAt = time.GetTimestamp();
-    private IncidentTracker _tracker = null!;   // these four are set on activation, once the document is loaded
+    private IncidentTracker _tracker = null!;   // these are set on activation, once the document is loaded
     private HeadAgeRules _headAges = null!;
     private ChainServingRules _serving = null!;
     private MaintenanceTracker _maintenance = null!;
+    private ProbeRules _probes = null!;
     private PairAlertDeduplicator _deduplicator = null!;
     private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
     private HealthSummary _health = new();
@@ -77,6 +78,7 @@ internal sealed class HealthMonitorGrain(
         _headAges = new HeadAgeRules(Document.HeadProgress);
         _serving = new ChainServingRules(Document.ServedChains);
         _maintenance = new MaintenanceTracker(Document.SettledPods);
+        _probes = new ProbeRules(Document.Probes);
         _deduplicator = new PairAlertDeduplicator(
             Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
     }
@@ -118,6 +120,7 @@ internal sealed class HealthMonitorGrain(
                 .. ofChains,
                 .. missing.HasAllNodes ? EvaluateServing(chains, ofChains) : [],
                 .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
+                .. EvaluateProbes(nodes),
                 .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
                 .. _configuration.Evaluate(time.GetElapsedTime(0)), .. pairRules.Evaluate(Document.Incidents, now),
             ],
@@ -154,6 +157,18 @@ internal sealed class HealthMonitorGrain(
         return Task.CompletedTask;
     }
 
+    public Task ReportProbes(ProbeReport report)
+    {
+        _probes.Record(report, time.GetElapsedTime(0));
+        return Task.CompletedTask;
+    }
+
+    public Task ReportDnsRemoval(string node, ulong chainId)
+    {
+        _probes.RecordRemoval(new RemovedDnsNode(node, chainId));
+        return Task.CompletedTask;
+    }
+
     public Task<Incident[]> GetIncidents() => Task.FromResult(_tracker.List(time.GetUtcNow()));
 
     private void SendHeartbeatIfDue(ChainSnapshot[] chains, (string Name, NodeReport? Report)[]? fleet)
@@ -182,6 +197,14 @@ internal sealed class HealthMonitorGrain(
             .Concat(InteropSourceRules.Evaluate(chain, now))
             .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now, Document.Incidents))
             .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
+    }
+
+    private IEnumerable<HealthFinding> EvaluateProbes(NodeReport[] nodes)
+    {
+        List<HealthFinding> findings = _probes.Evaluate(nodes, time.GetElapsedTime(0));
+        _hasUnwrittenChanges |= Document.Probes != _probes.History;
+        Document.Probes = _probes.History;
+        return findings.Where(f => stores.ChainIds.Contains(f.ChainId!.Value));
     }
 
     private IEnumerable<HealthFinding> EvaluateServing(ChainSnapshot[] chains, HealthFinding[] findings) =>

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Sync.Nodes;
 
@@ -75,6 +76,7 @@ internal sealed class DnsNodeDiscovery(
             {
                 await RemoveAsync(node).ConfigureAwait(false);
                 Log.NodeRemoved(log, node, group.Host);
+                ReportRemoval(node, resolved);
             }
 
             // While there are no nodes, list the group itself as a placeholder, so that operators see that no node is driven, and
@@ -139,6 +141,13 @@ internal sealed class DnsNodeDiscovery(
         Uri.TryCreate(report.Address, UriKind.Absolute, out Uri? url)
         && IPAddress.TryParse(url.Host, out IPAddress? address)
         && resolved?.ContainsValue(address) == true;
+
+    /// <summary>Does not wait, because discovery must continue while the health monitor is busy or on an older silo.</summary>
+    private void ReportRemoval(string node, Dictionary<string, IPAddress>? resolved)
+    {
+        bool isRenamed = group.AddressOf(node) is { } address && resolved?.ContainsValue(address) == true;
+        if (!isRenamed) grains.GetProbeMonitor().ReportDnsRemoval(node, group.Setup.ChainId).Ignore();
+    }
 
     private async Task SetUpAsync(string node, NodeSetup setup)
     {

@@ -137,7 +137,7 @@ internal sealed class Instance
         foreach ((Replica replica, ReplicaView view) in Views)
         {
             bool isGone = replica is { Plan.Origin: ReplicaOrigin.Dns, Address: null }
-                || replica.Has(ServiceEventKind.RemoveNode);
+                || replica.Has(ServiceEventKind.RemoveNode) || (replica.Has(ServiceEventKind.Unpublished) && !replica.IsUp);
             view.HasSeenOpNode |= replica.IsOpNodeRunning && view.Status is { State: NodeState.Standby, IsObserved: false };
             if (isGone) view.OnRemoved();
         }

@@ -124,6 +124,9 @@ internal enum ServiceEventKind
     /// <summary>The gateways reject the token of a replica's sidecar.</summary>
     WrongToken,
 
+    /// <summary>DNS omits a pod, as a Service without <c>publishNotReadyAddresses</c> does while it is not ready.</summary>
+    Unpublished,
+
     /// <summary>The operator adds an observed client as a second node under another host name, and removes it later.</summary>
     ListedTwice,
 

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Gateway.Json;
+using OpSync.Gateway.Views;
 using OpSync.Sync.Nodes;
 
 namespace OpSync.GrainSimulationKit.WholeService;
@@ -34,6 +35,7 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
     {
         ReplicaView view = instance.Views[replica];
         if (!instance.IsListening || !view.HasResponse) return null;
+        RecordRequest(instance.Gateway!, view);
         if (replica.Has(ServiceEventKind.WrongToken)) return new GatewayObservation(ServingStatus.Unknown) { IsDenied = true };
         if (view.FailOpenCheck is not { } health) return new GatewayObservation(ServingStatus.Unknown);
 
@@ -42,6 +44,16 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
             ? new GatewayObservation(ServingStatus.Unknown)
             : new GatewayObservation(health.Status, BestHead: BestHeadOf(health));
     }
+
+    /// <summary>A wrong token is the sidecar's usual one, which the gateway no longer accepts.</summary>
+    private void RecordRequest(ServiceProcess gateway, ReplicaView view) => gateway.Run(() =>
+    {
+        const string token = "sidecar";
+        ProbeReporter reporter = gateway.Get<ProbeReporter>();
+        if (replica.Has(ServiceEventKind.WrongToken)) reporter.OnRejected(replica.Name, token);
+        else reporter.OnAuthorized(replica.Name, token, isFound: view.FailOpenCheck is not null);
+        return Task.CompletedTask;
+    });
 
     private TimedHead? BestHeadOf(NodeHealthJson health) => health is { BestHead: { } number, BestLag: { } lag }
         ? new TimedHead(number, world.Scheduler.Wall.AddSeconds(-lag))

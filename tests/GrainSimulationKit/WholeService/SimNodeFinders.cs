@@ -63,6 +63,8 @@ internal sealed class SimNodeFinders(ServiceWorld world, IServiceProvider servic
     /// <summary>After some replacements, lookups alternate between a current cache and one with the previous record.</summary>
     private IPAddress? RecordOf(Replica replica)
     {
+        if (replica.Has(ServiceEventKind.Unpublished)) return null;
+
         bool hasStaleCache = replica.Find(ServiceEventKind.ReplacePod) is { } e
             && e.Size % 2 == 0 && world.Now < e.At + CacheSeconds;
         return hasStaleCache && world.Now / 3 % 2 == 0 ? replica.PreviousAddress : replica.Address;

@@ -46,6 +46,10 @@ public sealed class WholeServiceTests
             new ServiceEvent(124, ObserveService, 38)),
         ["lost Engine API beside a stale replica"] = Short(
             [new(Driver: null), Driven], new ServiceEvent(30, Pause, 220, Replica: 1), new ServiceEvent(100, EngineLost, 140, 0)),
+        ["rotated token of the sidecars"] = Short([Driven, Driven], new ServiceEvent(60, WrongToken, 200)) with
+        {
+            HasSidecars = true,
+        },
         ["failing port"] = Short([Driven, Driven], new ServiceEvent(60, PortFailing, 120, Replica: 0)),
         ["all ports hanging"] = Short([Driven, Driven], new ServiceEvent(60, PortHanging, 120)),
         ["slow client"] = Short([Driven, Driven], new ServiceEvent(60, SlowClient, 150, Replica: 0)),
@@ -315,6 +319,16 @@ public sealed class WholeServiceTests
 
         Assert.Empty(world.Run());
         Assert.All(world.Replicas, static replica => Assert.Equal(replica.Chain.Tip, replica.Model.Head));
+    }
+
+    [Fact]
+    public void Pod_that_does_not_return_to_DNS_opens_an_incident_while_its_sidecar_runs()
+    {
+        ServiceEvent[] events = [new(40, Crash, 30, 0), new(40, Unpublished, 250, 0)];
+        ServiceWorld world = new(Short([Pod, Pod], events) with { HasPodNames = true, HasSidecars = true, Seconds = 230 });
+
+        Assert.Empty(world.Run());
+        Assert.Equal("nodeNotInDns", Assert.Single(world.Instances[0].Warnings).Code);
     }
 
     [Fact]

@@ -38,6 +38,7 @@ internal sealed class AlertOracle(ServiceWorld world)
         [PortClosed] = (Deadline, ["nodeRpcClosed", "nodeUnreachable"]),
         [PortFailing] = (Deadline, ["nodeRpcClosed", "nodeUnreachable"]),
         [PortHanging] = (Deadline, ["nodeRpcClosed", "nodeUnreachable"]),
+        [WrongToken] = (Deadline + 30, ["sidecarRejected"]),
         [ListedTwice] = (Deadline, ["nodeTwice"]),
     };
 

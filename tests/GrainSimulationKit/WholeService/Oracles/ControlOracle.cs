@@ -29,7 +29,7 @@ internal sealed class ControlOracle(ServiceWorld world)
         NodeDefinition? definition = replica.Plan.Origin switch
         {
             ReplicaOrigin.Command => commands.Definition.At(instance),
-            ReplicaOrigin.Dns when replica.Address is null => null,
+            ReplicaOrigin.Dns when replica.Address is null || replica.Has(Unpublished) => null,
             ReplicaOrigin.Dns when world.Has(DnsOutage) && HasChanged(replica) => null,
             _ when !instance.HasWorkingStore && HasChanged(replica) => null,
             _ => commands.Wanted with { Secret = replica.SecretInFile },
