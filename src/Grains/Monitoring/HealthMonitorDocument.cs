@@ -13,6 +13,9 @@ internal sealed partial class HealthMonitorDocument : IDocument
     /// <summary>Incidents of the last week, the oldest first.</summary>
     public List<Incident> Incidents { get; set; } = [];
 
+    /// <summary>The findings that have no incident yet.</summary>
+    public PendingFinding[] Pending { get; set; } = [];
+
     /// <summary>Ids of the incidents whose alerts are suppressed because the other instance of the HA pair sends them.</summary>
     public long[] Held { get; set; } = [];
 

@@ -66,7 +66,7 @@ internal sealed class HealthMonitorGrain(
     private long _writeStartedAt;
     private bool _hasUnwrittenChanges;
 
-    /// <summary>A new activation would begin the grace period of every finding again.</summary>
+    /// <summary>A new activation would lose the latest observations, and so delay incidents.</summary>
     protected override bool SurvivesLostResponses => true;
 
     private TimeSpan CallTimeout => _cluster.IsImpaired ? ImpairedResponseTimeout : ResponseTimeout;
@@ -114,6 +114,7 @@ internal sealed class HealthMonitorGrain(
             chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)), nodes, _rollingRestart,
             time.GetElapsedTime(0));
         int servedChains = Document.ServedChains.Count;
+        PendingFinding[] pending = Document.Pending;
         List<Incident> update = _tracker.Update(
             [
                 .. ClusterHealthRules.Evaluate(_cluster),
@@ -128,6 +129,7 @@ internal sealed class HealthMonitorGrain(
             incident => missing.Affect(incident) || pairRules.CannotCheck(incident),
             fleet?.Select(static n => n.Name).ToHashSet());
         _hasUnwrittenChanges |= Document.ServedChains.Count != servedChains || Document.SettledPods != _maintenance.SettledPods;
+        _hasUnwrittenChanges |= Document.Pending != pending;
         Document.SettledPods = _maintenance.SettledPods;
         bool isRejoining = other is not null && time.GetElapsedTime(_activatedAt) < RejoinTime;
         _health = _tracker.Summary with

@@ -37,6 +37,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     private static readonly TimeSpan SameCauseWindow = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<IncidentKey, TrackedProblem> _problems = FindOpen(document);
+    private readonly PendingFindingLog _pendingLog = new(document);
     private TimeSpan _evaluatedAt;
     private TimeSpan? _startedAt;
 
@@ -79,6 +80,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         OrderedDictionary<IncidentKey, HealthFinding> seen = Track(findings, now, clock);
         List<Incident> changed = OpenOrUpdate(seen, now, clock);
         Pending = [.. seen.Where(s => _problems[s.Key].Incident is null && !s.Value.IsPlanned).Select(static s => s.Value)];
+        _pendingLog.Record(FindUnreported(seen, clock), clock - _startedAt.Value);
         List<Incident> present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
         foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
         {
@@ -130,6 +132,9 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
                 _problems.Add(finding.Key, problem = new TrackedProblem(began) { BeganAt = clock - (now - began) });
             }
 
+            TimeSpan resumedFrom = clock - _pendingLog.Resume(finding);
+            if (resumedFrom < problem.BeganAt) problem.BeganAt = resumedFrom;
+
             // The time for which a problem was only minor does not count toward the grace period of its warning.
             if (finding.ResolvesWarning) problem.MinorAt = clock;
             else if (clock - problem.MinorAt < finding.GracePeriod) seen[finding.Key] = finding with { IsMinor = true };
@@ -141,6 +146,10 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
 
         return seen;
     }
+
+    private IEnumerable<(HealthFinding Finding, TimeSpan Observed)> FindUnreported(
+        OrderedDictionary<IncidentKey, HealthFinding> seen, TimeSpan clock) =>
+        seen.Values.Where(f => _problems[f.Key].Incident is null).Select(f => (f, clock - _problems[f.Key].BeganAt));
 
     /// <summary>Returns the incidents that opened or changed severity.</summary>
     private List<Incident> OpenOrUpdate(OrderedDictionary<IncidentKey, HealthFinding> seen, DateTimeOffset now, TimeSpan clock)
@@ -289,8 +298,8 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
 
         public DateTimeOffset? SeenAt { get; set; }
 
-        /// <summary>The start time on the monotonic clock.</summary>
-        public TimeSpan BeganAt { get; init; }
+        /// <summary>The start time on the monotonic clock, as if there had been no downtime.</summary>
+        public TimeSpan BeganAt { get; set; }
 
         public TimeSpan SeenLast { get; set; }
 

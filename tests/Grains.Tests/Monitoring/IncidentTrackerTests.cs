@@ -243,6 +243,23 @@ public sealed class IncidentTrackerTests
         Assert.Equal(Start.AddSeconds(40), Assert.Single(_document.Incidents).Ended);
     }
 
+    [Theory]
+    [InlineData(false, 1_000, 1_030)]
+    [InlineData(false, 1_100, 1_220)]   // the problem ended during the downtime, and this is a new one
+    [InlineData(true, 1_000, 1_120)]    // the time before the restart was maintenance
+    public void Grace_period_continues_after_a_restart_without_the_downtime(bool wasPlanned, int foundAgainAt, int expected)
+    {
+        HealthFinding finding = Symptom("late") with { GracePeriod = TimeSpan.FromMinutes(2) };
+        IncidentTracker before = new(_document);
+        for (int second = 0; second <= 100; second += 5) Take(before, second, [finding with { IsPlanned = wasPlanned }]);
+
+        IncidentTracker after = new(_document);
+        int openedAt = Enumerable.Range(1_000, 300).First(s => Take(after, s, s >= foundAgainAt ? [finding] : []).Count > 0);
+
+        Assert.Equal(expected, openedAt);
+        Assert.Empty(_document.Pending);
+    }
+
     /// <summary>Silos notice the end of a database outage at different times.</summary>
     [Fact]
     public void Critical_incident_is_recorded_with_the_text_of_its_critical_finding()

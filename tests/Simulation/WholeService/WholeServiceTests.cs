@@ -332,6 +332,16 @@ public sealed class WholeServiceTests
     }
 
     [Fact]
+    public void Restart_delays_an_incident_by_at_most_its_length_and_30_seconds()
+    {
+        ServicePlan plan = Short([Driven, Driven], new ServiceEvent(40, WrongToken, 250, 0), new ServiceEvent(140, Kill, 20));
+        ServiceWorld world = new(plan with { HasSidecars = true, Seconds = 220 });
+
+        Assert.Empty(world.Run());
+        Assert.Equal("sidecarRejected", Assert.Single(world.Instances[0].Warnings).Code);
+    }
+
+    [Fact]
     public void Maintenance_that_overruns_opens_an_incident()
     {
         ServicePlan plan = new([Driven, Driven], [new(60, Maintenance, 3_000, 0, Size: 1)]) { Seconds = 1_950 };
