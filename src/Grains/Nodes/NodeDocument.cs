@@ -202,11 +202,19 @@ internal sealed record NodeDocument : IDocument
             KeptAt = setup.Head,
             Head = isSameNode ? Head : null,
             Refused = isSameNode ? Refused : null,
-            IsStandby = becomesFallback || (isSameNode && IsStandby),
+            IsStandby = becomesFallback || (isSameNode ? IsStandby : IsRecreatedPodWithOpNode(setup)),
             RpcHistory = isSameNode && Rpc == setup.Rpc ? RpcHistory : RpcPortHistory.None,
             OpenFailover = isSameNode && !setup.HasSupernode && !BecomesSoleDriver(setup) ? OpenFailover : null,
         };
     }
+
+    /// <summary>Returns the document of a removed node, with what applies if a node of that name returns.</summary>
+    public NodeDocument AfterRemoval() => new()
+    {
+        Epoch = Epoch,
+        Pause = Pause.AfterRemoval(IsConfigured),
+        IsStandby = HasStartupGrace && HasHadOpNode(),
+    };
 
     /// <summary>Applies or ends the override of observe mode. Returns this instance if there is nothing to change.</summary>
     public NodeDocument WithObserveOverride(bool isOn)
@@ -221,6 +229,12 @@ internal sealed record NodeDocument : IDocument
 
     /// <summary>True if the settings declare that the op-node of a client with a fallback is gone.</summary>
     public bool BecomesSoleDriver(NodeSetup setup) => !IsSoleDriver && setup.Driver == NodeSetup.SoleDriver;
+
+    /// <summary>A discovered pod keeps its name at a new address, also if it was removed in between.</summary>
+    private bool IsRecreatedPodWithOpNode(NodeSetup setup) =>
+        setup is { HasStartupGrace: true, Driver: null } && (HasStartupGrace || !Exists) && HasHadOpNode();
+
+    private bool HasHadOpNode() => !IsSoleDriver && (IsStandby || OpenFailover is { IsFromPair: not true });
 
     private NodeDocument WithDriver(string driver) =>
         WithSetup(ToSetup().WithDriver(driver)) with { SetupProblem = SetupProblem, WasAddedByCommand = WasAddedByCommand };

@@ -186,7 +186,7 @@ internal sealed class NodeGrain
     public async Task<bool> Remove()
     {
         if (!Document.Exists && !IsLocked && !_isInDoubt) return false;
-        await ChangeAsync(static d => new NodeDocument { Epoch = d.Epoch, Pause = d.Pause.AfterRemoval(d.IsConfigured) });
+        await ChangeAsync(static d => d.AfterRemoval());
         await DeleteUnreadVersionsAsync();
         DeactivateOnIdle();
         return true;

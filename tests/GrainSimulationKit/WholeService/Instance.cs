@@ -139,7 +139,7 @@ internal sealed class Instance
             bool isGone = replica is { Plan.Origin: ReplicaOrigin.Dns, Address: null }
                 || replica.Has(ServiceEventKind.RemoveNode) || (replica.Has(ServiceEventKind.Unpublished) && !replica.IsUp);
             view.HasSeenOpNode |= replica.IsOpNodeRunning && view.Status is { State: NodeState.Standby, IsObserved: false };
-            if (isGone) view.OnRemoved();
+            if (isGone) view.OnRemoved(keepsName: _world.Plan.HasPodNames && replica.Plan.Origin == ReplicaOrigin.Dns);
         }
 
         if (Process is null) return;

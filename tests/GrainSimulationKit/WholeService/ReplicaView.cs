@@ -43,12 +43,13 @@ internal sealed class ReplicaView
     }
 
     /// <summary>Records that the node or its address has been removed.</summary>
-    public void OnRemoved()
+    /// <param name="keepsName">True for a pod that returns under the same name.</param>
+    public void OnRemoved(bool keepsName)
     {
         IsKnown = false;
         HasResponded = false;
         HasPortResponded = false;
-        HasSeenOpNode = false;
+        HasSeenOpNode &= keepsName;
     }
 
     public void OnProcessStopped()

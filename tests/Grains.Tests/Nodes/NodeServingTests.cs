@@ -128,6 +128,20 @@ public sealed class NodeServingTests
         Assert.False(FleetNodeMapper.Map(stale, isFresh: true, isDrained: false, null, [current.ToObservation()]).MayServe);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_discovered_pod_is_expected_to_have_its_op_node_at_a_new_address(bool isPod)
+    {
+        NodeSetup setup = new() { ChainId = 10, Kind = NodeKind.Engine, Url = "http://old.invalid", HasStartupGrace = isPod };
+        NodeSetup moved = setup with { Url = "http://new.invalid" };
+        NodeDocument node = new NodeDocument().WithSetup(setup);
+
+        Assert.False(node.WithSetup(moved).IsStandby);
+        Assert.Equal(isPod, (node with { IsStandby = true }).WithSetup(moved).IsStandby);
+        Assert.Equal(isPod, (node with { OpenFailover = new(1, default, 7) }).AfterRemoval().WithSetup(moved).IsStandby);
+    }
+
     [Fact]
     public void Planned_restarts_are_no_crash_loop()
     {

@@ -180,6 +180,11 @@ public sealed class WholeServiceTests
         {
             HasPodNames = true,
         },
+        ["named pod that returns without its op-node"] = Short(
+            [Pod, Pod], new ServiceEvent(61, ReplacePod, 31, 0, Size: 1), new ServiceEvent(62, DeadOpNode, 230, 0)) with
+        {
+            HasPodNames = true,
+        },
         ["cached address of a named pod before a DNS outage"] = Short(
             [Pod, Pod], new ServiceEvent(63, ReplacePod, 47, 1, Size: 0), new ServiceEvent(75, DnsOutage, 200)) with
         {
