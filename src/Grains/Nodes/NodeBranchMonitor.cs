@@ -27,6 +27,9 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
     /// <summary>True if the sequencer merely reorged the node's branch: no block of it is excluded, and it has ended.</summary>
     public bool IsReorgedOut { get; private set; }
 
+    /// <summary>The latest head that was merely reorged out. It is stored, because finality removes the evidence.</summary>
+    public BlockId? ReorgedOutHead { get; set; }
+
     /// <param name="head">The node's head; null if it is unknown, or known to be canonical.</param>
     public async Task CheckAsync(NodeAddress port, ChainSpec chain, BlockId? head, CancellationToken stop)
     {
@@ -48,8 +51,10 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         IsExcluded = isProven && silo.Time.GetElapsedTime(_divergence.Value.At) >= ReorgGracePeriod;
 
         // Fork choice also excludes a reorged branch once it has finalized a block beside it, which shows no fault in its blocks.
-        bool isSuperseded = IsReorgedOut && _wrongBlock?.Number <= heads.Finalized?.Id.Number;
+        bool isSuperseded = (IsReorgedOut || block == ReorgedOutHead) && _wrongBlock?.Number <= heads.Finalized?.Id.Number;
         TrackBranchEnd(port.ChainId, block, isRejected: hasExcluded == true && !isSuperseded);
+        if (IsReorgedOut) ReorgedOutHead = block;
+        else if (IsExcluded && heads.Finalized is not null) ReorgedOutHead = null;
     }
 
     private void TrackBranchEnd(ulong chainId, BlockId block, bool isRejected)

@@ -122,6 +122,9 @@ internal sealed record NodeDocument : IDocument
     /// <summary>The conclusion about <see cref="Rpc"/>. A restart must not return a closed port to service.</summary>
     public RpcPortHistory RpcHistory { get; set; }
 
+    /// <inheritdoc cref="NodeBranchMonitor.ReorgedOutHead"/>
+    public BlockId? ReorgedOutHead { get; set; }
+
     /// <summary>The latest failover, until its failback. A restart must not resolve its incident.</summary>
     public Failover? OpenFailover { get; set; }
 

@@ -117,6 +117,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     {
         if (settings.RpcHistory != Rpc.History) Rpc = new RpcPortMonitor(silo, settings.RpcHistory);
         if (settings.Url != Settings.Url || settings.ChainId != ChainId) _finality = new NodeFinalityMonitor(silo);
+        _branch.ReorgedOutHead = settings.ReorgedOutHead;
         Settings = settings;
         SettingsRevision = Guid.NewGuid();
         StartedAt = Now;
@@ -126,7 +127,8 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     }
 
     /// <summary>Returns a document with the current observations.</summary>
-    public NodeDocument AddProgress(NodeDocument document) => document.WithProgress(Progress) with { RpcHistory = Rpc.History };
+    public NodeDocument AddProgress(NodeDocument document) =>
+        document.WithProgress(Progress) with { RpcHistory = Rpc.History, ReorgedOutHead = _branch.ReorgedOutHead };
 
     /// <summary>Cancels the call in flight, and returns once no further call can be made.</summary>
     public async Task StopAsync()
@@ -297,7 +299,14 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         if (Rpc.History != before) writer.RequestWrite();
     }
 
-    private Task CheckBranchAsync(CancellationToken stop)
+    private async Task CheckBranchAsync(CancellationToken stop)
+    {
+        BlockId? before = _branch.ReorgedOutHead;
+        await CompareBranchAsync(stop);
+        if (_branch.ReorgedOutHead != before) writer.RequestWrite();
+    }
+
+    private Task CompareBranchAsync(CancellationToken stop)
     {
         if (RpcHead is { } head) return _branch.CheckAsync(NodePorts.RpcOf(_driven.Node)!, _driven.Chain, head, stop);
         if (Driver is not { Head: not null } driver) return Task.CompletedTask;

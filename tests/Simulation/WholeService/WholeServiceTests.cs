@@ -138,6 +138,12 @@ public sealed class WholeServiceTests
         {
             Timing = ChainTiming.Devnet(2_000),
         },
+        ["restart after finality has passed a reorg of all replicas"] = Short(
+            [Observed, Observed], new ServiceEvent(94, DeadOpNode, 280), new ServiceEvent(94, L1Reorg, 0),
+            new ServiceEvent(260, Kill, 5)) with
+        {
+            Timing = ChainTiming.Devnet(2_000),
+        },
         ["commands undone on an instance that could not store them"] = Pair(
             [Added, Driven], new ServiceEvent(40, StoreOutage, 81) { Instance = 1 }, new ServiceEvent(50, Pause, 60, 1),
             new ServiceEvent(50, Drain, 60, 1), new ServiceEvent(50, ObserveNode, 60, 0),
