@@ -45,7 +45,7 @@ switch (args)
                 + " | network SEEDS [FIRST] | network-growth SEEDS HOURS [FIRST] [baseline]"
                 + " | followers COUNT [FIRST] | follower SEED EVENTS | turns COUNT [FIRST]"
                 + " | PRESET SECONDS THREADS FIRST | seed PRESET SEED...\n"
-                + "PRESET is service, nodes, fleet, drivers or outages.");
+                + "PRESET is service, nodes, fleet, drivers, outages or pair.");
         return 2;
 }
 

@@ -37,6 +37,17 @@ public sealed class InstanceMessageTests
     }
 
     [Theory]
+    [InlineData("""{"run":"x"}""", HttpStatusCode.BadRequest)]
+    [InlineData("""{"run":"x","sentAt":1,"clients":[null]}""", HttpStatusCode.BadRequest)]
+    [InlineData("""{"run":"x","sentAt":1,"clients":[],"later":1}""", HttpStatusCode.Conflict)]   // valid, but there is no pair
+    public async Task Heartbeat_must_be_complete_and_may_have_unknown_members(string body, HttpStatusCode expected)
+    {
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+
+        await gateway.PostAsync("/v1/fleet/pair/heartbeat", body, expected);
+    }
+
+    [Theory]
     [InlineData("well", "Any future wording.", HealthState.Well, "Healthy.")]
     [InlineData("catchingUp", "Catching up: 9 blocks.", HealthState.CatchingUp, "Catching up: 9 blocks.")]
     public void Health_state_is_read_from_the_state_field(string state, string text, HealthState expected, string displayed)

@@ -182,6 +182,7 @@ public static class GatewayHosting
         NodeEndpoints.Map(v1);
         NodeHealthEndpoint.Map(v1);
         FleetEndpoints.Map(v1);
+        PairHeartbeatEndpoint.Map(v1);
         LiveEndpoints.Map(v1);
         HealthEndpoints.Map(routes);
         MetricsEndpoint.Map(routes);

@@ -50,6 +50,7 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(RollingRestartStepPost))]
 [JsonSerializable(typeof(RollingRestartReport))]
 [JsonSerializable(typeof(PairSyncMessage))]
+[JsonSerializable(typeof(PairHeartbeat))]
 [JsonSerializable(typeof(GoneJson))]
 [JsonSerializable(typeof(StatusJson))]
 [JsonSerializable(typeof(HealthJson))]

@@ -6,7 +6,8 @@ using OpSync.Contracts.Nodes;
 namespace OpSync.Grains.Monitoring;
 
 /// <summary>Logs incidents and node events. Each line concerns one node, so a search by node finds all of them.</summary>
-internal sealed class HealthEventLog(ILogger log)
+/// <param name="startedAt">A previous process has logged the failovers before this time.</param>
+internal sealed class HealthEventLog(ILogger log, DateTimeOffset startedAt)
 {
     /// <summary>A node that is missing more blocks than this is logged again when it returns to the tip.</summary>
     private const ulong FarBehind = 100;
@@ -47,7 +48,8 @@ internal sealed class HealthEventLog(ILogger log)
             FailoverReport? logged = _failovers.GetValueOrDefault(node.Name);
             bool isNew = (logged?.Count, logged?.Block) != (failover.Count, failover.Block);
             string driver = failover.IsFromPair == true ? "the other instance" : failover.Driver ?? UnnamedDriverOf(node);
-            if (isNew) Log.Failover(log, node.Name, node.ChainId, driver, failover.Block);
+            bool isRestored = logged is null && failover.At < startedAt;
+            if (isNew && !isRestored) Log.Failover(log, node.Name, node.ChainId, driver, failover.Block);
             if (failover.FailbackBlock is { } block && (isNew || logged!.FailbackBlock is null))
                 Log.Failback(log, node.Name, node.ChainId, driver, block);
             _failovers[node.Name] = failover;

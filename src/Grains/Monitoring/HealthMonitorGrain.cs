@@ -42,7 +42,7 @@ internal sealed class HealthMonitorGrain(
 
     private readonly Dictionary<(ulong Chain, string Range), RangeReport> _ended = [];
     private readonly Dictionary<ulong, (BlockId Stored, long At)> _stored = [];
-    private readonly HealthEventLog _events = new(log);
+    private readonly HealthEventLog _events = new(log, time.GetUtcNow());
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly CertificateExpiryRules _certificates = new();
     private readonly NodeDerivationRules _derivation = new();

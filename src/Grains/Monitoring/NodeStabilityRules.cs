@@ -21,12 +21,6 @@ internal static class NodeStabilityRules
     /// </summary>
     private static readonly TimeSpan PairFailoverShownMax = TimeSpan.FromMinutes(10);
 
-    /// <summary>
-    /// When an op-node stops, both instances of an HA pair may take over, until one yields. Its incident would open and resolve
-    /// immediately, as if the op-node had returned.
-    /// </summary>
-    private static readonly TimeSpan PairFailoverGracePeriod = TimeSpan.FromSeconds(20);
-
     /// <param name="fleet">All nodes of the chain.</param>
     /// <param name="plannedRestarts">See <see cref="RollingRestartReport.PlannedRestarts"/>.</param>
     public static IEnumerable<HealthFinding> Evaluate(
@@ -44,9 +38,7 @@ internal static class NodeStabilityRules
                 $"{driver} stopped driving it at block {failover.Block:N0}. OpSync took over{failback}."));
             if (mayBeFromPair) found = found with { Advice = "Check the op-node and the other instance." };
             if (failover.FailbackAt is not null) found = found with { Advice = null };
-            else if (isPaired && !mayBeFromPair)
-                found = found with { Since = failover.At, GracePeriod = PairFailoverGracePeriod };
-            if (!isPaired || now - failover.At <= PairFailoverShownMax) yield return found;
+            if (!mayBeFromPair || now - failover.At <= PairFailoverShownMax) yield return found;
             else if (fleet.Any(n => n.Name == failover.Driver && n.State == NodeState.Unreachable))
                 yield return found with { GracePeriod = HealthFinding.KeepOpenOnly };
         }

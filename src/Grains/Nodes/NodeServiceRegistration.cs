@@ -12,6 +12,8 @@ public static class NodeServiceRegistration
         services.AddSingleton<OpNodeDirectory>();
         services.AddSingleton<NodeServices>();
         services.AddSingleton(static s => s.GetRequiredService<NodeServices>().PairView);
+        services.AddSingleton(static s => s.GetRequiredService<NodeServices>().Heartbeats);
+        services.AddSingleton<PairHeartbeatSender>();
         services.AddSingleton<NodeSnapshotCache>();
     }
 }

@@ -8,5 +8,7 @@ public sealed record NodeServices(
     INodeLinks Links, SyncTargetWatcher Targets, OpNodeDirectory OpNodes, INodePlacement Placement, IHeadSourcePoller Chains,
     IPairLink Pair, IGrainFactory Grains, TimeProvider Time, BackgroundScheduler? Scheduler = null)
 {
-    public PairView PairView { get; } = new(Time, Scheduler);
+    public PairView PairView { get; } = new(Time);
+
+    public PairHeartbeats Heartbeats { get; } = new(Time, Scheduler ?? new BackgroundScheduler());
 }

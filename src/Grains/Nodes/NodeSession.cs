@@ -7,6 +7,7 @@ using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Nodes.Engine;
 using OpSync.Sync.Nodes.OpNode;
+using OpSync.Sync.Nodes.Pair;
 
 namespace OpSync.Grains.Nodes;
 
@@ -24,10 +25,11 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private NodeFinalityMonitor _finality = new(silo);
     private readonly bool _isPaired = silo.Pair.Address is not null;
     private NodeRunner? _runner;
+    private NodeListAdapter? _nodeList;
     private (NodeAddress Node, ChainSpec Chain) _driven;   // the target of the current driver
     private PersistedNodeState _progress;
     private Task _chainChanged = Task.CompletedTask;
-    private Task _handedOver = Task.CompletedTask;
+    private Task _otherInstanceChanged = Task.CompletedTask;
     private Task _running = Task.CompletedTask;
     private Task _monitoring = Task.CompletedTask;
     private CancellationTokenSource _stop = new();
@@ -164,27 +166,25 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         if (tip is { } found) tip = found.For(Driver?.Head) with { ClockAdjustment = Clock.ClockAdjustment };
         Target = FollowDistance is { } distance ? await FindLaggingTargetAsync(distance, tip, stop) : tip;
         Fault = null;
-        if (_isPaired && Driver is EngineDriver engine)
-        {
-            _handedOver = silo.PairView.OtherStopping;
-            PairNodeMapper.UpdateDriver(engine, name, silo.PairView.GetSnapshot(), Clock);
-        }
-
+        if (Driver is EngineDriver { Ownership: { } own } engine) engine.UpdateOwnership(FindOtherInstance(own), Target, Now);
         return Target;
     }
 
     Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
     {
+        PublishOwnership(isCalling: false);
+
         // Timers truncate to milliseconds, so the runner would spin through the last fraction of each wait.
         TimeSpan timeout = TimeSpan.FromMilliseconds(Math.Ceiling(wait.Timeout.TotalMilliseconds));
         if (wait.WakesOnUpdate) return _chainChanged.WaitAtMostAsync(timeout, silo.Time, stop);
-        return Driver is EngineDriver { IsPairDriving: true }
-            ? _handedOver.WaitAtMostAsync(timeout, silo.Time, stop)
+        return _isPaired && Driver is EngineDriver
+            ? _otherInstanceChanged.WaitAtMostAsync(timeout, silo.Time, stop)
             : Task.Delay(timeout, silo.Time, stop);
     }
 
     async Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken stop)
     {
+        PublishOwnership(isCalling: true);
         if (step is NodeStep.Fetch fetch)
         {
             return new NodeStepResult.BackfillRequested(await _backfill.RequestAsync(_driven.Chain, fetch, Target?.Top, stop));
@@ -226,6 +226,20 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         return Task.CompletedTask;
     }
 
+    private OtherInstance FindOtherInstance(OwnershipState own)
+    {
+        _otherInstanceChanged = silo.Heartbeats.OtherChanged;
+        PairSnapshot snapshot = silo.PairView.GetSnapshot();
+        _nodeList ??= new NodeListAdapter(name, Clock);
+        return silo.Heartbeats.Find(name, snapshot.IsStopped, Clock) ?? _nodeList.Translate(snapshot, own);
+    }
+
+    private void PublishOwnership(bool isCalling)
+    {
+        if (Driver is not EngineDriver { Ownership: { } own }) return;
+        silo.Heartbeats.Publish(PairStateMapper.ToMessage(name, own, Clock), isCalling);
+    }
+
     /// <summary>Cancels within the grain's turn. <c>CancelAsync</c> would use the thread pool.</summary>
     private void Cancel() => _stop.Cancel();
 
@@ -256,6 +270,11 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         {
             Log.CallFailed(log, $"node {name}", e);   // the next tick restarts the runner
             Fault = $"Driving the node failed and will be retried: {e.GetBaseException().Message}";
+        }
+        finally
+        {
+            _nodeList = null;
+            silo.Heartbeats.Release(name);
         }
     }
 
@@ -348,7 +367,8 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
         if (Settings.Kind == NodeKind.OpNode) return new OpNodeDriver(Now, _progress.Head?.Number, chain.Genesis.Number);
 
-        Failover? failover = _progress.OpenFailover;
+        // Versions up to 0.5.0 also stored a takeover from the other instance, which has no failback.
+        Failover? failover = _progress.OpenFailover is { IsFromPair: not true } open ? open : null;
         if (failover is not null && failover.At > Now) failover = failover with { At = Now };
         return new EngineDriver(
             new EngineDriverOptions
@@ -363,7 +383,8 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 OpenFailover = failover,
                 BlockTime = blockTime,
                 IsAlone = _progress.IsSoleDriver,
-                IsSoleDriver = Settings.IsSoleDriver && silo.Pair.Address is null,   // in an HA pair, one instance must stand by
+                IsSoleDriver = Settings.IsSoleDriver,
+                IsPaired = _isPaired,
                 Spread = Spread,
                 OnViolation = RecordViolation,
             },

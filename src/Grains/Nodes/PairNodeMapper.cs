@@ -1,24 +1,14 @@
 using OpSync.Contracts.Nodes;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Nodes.Engine;
-using OpSync.Sync.Nodes.Pair;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>Applies the other instance's report of a node to the local driver and report.</summary>
+/// <summary>Applies the other instance's report of a node to the local report.</summary>
 internal static class PairNodeMapper
 {
     /// <summary>A pause is normally replicated and confirmed within this time.</summary>
     private static readonly TimeSpan ConfirmationDelay = TimeSpan.FromSeconds(5);
-
-    public static void UpdateDriver(EngineDriver driver, string name, PairSnapshot other, SteadyTime clock)
-    {
-        NodeReport? remote = other.Nodes?.GetValueOrDefault(name);
-        Failover? failover = remote?.Failover is { FailbackAt: null, IsFromPair: false } open
-            ? new Failover(open.Count, clock.RestoreStart(open.At), open.Block) { IsFromPair = false }
-            : null;
-        driver.SetPairRole(other.IsStopped ? PairRole.Stopped : RoleOf(remote), failover, clock.Now, other.IsSecond);
-    }
 
     /// <param name="sinceChange">Time since the node's settings and pauses took effect.</param>
     public static NodeReport AddToReport(NodeReport report, NodeDriver? driver, PairSnapshot other, TimeSpan sinceChange)
@@ -46,23 +36,14 @@ internal static class PairNodeMapper
     }
 
     private static bool IsDrivenBy(PairSnapshot other, string name) =>
-        RoleOf(other.Nodes?.GetValueOrDefault(name)) == PairRole.Driving;
-
-    private static PairRole RoleOf(NodeReport? remote) => remote switch
-    {
-        { State: NodeState.Starting } => PairRole.Unknown,   // also the state of an outdated report
-        { DrivenBy: PairDriver.ThisInstance } => PairRole.Driving,
-        { State: NodeState.Standby } => PairRole.Standby,
-        { DrivenBy: null, IsObserved: false, State: NodeState.AtTip or NodeState.Syncing } => PairRole.Driving,   // up to 0.3.0
-        _ => PairRole.Unknown,
-    };
+        NodeListAdapter.IsDriving(other.Nodes?.GetValueOrDefault(name));
 
     private static PairDriver DriverOf(NodeState state, EngineDriver? driver) => driver switch
     {
         _ when state is NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => PairDriver.Unknown,
         { IsActive: true } => PairDriver.ThisInstance,
-        { IsPairDriving: true } => PairDriver.OtherInstance,
-        { IsPairDriving: false } => PairDriver.OpNode,
+        { Ownership.Driver: ClientDriver.Owner } => PairDriver.OtherInstance,
+        { Ownership.Driver: ClientDriver.OpNode } => PairDriver.OpNode,
         _ => PairDriver.Unknown,
     };
 }

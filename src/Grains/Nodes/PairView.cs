@@ -3,7 +3,7 @@ using OpSync.Contracts.Nodes;
 namespace OpSync.Grains.Nodes;
 
 /// <summary>The silo's in-memory view of the HA pair: the other instance's nodes, and the stop of either instance.</summary>
-public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler = null)
+public sealed class PairView(TimeProvider time)
 {
     private static readonly TimeSpan ResponseTtl = TimeSpan.FromSeconds(5);
 
@@ -14,7 +14,6 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
     private static readonly TimeSpan ConnectTime = TimeSpan.FromSeconds(15);
 
     private readonly Lock _lock = new();
-    private readonly AsyncSignal _otherStopping = new((scheduler ?? new BackgroundScheduler()).NewSignal);
     private volatile Task _suspension = Task.CompletedTask;
     private Dictionary<string, NodeReport>? _nodes;
     private long _requestedAt;
@@ -23,9 +22,6 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
     private long? _resumeSentAt;
     private long _connectedAt;
     private bool _isSecond;
-
-    /// <summary>Completes when the other instance next announces its stop.</summary>
-    public Task OtherStopping => _otherStopping.Next;
 
     /// <summary>Incomplete while this instance must not call its nodes, because it is handing them over.</summary>
     public Task Suspension { get => _suspension; set => _suspension = value; }
@@ -85,10 +81,6 @@ public sealed class PairView(TimeProvider time, BackgroundScheduler? scheduler =
 
     public void OnOtherStopping()
     {
-        lock (_lock)
-        {
-            _stoppedAt = time.GetTimestamp();
-            _otherStopping.Pulse();
-        }
+        lock (_lock) _stoppedAt = time.GetTimestamp();
     }
 }

@@ -25,9 +25,24 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
 
     public string? Address => pair()?.Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
-    public Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message) => CallAsync(
-        "/v1/fleet/pair", JsonSerializer.SerializeToUtf8Bytes(message, PairJson.Default.PairSyncMessage),
-        PairJson.Default.PairSyncMessage);
+    public async Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message)
+    {
+        JsonTypeInfo<PairSyncMessage> json = PairJson.Default.PairSyncMessage;
+        byte[] content = JsonSerializer.SerializeToUtf8Bytes(message, json);
+        CallResult<PairSyncMessage> result = await CallAsync("/v1/fleet/pair", content, json).ConfigureAwait(false);
+        return (result.Answer, result.Problem);
+    }
+
+    public async Task<HeartbeatResult> SendHeartbeatAsync(PairHeartbeat heartbeat)
+    {
+        JsonTypeInfo<PairHeartbeat> json = PairJson.Default.PairHeartbeat;
+        byte[] content = JsonSerializer.SerializeToUtf8Bytes(heartbeat, json);
+        CallResult<PairHeartbeat> result =
+            await CallAsync("/v1/fleet/pair/heartbeat", content, json, PairHeartbeats.Ttl).ConfigureAwait(false);
+        bool isUnsupported = result.Status is HttpStatusCode.NotFound or HttpStatusCode.MethodNotAllowed
+            or HttpStatusCode.Conflict or HttpStatusCode.RequestEntityTooLarge;
+        return new HeartbeatResult(result.Answer, IsRefused: result.Problem == ConnectionErrorMessages.Refused, isUnsupported);
+    }
 
     public async Task<string?> HandOverAsync() =>
         (await CallAsync<object>("/v1/fleet/pair/handover", [], null, HandoverTimeout).ConfigureAwait(false)).Problem;
@@ -52,7 +67,7 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
 
     /// <param name="content">The JSON body of a POST request; null for a GET request.</param>
     /// <param name="responseType">Null if the response has no body.</param>
-    private async Task<(T? Answer, string? Problem)> CallAsync<T>(
+    private async Task<CallResult<T>> CallAsync<T>(
         string route, byte[]? content, JsonTypeInfo<T>? responseType, TimeSpan? timeout = null)
         where T : class
     {
@@ -71,23 +86,23 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
 
             if (settings.Token is { } token) request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
             using HttpResponseMessage response = await _http.SendAsync(request, deadline.Token).ConfigureAwait(false);
-            if (!response.IsSuccessStatusCode) return (null, ProblemOf(response.StatusCode));
-            if (responseType is null) return (null, null);
+            if (!response.IsSuccessStatusCode) return new(null, ProblemOf(response.StatusCode)) { Status = response.StatusCode };
+            if (responseType is null) return new(null, null);
             await response.Content.LoadIntoBufferAsync(ResponseBytesMax, deadline.Token).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
-            return (JsonSerializer.Deserialize(body, responseType), null);
+            return new(JsonSerializer.Deserialize(body, responseType), null);
         }
         catch (JsonException)
         {
-            return (null, "the server at that URL is not OpSync");
+            return new(null, "the server at that URL is not OpSync");
         }
         catch (OperationCanceledException)
         {
-            return (null, $"no answer within {limit.TotalSeconds:F0} s");
+            return new(null, $"no answer within {limit.TotalSeconds:F0} s");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            return (null, ConnectionErrorMessages.Describe(e));
+            return new(null, ConnectionErrorMessages.Describe(e));
         }
     }
 
@@ -102,6 +117,12 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
         HttpStatusCode.ServiceUnavailable => "it responds with HTTP status 503, for example because its disk is full",
         _ => $"it responds with HTTP status {(int)status}",
     };
+
+    private readonly record struct CallResult<T>(T? Answer, string? Problem)
+    {
+        /// <summary>The HTTP status of an error response; otherwise null.</summary>
+        public HttpStatusCode? Status { get; init; }
+    }
 }
 
 /// <summary>A page of the other instance's node list.</summary>
@@ -110,5 +131,6 @@ internal sealed record PairNodePage(NodeReport?[]? Items, string? Next);
 /// <summary>JSON serialization for HA pair messages.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(PairSyncMessage))]
+[JsonSerializable(typeof(PairHeartbeat))]
 [JsonSerializable(typeof(PairNodePage))]
 internal sealed partial class PairJson : JsonSerializerContext;

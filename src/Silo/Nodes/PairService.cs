@@ -5,9 +5,10 @@ using OpSync.Silo.Hosting;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Polls the nodes of the other instance of the HA pair, and hands the clients over to it at shutdown.</summary>
+/// <summary>Polls the other instance of the HA pair, starts the heartbeats, and hands the clients over at shutdown.</summary>
 internal sealed class PairService(
-    IPairLink link, PairView view, SiloSettings settings, TimeProvider time, ILogger<PairService> log)
+    IPairLink link, PairView view, PairHeartbeatSender heartbeats, SiloSettings settings, TimeProvider time,
+    ILogger<PairService> log)
     : BackgroundService, IHostedLifecycleService
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
@@ -28,7 +29,7 @@ internal sealed class PairService(
         // An instance that fails during startup must not pass for one that is restarting as planned.
         if (link.Address is not { } address || settings.Cluster is not null || !_hasStarted) return;
 
-        // Suspend first, or the other instance would detect a second driver and return to standby.
+        // Suspend first, because the other instance drives as soon as it has the request.
         TaskCompletionSource resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         view.Suspension = resumed.Task;
         string? problem = await link.HandOverAsync().ConfigureAwait(false);
@@ -48,8 +49,12 @@ internal sealed class PairService(
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        Loop.RunPeriodicAsync(Period, time, PollAsync, e => Log.Failed(log, nameof(PairService), e), stoppingToken);
+    protected override Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        // A heartbeat would reach only one silo of a cluster, which drives only some of the clients.
+        if (settings.Cluster is null) heartbeats.Start(stoppingToken);
+        return Loop.RunPeriodicAsync(Period, time, PollAsync, e => Log.Failed(log, nameof(PairService), e), stoppingToken);
+    }
 
     private async Task PollAsync(CancellationToken stop)
     {

@@ -77,11 +77,7 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         return host.PersistAsync(known);
     }
 
-    private Failover? FindOpenFailover()
-    {
-        if (driver is not EngineDriver engine) return persisted.OpenFailover;
-        return engine.LatestFailover is { FailbackAt: null } open ? open : null;
-    }
+    private Failover? FindOpenFailover() => driver is EngineDriver engine ? engine.OpenFailover : persisted.OpenFailover;
 
     /// <summary>Reports the node's executed and rejected blocks, from which fork choice determines invalid blocks.</summary>
     private Task ReportAsync()

@@ -85,11 +85,13 @@ public sealed class NodeStepExecutor(INodeStore store)
 
     private async Task<NodeStepResult> RelateAsync(NodeHeads heads)
     {
-        CanonicalSnapshot stored = await ReadAsync(heads.Unsafe, heads.Safe, heads.Finalized);
+        ulong next = heads.Unsafe.Number + 1;
+        CanonicalSnapshot stored = await ReadAsync(heads.Unsafe, heads.Safe, heads.Finalized, new BlockId(next, default));
         return new NodeStepResult.HeadsReported(heads, await GetRelationAsync(heads.Unsafe, stored))
         {
             IsSafeReorgedOut = await IsReorgedOutAsync(heads.Safe),
             IsFinalizedReorgedOut = await IsReorgedOutAsync(heads.Finalized),
+            NextStored = stored.Find(next) is { } entry ? new BlockId(next, entry.Hash) : null,
         };
 
         async ValueTask<bool> IsReorgedOutAsync(BlockId? tag) =>

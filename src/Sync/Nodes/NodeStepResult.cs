@@ -24,6 +24,9 @@ public abstract record NodeStepResult
 
         /// <summary>True if the node's finalized block is known to be non-canonical.</summary>
         public bool IsFinalizedReorgedOut { get; init; }
+
+        /// <summary>The canonical block above the node's head; null if none is stored, or the store was not read.</summary>
+        public BlockId? NextStored { get; init; }
     }
 
     /// <summary>The client's latest block, or the error.</summary>

@@ -81,8 +81,9 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
     /// <summary>Returns the goal for the affected clients, in seconds.</summary>
     private static int GoalOf(Fault fault) => fault switch
     {
-        Fault.RollingRestart or Fault.SiloStoppedDuringOutage => 3,
-        Fault.SiloKilled or Fault.PairInstanceKilled or Fault.RestartOnFullDisk or Fault.RestartWithDamagedStore => 10,
+        Fault.RollingRestart or Fault.SiloStoppedDuringOutage or Fault.PairInstanceKilled => 3,
+        Fault.PairInstanceFrozen => 5,
+        Fault.SiloKilled or Fault.RestartOnFullDisk or Fault.RestartWithDamagedStore => 10,
         Fault.SiloLosesClients => 20,
         _ => FaultInjector.AffectsOneSilo(fault) ? 12 : 2,
     };

@@ -87,6 +87,28 @@ public sealed class AvailabilityTests
         Assert.InRange(crashes, 0, fleet.UncleanStops);
     }
 
+    [Fact]
+    public async Task Pair_with_the_last_release_takes_over_in_both_directions_after_a_stop_and_a_kill()
+    {
+        ReleasedProgram release = await ReleasedProgram.GetAsync(ReleasedProgram.LastRelease);
+        await using FleetDeployment fleet = await FleetDeployment.StartAsync(
+            new FleetOptions { Silos = 0, IsPair = true, Clients = 2, Release = release });
+        await fleet.RestartAsync(1);
+
+        foreach ((int driver, bool isKilled) in ((int, bool)[])[(0, false), (1, false), (0, true), (1, true)])
+        {
+            await using StallRecorder recorder = new(fleet);
+            if (isKilled) await fleet.Silos[driver].KillAsync();
+            else await fleet.Silos[driver].TerminateAsync();
+            await fleet.UntilClientsAdvanceAsync(Blocks);
+            TestContext.Current.TestOutputHelper!.WriteLine(
+                $"Instance {driver} was {(isKilled ? "killed" : "stopped")}: stall of {recorder.Stalls.Max():F1} s");
+            await fleet.StartAgainAsync(driver);
+        }
+
+        await fleet.UntilRecoveredAsync();
+    }
+
     private static async Task SurviveAsync(FleetDeployment fleet, Fault fault, string? incident)
     {
         TestContext.Current.TestOutputHelper!.WriteLine($"{fault} at block {fleet.Chain.Tip}");

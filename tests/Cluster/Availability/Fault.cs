@@ -53,4 +53,7 @@ internal enum Fault
 
     /// <summary>The driving instance of an HA pair is killed.</summary>
     PairInstanceKilled,
+
+    /// <summary>The driving instance of an HA pair is frozen, which the other cannot tell from a lost network.</summary>
+    PairInstanceFrozen,
 }

@@ -23,7 +23,8 @@ internal static class FaultInjector
     public static bool NeedsSingleInstance(Fault fault) =>
         fault is Fault.DiskFull or Fault.RestartOnFullDisk or Fault.RestartWithDamagedStore;
 
-    public static bool NeedsPair(Fault fault) => fault is Fault.PairRestart or Fault.PairInstanceKilled;
+    public static bool NeedsPair(Fault fault) =>
+        fault is Fault.PairRestart or Fault.PairInstanceKilled or Fault.PairInstanceFrozen;
 
     /// <summary>Causes a fault, and returns the function that repairs it.</summary>
     /// <param name="silo">Index of the affected silo, for a fault that affects one.</param>
@@ -49,6 +50,14 @@ internal static class FaultInjector
             case Fault.SiloFrozen:
                 await member.FreezeAsync();
                 return member.ThawAsync;
+            case Fault.PairInstanceFrozen:
+                fleet.IsFirstInstanceFrozen = true;
+                await member.FreezeAsync();
+                return () =>
+                {
+                    fleet.IsFirstInstanceFrozen = false;
+                    return member.ThawAsync();
+                };
             case Fault.DiskFull:
                 return fleet.FillDisk();
             case Fault.RestartOnFullDisk:

@@ -52,6 +52,9 @@ internal sealed class FleetDeployment : IAsyncDisposable
     /// <summary>Number of blocks that a fault has destroyed. Those below the followed chain are not fetched again.</summary>
     public ulong DestroyedBlocks { get; set; }
 
+    /// <summary>While set, requests go only to the second instance of the pair.</summary>
+    public bool IsFirstInstanceFrozen { get; set; }
+
     public Uri Gateway => _http.BaseAddress!;
 
     /// <summary>Codes of the open incidents that the webhook has received.</summary>
@@ -85,6 +88,8 @@ internal sealed class FleetDeployment : IAsyncDisposable
     /// <summary>In a pair, a failed request is repeated on the second instance, as a load balancer would.</summary>
     public async Task<(bool IsSuccess, string Body)> GetAsync(string path)
     {
+        if (IsFirstInstanceFrozen) return await GetAsync(_pairGateway!, path);
+
         (bool IsSuccess, string Body) first = await GetAsync(Gateway, path);
         return first.IsSuccess || _pairGateway is null ? first : await GetAsync(_pairGateway, path);
     }
@@ -120,6 +125,12 @@ internal sealed class FleetDeployment : IAsyncDisposable
     {
         if (await _members[member].TerminateAsync() != 0) UncleanStops++;
         _options.Release?.Leave(_temp[$"upgraded-{member}"]);
+        await StartAgainAsync(member);
+    }
+
+    /// <summary>Starts a stopped member with the build that it had.</summary>
+    public async Task StartAgainAsync(int member)
+    {
         await _members[member].StartAsync(tries: 3);
         if (_options.IsPair) await UntilOnStandbyAsync(member == 0 ? Gateway : _pairGateway!);
         await UntilClientsAdvanceAsync(2);

@@ -31,6 +31,7 @@ internal static class CallTable
         ["FleetGrain"] = (["INodeRegistryGrain", "INodeGrain"], []),
         ["PairGrain"] = (["IFleetGrain", "INodeRegistryGrain", "INodeGrain"], []),
         ["PairHandoverGrain"] = ([], []),
+        ["PairHeartbeatGrain"] = ([], []),
         ["PairReaderGrain"] = ([], []),
         ["NodeReaderGrain"] = (["IHeadGrain"], []),
         ["HistoryGrain"] = ([], []),

@@ -125,6 +125,8 @@ internal sealed class Instance
     {
         Host.Silo.ThrowIfFailed();
         Host.IsDiskFull = !CanWrite;
+        int clockError = Has(ServiceEventKind.ClockJump) ? (_world.Find(ServiceEventKind.ClockJump)!.Size % 21) - 10 : 0;
+        Host.Time.Set = TimeSpan.FromSeconds(clockError);
         Host.UnwritableChains = [.. _world.Chains.Where(LacksDataOf).Select(static c => c.Id)];
         Host.Disk.FailureShare = Has(ServiceEventKind.FlakyStore) ? 1 / 3.0 : 0;
         if (CanWrite) Host.Disk.Unwritable.Clear();

@@ -17,4 +17,7 @@ internal enum Preset
 
     /// <summary>An outage of the store or of fork choice, and the events that must not stall a client meanwhile.</summary>
     Outages,
+
+    /// <summary>A pair with any settings, whose links, clients and clocks change their speed.</summary>
+    Pair,
 }

@@ -30,6 +30,7 @@ internal sealed class PresetPlans(Random random)
         Preset.Nodes => DrawNodes(),
         Preset.Fleet => DrawFleet(),
         Preset.Drivers => DrawDrivers(),
+        Preset.Pair => DrawPair(),
         _ => DrawOutage(),
     };
 
@@ -99,6 +100,36 @@ internal sealed class PresetPlans(Random random)
         IEnumerable<ServiceEvent> others = kinds.Where(_ => OneIn(3))
             .Select(kind => DrawEvent(setup, kind, at: random.Next(FinalizedAt, outage.End + 5)));
         return setup with { Events = [outage, .. others] };
+    }
+
+    private ServicePlan DrawPair()
+    {
+        ReplicaPlan[] clients = [.. Enumerable.Range(0, random.Next(1, 3)).Select(_ => DrawClient(hasOpNode: OneIn(3)))];
+        ServicePlan setup = new(clients, [])
+        {
+            Deployment = Deployment.Pair,
+            HasGossip = !OneIn(4),
+            HasHeartbeats = !OneIn(8),
+            Timing = ChainTiming.Devnet(OneIn(10) ? 200 : Pick<ulong>(1_000, 2_000)),
+            QuietAt = QuietAt,
+            Seconds = QuietAt + 120,
+        };
+        List<ServiceEvent> events = DrawEvents(
+            setup, Kill, Kill, GracefulRestart, Partition, Partition, ClockJump, SlowLink, SlowUpload, BusyClient, SlowClient,
+            EngineLost, Crash, Restore, DeadOpNode, SourceLost, StoreOutage, LostGossip, Halt, ServiceEventKind.Reorg, Pause);
+        events.RemoveAll(e => e.Kind == DeadOpNode && !clients[e.Replica!.Value].HasOpNode);
+        return setup with { Events = [.. events.Select(VaryForPair)] };
+    }
+
+    /// <summary>Limits most events to one instance, and lets some outlast a takeover by minutes.</summary>
+    private ServiceEvent VaryForPair(ServiceEvent e)
+    {
+        bool isOneSided = e.Kind == Partition ? OneIn(2) : e.TargetsInstance && !OneIn(5);
+        return e with
+        {
+            Instance = isOneSided ? random.Next(2) : null,
+            Seconds = OneIn(2) ? e.Seconds : Math.Min(8 * e.Seconds, QuietAt - e.At),
+        };
     }
 
     private ChainTiming DrawTiming() => ChainTiming.Devnet(Pick<ulong>(200, 1_000, 2_000));

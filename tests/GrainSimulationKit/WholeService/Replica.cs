@@ -98,7 +98,10 @@ internal sealed class Replica
     /// <summary>True if the head is within 20 s of the sequencer's, which allows for the age of a report.</summary>
     public bool IsNearTip => Chain.TimeOf(Model.Head) + 20 >= Chain.TimeOf(Chain.Tip);
 
-    public TimeSpan ExecutionTime => _world.Plan.Timing.BlockTime * (Has(ServiceEventKind.SlowClient) ? 2 : 0.015);
+    public TimeSpan ExecutionTime => _world.Plan.Timing.BlockTime * (Has(ServiceEventKind.SlowClient) ? 2 : UsualLoad);
+
+    /// <summary>Number of calls to the Engine API, by the index of the instance.</summary>
+    public int[] EngineCalls { get; } = new int[2];
 
     /// <summary>True while the client accepts no new blocks, although it responds.</summary>
     public bool RefusesBlocks =>
@@ -116,6 +119,9 @@ internal sealed class Replica
 
     public bool IsOpNodeRunning =>
         IsUp && Plan.HasOpNode && !Has(ServiceEventKind.DeadOpNode) && !Has(ServiceEventKind.ReplacePod);
+
+    /// <summary>The share of the block time that the client needs per block, unless it is too slow.</summary>
+    private double UsualLoad => Find(ServiceEventKind.BusyClient) is { } busy ? busy.Size / 2_000.0 : 0.015;
 
     /// <summary>Returns the active event of a kind, or null.</summary>
     public ServiceEvent? Find(ServiceEventKind kind, Instance? at = null)

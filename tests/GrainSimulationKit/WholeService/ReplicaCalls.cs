@@ -8,6 +8,10 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>An instance's calls to one port of a replica, with the errors that its JSON-RPC client returns.</summary>
 internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAddress node, CancellationToken stop) : INodeCalls
 {
+    /// <summary>After the head, a poll queries the safe block, the finalized block and the sync status.</summary>
+    private const int FurtherCallsPerPoll = 3;
+
+    private static readonly TimeSpan SlowUploadTime = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan Latency = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
@@ -37,6 +41,10 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
 
     private bool IsCached => IsRpc && Target.Plan.IsCached;
 
+    private TimeSpan RoundTrip => _replica?.Find(ServiceEventKind.SlowLink, instance) is { } slow
+        ? Latency + (world.Plan.Timing.BlockTime * (slow.Size / 8_000.0))
+        : Latency;
+
     public async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync()
     {
         if (await ConnectAsync() is { } error) return (null, error);
@@ -44,6 +52,14 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         (NodeHeads? heads, NodeRpcResponse? failure) = await Client.GetHeadsAsync();
         if (heads is null) return (null, failure);
         if (node.Url.Port == Replica.OpNodePort) return (heads with { Client = ClientName.OpNode }, null);
+        if (!IsRpc)
+        {
+            Target.EngineCalls[instance.Index] += FurtherCallsPerPoll;
+            await WaitAsync(FurtherCallsPerPoll * RoundTrip);
+            (NodeHeads? later, _) = await Client.GetHeadsAsync();
+            heads = (later ?? heads) with { Unsafe = heads.Unsafe, Reported = heads.Reported };
+        }
+
         return (IsCached ? heads with { Unsafe = Target.CachedHead, Reported = Target.CachedHead } : heads, null);
     }
 
@@ -58,6 +74,7 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         if (await BeginWriteAsync() is { } error) return error;
 
         TimeSpan work = Target.Model.Find(block.Id.Hash) is null ? Target.ExecutionTime : Latency;
+        if (Target.Has(ServiceEventKind.SlowUpload, instance)) work += SlowUploadTime;
         await WaitAsync(work);
         if (!Target.IsUp) return Reset;
         return await Client.PushAsync(block, following) with { ExecutionTime = work };
@@ -101,9 +118,10 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
 
     private async Task<NodeRpcResponse?> ConnectAsync()
     {
-        await WaitAsync(_replica is null ? NoRouteDelay : Latency);
+        await WaitAsync(_replica is null ? NoRouteDelay : RoundTrip);
         if (_replica is null) return new NodeRpcResponse(NodeStatusCode.Unreachable, "no route to host");
 
+        if (!IsRpc) Target.EngineCalls[instance.Index]++;
         NodeRpcResponse? error = IsRpc ? FindPortError() : FindEngineError();
         if (error is { Status: NodeStatusCode.Timeout }) await WaitAsync(QueryTimeout);
 

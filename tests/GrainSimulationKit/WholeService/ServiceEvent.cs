@@ -65,10 +65,13 @@ internal enum ServiceEventKind
     /// <summary>A third of the writes of grain state fail, some after they were stored.</summary>
     FlakyStore,
 
+    /// <summary>An instance's wall clock is set up to 10 s forward or back, and later corrected.</summary>
+    ClockJump,
+
     /// <summary>OpSync is killed, and started again later.</summary>
     Kill,
 
-    /// <summary>The instances of a pair cannot reach each other.</summary>
+    /// <summary>The instances of a pair cannot reach each other, or only one cannot call the other.</summary>
     Partition,
 
     /// <summary>The silo that hosts a replica's grain and one shared grain dies.</summary>
@@ -82,6 +85,15 @@ internal enum ServiceEventKind
 
     /// <summary>A client takes 4 s per block.</summary>
     SlowClient,
+
+    /// <summary>A client needs up to half of the block time per block.</summary>
+    BusyClient,
+
+    /// <summary>Each call of an instance to a client takes up to an eighth of the block time.</summary>
+    SlowLink,
+
+    /// <summary>Each payload of an instance takes 4 s to reach a client.</summary>
+    SlowUpload,
 
     Crash,
 
@@ -185,6 +197,7 @@ internal sealed record ServiceEvent(int At, ServiceEventKind Kind, int Seconds, 
     public bool IsReorg => Kind is >= ServiceEventKind.Reorg and <= ServiceEventKind.BranchReturn;
 
     public bool TargetsInstance => Kind is (>= ServiceEventKind.SourceLost and <= ServiceEventKind.Kill)
+        or ServiceEventKind.SlowLink or ServiceEventKind.SlowUpload
         or ServiceEventKind.EngineLost or ServiceEventKind.GracefulRestart or ServiceEventKind.ObserveService;
 
     /// <summary>True if the event changes the configuration file or a node's definition.</summary>

@@ -51,6 +51,9 @@ internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events
     /// <summary>True if the second instance of a pair reaches the replicas of its file by other addresses.</summary>
     public bool HasTwoNetworks { get; init; }
 
+    /// <summary>False if the instances of a pair only read each other's node lists, as two clusters do.</summary>
+    public bool HasHeartbeats { get; init; } = true;
+
     public Sabotage Sabotage { get; init; }
 
     public int ChainCount => Replicas.Max(static r => r.Chain) + 1;
@@ -69,7 +72,7 @@ internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events
 
     public override string ToString() => string.Join('\n', (IEnumerable<string>)[
         $"  {Deployment}; gossip: {HasGossip}, sidecars: {HasSidecars}, source listed: {ListsSource}, "
-            + $"pod names: {HasPodNames}, two networks: {HasTwoNetworks}",
+            + $"pod names: {HasPodNames}, two networks: {HasTwoNetworks}, heartbeats: {HasHeartbeats}",
         $"  {Timing.BlockMilliseconds} ms blocks; op-nodes: [{string.Join(", ", OpNodes)}]",
         .. Sources.Select(static (source, index) => $"  source {index}: {source}"),
         .. Replicas.Select(static (replica, index) => $"  replica {index}: {replica}"),

@@ -65,6 +65,7 @@ internal sealed class ServiceProcess
         _silo.NameActivation = _ => new ActivationId(new Guid(instance.Host.Chance.Next(), 0, 0, new byte[8]));
         _feeds = world.Chains.ToDictionary(
             static c => c, c => new ChainFeed(instance, c, Grains.GetHeads(c.Id), Get<INodeLinks>().GetTip(c.Id)));
+        Get<PairHeartbeats>().RunId = $"{instance.Index}-{world.Now}";
         _pair = world.Plan.Deployment == Deployment.Pair ? Create<PairService>() : null;
 
         Run(ActivateNodesAsync);

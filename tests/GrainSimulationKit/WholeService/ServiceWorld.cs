@@ -25,6 +25,7 @@ internal sealed class ServiceWorld
     private readonly TagOracle _tags;
     private readonly AlertOracle _alerts;
     private readonly IsolationOracle _isolation;
+    private readonly PairOracle _pair;
 
     public ServiceWorld(ServicePlan plan)
     {
@@ -48,6 +49,7 @@ internal sealed class ServiceWorld
         _tags = new TagOracle(this);
         _alerts = new AlertOracle(this);
         _isolation = new IsolationOracle(this);
+        _pair = new PairOracle(this);
         foreach (TrueChain chain in Chains) chain.Signed += block => Gossip(chain, block);
     }
 
@@ -176,6 +178,7 @@ internal sealed class ServiceWorld
         Control.OnSecond();
         _alerts.OnSecond();
         _isolation.OnSecond();
+        if (Plan.Deployment == Deployment.Pair) _pair.OnSecond();
     }
 
     private void RunUntil(double second) => Instances[0].Host.RunOn(TimeSpan.FromSeconds(second) - Scheduler.Now);

@@ -11,6 +11,8 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>Calls the other instance of a pair. Messages pass through JSON, which drops the members that are not sent.</summary>
 internal sealed class SimPairLink(ServiceWorld world, Instance instance) : IPairLink
 {
+    private const string Refused = "connection refused";
+
     private static readonly TimeSpan Latency = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan HandoverTimeout = TimeSpan.FromSeconds(2);
@@ -22,6 +24,16 @@ internal sealed class SimPairLink(ServiceWorld world, Instance instance) : IPair
         JsonTypeInfo<PairSyncMessage> json = PairJson.Default.PairSyncMessage;
         return CallAsync(
             ResponseTimeout, async other => Copy((await other.Grains.GetPair().Exchange(Copy(message, json)))!, json));
+    }
+
+    /// <remarks>All members of a heartbeat are sent, so it needs no copy.</remarks>
+    public async Task<HeartbeatResult> SendHeartbeatAsync(PairHeartbeat heartbeat)
+    {
+        if (!world.Plan.HasHeartbeats) return new HeartbeatResult(null, IsUnsupported: true);
+
+        (PairHeartbeat? response, string? problem) = await CallAsync(
+            PairHeartbeats.Ttl, other => Task.FromResult(other.Get<PairHeartbeats>().Respond(heartbeat)!));
+        return new HeartbeatResult(response, IsRefused: problem == Refused);
     }
 
     public async Task<NodeReport[]?> GetNodesAsync()
@@ -52,14 +64,14 @@ internal sealed class SimPairLink(ServiceWorld world, Instance instance) : IPair
         ServiceProcess caller = instance.Process!;
         EventScheduler scheduler = instance.Host.Scheduler;
         scheduler.After(timeout, () => response.TrySetResult((null, $"no answer within {timeout.TotalSeconds:F0} s")));
-        if (!world.Has(ServiceEventKind.Partition)) world.Scheduler.AfterAnyway(Latency, Deliver);
+        if (!instance.Has(ServiceEventKind.Partition)) world.Scheduler.AfterAnyway(Latency, Deliver);
         return response.Task;
 
         void Deliver()
         {
             Instance? other = world.Instances.ElementAtOrDefault(1 - instance.Index);
             if (other?.Gateway is { } gateway) gateway.Run(() => HandleAsync(gateway));
-            else Respond(null, "connection refused");
+            else Respond(null, Refused);
         }
 
         async Task HandleAsync(ServiceProcess gateway)

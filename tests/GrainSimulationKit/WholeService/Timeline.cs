@@ -34,10 +34,12 @@ internal sealed class Timeline(ServiceWorld world)
     {
         foreach ((Replica replica, ReplicaView view) in instance.Views)
         {
-            if (!HasChanged(instance, replica, (view.FailOpenCheck?.Status, view.Status?.State, view.Status?.Driver))) continue;
+            object shown = (view.FailOpenCheck?.Status, view.Status?.State, view.Status?.Driver, view.Status?.DrivenBy);
+            if (!HasChanged(instance, replica, shown)) continue;
 
             Add($"{instance}: {replica.Name} at {replica.Model.Head.Number} of {replica.Chain.Tip.Number}: "
-                + $"{view.FailOpenCheck?.Status}, {view.Status?.State}, driver {view.Status?.Driver}. {view.Status?.Text}");
+                + $"{view.FailOpenCheck?.Status}, {view.Status?.State}, driver {view.Status?.Driver} {view.Status?.DrivenBy}. "
+                + view.Status?.Text);
         }
 
         Incident[] warnings = [.. instance.Warnings];

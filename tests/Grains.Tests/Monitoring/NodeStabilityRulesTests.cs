@@ -43,18 +43,9 @@ public sealed class NodeStabilityRulesTests
             HealthFinding.KeepOpenOnly, Find(s_failover, 3_600, isPaired: true, opNode: NodeState.Unreachable)?.GracePeriod);
     }
 
-    [Theory]
-    [InlineData(true, 10, 0)]
-    [InlineData(true, 25, 1)]
-    [InlineData(false, 0, 1)]
-    public void Failover_in_an_HA_pair_opens_an_incident_only_on_the_instance_that_keeps_the_client(
-        bool isPaired, int seconds, int incidents)
-    {
-        HealthFinding found = Find(s_failover with { IsFromPair = isPaired ? false : null }, seconds, isPaired)!;
-        IncidentTracker tracker = new(new HealthMonitorDocument());
-
-        Assert.Equal(incidents, tracker.Update([found], s_at.AddSeconds(seconds), TimeSpan.FromSeconds(seconds)).Count);
-    }
+    [Fact]
+    public void Failover_from_an_identified_op_node_does_not_expire_in_an_HA_pair() =>
+        Assert.NotNull(Find(s_failover with { IsFromPair = false, Driver = null }, 86_400, isPaired: true));
 
     [Theory]
     [InlineData(false)]
@@ -78,13 +69,25 @@ public sealed class NodeStabilityRulesTests
     public void Each_failover_and_failback_is_logged_once()
     {
         FakeLogger<HealthEventLog> log = new();
-        HealthEventLog events = new(log);
+        HealthEventLog events = new(log, startedAt: s_at);
         FailoverReport second = Failback with { Count = 2, Block = 2_000, FailbackBlock = 2_001 };
         foreach (FailoverReport? report in (FailoverReport?[])[null, s_failover, s_failover, Failback, Failback, second])
             events.LogNodeChanges([Node with { Failover = report }], ["n"]);
         Assert.Equal(
             ["Failover 1055", "Failback 1056", "Failover 2000", "Failback 2001"],
             log.Messages().Select(static l => $"{l.Split(':')[0]} {l.Split(' ')[^1]}"));
+    }
+
+    [Fact]
+    public void Failover_from_before_a_restart_is_not_logged_again_but_its_failback_is()
+    {
+        FakeLogger<HealthEventLog> log = new();
+        HealthEventLog events = new(log, startedAt: s_at.AddMinutes(1));
+
+        events.LogNodeChanges([Node with { Failover = s_failover }], ["n"]);
+        events.LogNodeChanges([Node with { Failover = Failback }], ["n"]);
+
+        Assert.StartsWith("Failback", Assert.Single(log.Messages()), StringComparison.Ordinal);
     }
 
     private static HealthFinding? Find(

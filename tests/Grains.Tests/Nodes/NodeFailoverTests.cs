@@ -19,7 +19,7 @@ public sealed class NodeFailoverTests
 {
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]   // an HA pair ignores "driver": "opsync"
+    [InlineData(true)]   // an HA pair stands by for a running op-node even with "driver": "opsync"
     public async Task Failover_is_reported_with_its_block_and_op_node_and_survives_a_restart_and_a_pause(bool isSoleDriverInPair)
     {
         await using SiloWorld world = await StartAsync(300, options: !isSoleDriverInPair ? null : new WorldOptions

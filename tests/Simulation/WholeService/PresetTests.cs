@@ -13,6 +13,7 @@ public sealed class PresetTests
     [InlineData(nameof(Preset.Fleet))]
     [InlineData(nameof(Preset.Drivers))]
     [InlineData(nameof(Preset.Outages))]
+    [InlineData(nameof(Preset.Pair))]
     public void Invariants_hold_for_a_few_seeds(string preset) =>
         AssertNone(SeedRun.Faults(first: 0, count: 2, seed => RunSeed(seed, Enum.Parse<Preset>(preset))));
 
@@ -31,6 +32,10 @@ public sealed class PresetTests
     [Long]
     [Fact]
     public void Outages_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Outages, seeds: 6);
+
+    [Long]
+    [Fact]
+    public void Pair_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Pair, seeds: 20);
 
     [Theory]
     [InlineData(nameof(StoreOutage), null, 2)]

@@ -11,6 +11,7 @@ namespace OpSync.Sync.Tests.Nodes;
 public sealed class DriverTests
 {
     private static readonly TimeSpan BlockTime = TimeSpan.FromSeconds(2);
+    private static readonly OtherInstance Released = new(default(OwnershipState));
 
     /// <summary>OpSync is added to a running setup.</summary>
     [Fact]
@@ -163,8 +164,7 @@ public sealed class DriverTests
     [Fact]
     public void Instance_keeps_the_higher_finalized_head_that_the_other_set_before_it_yielded()
     {
-        EngineWorld world = Start(isAlone: true);
-        world.Driver.SetPairRole(PairRole.Unknown, null, world.Now);
+        EngineWorld world = Start(isAlone: true, isPaired: true);
         world.RunUntilTip();
         world.Steps.Clear();
         world.RunUntil(() => world.Steps is [.., NodeStep.GetHeads]);
@@ -177,15 +177,16 @@ public sealed class DriverTests
     }
 
     [Theory]
-    [InlineData(PairRole.Driving, false, true)]
-    [InlineData(PairRole.Driving, true, false)]    // no source confirms this instance's safe head
-    [InlineData(PairRole.Standby, false, false)]   // the op-node derives its own safe head
-    public void Stalled_safe_head_causes_a_takeover_only_from_the_other_instance(PairRole role, bool isSafeHeld, bool takesOver)
+    [InlineData(ClientDriver.Owner, false, true)]
+    [InlineData(ClientDriver.Owner, true, false)]     // no source confirms this instance's safe head
+    [InlineData(ClientDriver.OpNode, false, false)]   // the op-node derives its own safe head
+    public void Stalled_safe_head_causes_a_takeover_only_from_the_other_instance(
+        ClientDriver driver, bool isSafeHeld, bool takesOver)
     {
-        EngineWorld world = Start();
+        EngineWorld world = Start(isPaired: true);
         world.IsSafeHeld = isSafeHeld;
         world.Engine.Choose(world.At(300), world.At(270), world.At(250));
-        world.Driver.SetPairRole(role, null, world.Now);
+        world.Other = OwnerWith(driver);
         for (int n = 0; n < 14; n++) Produce(world, isDriven: true);
         Assert.True(world.Driver.IsStandby);
 
@@ -308,10 +309,10 @@ public sealed class DriverTests
     public void Handover_delays_no_block_and_continues_only_a_failover_from_the_op_node(bool hasOpNodeFailed)
     {
         Failover? open = hasOpNodeFailed ? new Failover(1, default, 250) { IsFromPair = false } : null;
-        EngineWorld world = StartOnStandby(PairRole.Driving, open);
+        EngineWorld world = StartOnStandby(ClientDriver.Owner, open);
         Assert.False(world.Driver.HasOwnDriver);
         Drive(world, ++world.Top);   // not polled before the handover
-        world.Driver.SetPairRole(PairRole.Stopped, null, world.Now);
+        world.Other = Released;
         world.RunFor(TimeSpan.FromSeconds(1));
         for (int n = 0; n < 20; n++)
         {
@@ -327,20 +328,20 @@ public sealed class DriverTests
     [Fact]
     public void Handover_leaves_a_client_to_its_op_node()
     {
-        EngineWorld world = StartOnStandby(PairRole.Standby);
-        world.Driver.SetPairRole(PairRole.Stopped, null, world.Now);
+        EngineWorld world = StartOnStandby(ClientDriver.OpNode);
+        world.Other = Released;
         for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
         Assert.All(world.Steps, static s => Assert.IsType<NodeStep.GetHeads>(s));
     }
 
     [Theory]
-    [InlineData(PairRole.Driving, true)]
-    [InlineData(PairRole.Standby, false)]
-    [InlineData(PairRole.Unknown, null)]
-    public void Failover_is_attributed_by_the_last_known_role_of_the_other_instance(PairRole role, bool? isFromPair)
+    [InlineData(ClientDriver.Owner, true)]
+    [InlineData(ClientDriver.OpNode, false)]
+    [InlineData(null, null)]
+    public void Failover_is_attributed_by_the_last_known_state_of_the_other_instance(ClientDriver? driver, bool? isFromPair)
     {
-        EngineWorld world = StartOnStandby(role);
-        world.Driver.SetPairRole(PairRole.Unknown, null, world.Now);
+        EngineWorld world = StartOnStandby(driver);
+        world.Other = default;
         Until(world, isDriven: false, () => world.IsAtTip);
         Assert.Equal(isFromPair, world.Driver.LatestFailover!.IsFromPair);
     }
@@ -348,8 +349,8 @@ public sealed class DriverTests
     [Fact]
     public void Takeover_after_both_instances_have_yielded_is_no_failover()
     {
-        EngineWorld world = StartOnStandby(PairRole.Driving);
-        world.Driver.SetPairRole(PairRole.Standby, null, world.Now);
+        EngineWorld world = StartOnStandby(ClientDriver.Owner);
+        world.Other = new OtherInstance(new OwnershipState { Driver = ClientDriver.Unidentified });
 
         Until(world, isDriven: false, () => world.IsAtTip);
 
@@ -357,13 +358,17 @@ public sealed class DriverTests
     }
 
     [Fact]
-    public void Active_instance_yields_to_a_slower_one_that_also_reports_driving()
+    public void Driving_instance_sends_nothing_after_it_has_learned_of_a_higher_term()
     {
-        EngineWorld world = Start(isAlone: true);
+        EngineWorld world = Start(isAlone: true, isPaired: true);
         for (int n = 0; n < 10; n++) Produce(world, isDriven: false);
-        world.Driver.SetPairRole(PairRole.Driving, null, world.Now);
+        world.Other = OwnerWith(ClientDriver.Owner);
+        world.Steps.Clear();
+
         Produce(world, isDriven: true);
+
         Assert.True(world.Driver.IsStandby);
+        Assert.All(world.Steps, static s => Assert.IsType<NodeStep.GetHeads>(s));
     }
 
     [Theory]
@@ -388,17 +393,21 @@ public sealed class DriverTests
         Assert.False(world.Driver.HasSecondDriver(world.Now));
     }
 
-    private static EngineWorld StartOnStandby(PairRole role, Failover? openFailover = null)
+    private static OtherInstance OwnerWith(ClientDriver driver, Failover? openFailover = null) =>
+        new(new OwnershipState { Term = 1, IsOwner = true, ReachesClient = true, Driver = driver, OpenFailover = openFailover });
+
+    /// <param name="driver">The driver that the other instance states as the owner; null if that instance is silent.</param>
+    private static EngineWorld StartOnStandby(ClientDriver? driver, Failover? openFailover = null)
     {
-        EngineWorld world = Start();
-        world.Driver.SetPairRole(role, openFailover, world.Now);
+        EngineWorld world = Start(isPaired: true);
+        if (driver is { } stated) world.Other = OwnerWith(stated, openFailover);
         for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
         return world;
     }
 
-    private static EngineWorld Start(bool isAlone = false)
+    private static EngineWorld Start(bool isAlone = false, bool isPaired = false)
     {
-        EngineWorld world = new(kind: ClientKind.Reth, isAlone: isAlone) { Top = 300 };
+        EngineWorld world = new(new EngineDriverOptions { IsPaired = isPaired }, ClientKind.Reth, isAlone) { Top = 300 };
         Drive(world, 300);
         return world;
     }

@@ -2,6 +2,7 @@ using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Nodes.Engine;
+using OpSync.Sync.Nodes.Pair;
 
 namespace OpSync.Sync.Tests.Nodes;
 
@@ -23,6 +24,9 @@ internal sealed class EngineWorld : ListStore
     public ClientModel Engine { get; }
 
     public EngineDriver Driver { get; }
+
+    /// <summary>The other instance, if the driver is paired.</summary>
+    public OtherInstance Other { get; set; }
 
     /// <summary>True while nothing is stored.</summary>
     public bool IsEmpty { get; set; }
@@ -125,6 +129,7 @@ internal sealed class EngineWorld : ListStore
         while (Now < end && !holds())
         {
             NodeSyncTarget? tip = IsEmpty ? null : Tip;
+            if (Driver.Ownership is not null) Driver.UpdateOwnership(Other, tip, Now);
             NodeStep step = Driver.Next(tip, Now);
             Now += TimeSpan.FromMilliseconds(1);
             if (step is NodeStep.Wait wait)

@@ -1,5 +1,4 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Nodes.Pair;
 
 namespace OpSync.Sync.Nodes.Engine;
 
@@ -15,8 +14,7 @@ namespace OpSync.Sync.Nodes.Engine;
 /// normally needs evidence: heads that changed without OpSync, or an op-node at the tip on the client's host. Evidence alone is
 /// not enough, because an op-node that is missing blocks still updates the safe head but does not advance the client.
 /// An active driver returns to Starting if the client advanced during a break in contact, or if its silo may have been replaced.
-/// In an HA pair, a handover from the other instance leads to Active immediately, and is no failover.
-/// Neither is the takeover of a client whose safe head the other instance has let stall.
+/// While it is suspended, it only records the client's heads. It resumes in the stage that its caller names.
 /// </remarks>
 internal sealed class DriverFailover(EngineDriverOptions options)
 {
@@ -48,9 +46,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private static readonly TimeSpan FlapWindow = TimeSpan.FromMinutes(10);
 
     private readonly TimeSpan _stallThreshold = Max(3 * options.BlockTime, StallMin);
-    private readonly PairDriverTracker _pair = new();
     private readonly SecondDriverDetector _secondDriver = new();
-    private readonly SafeHeadStallDetector _safeStall = new();
     private Stage _stage = InitialStage(options);
     private double _jitter = options.Spread;
     private (BlockId Head, string? Progress)? _seen;            // at the last poll
@@ -64,7 +60,6 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private Stage? _stageBeforeIsolation;                       // null unless its silo may have been replaced
     private OtherDriver _otherDriver = InitialOtherDriver(options);
     private Evidence _evidence;
-    private Instant _activatedAt;
     private Instant _evidenceAt;
     private Instant _probeNotBefore;
     private TimeSpan _probeBackoff = ProbeBackoffMin;
@@ -77,6 +72,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         Active,
         Probing,
         Standby,
+        Suspended,
     }
 
     /// <summary>The known heads whose change at the next poll can be attributed to a driver.</summary>
@@ -103,7 +99,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     {
         None,
 
-        /// <summary>An op-node on the client's host is at the tip, or the pair's other instance claims the client.</summary>
+        /// <summary>An op-node on the client's host is at the tip.</summary>
         Indirect,
 
         /// <summary>The client has heads that OpSync did not send.</summary>
@@ -116,23 +112,26 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>True while another driver advances the client.</summary>
     public bool IsStandby => _stage == Stage.Standby;
 
-    /// <inheritdoc cref="PairDriverTracker.IsPairDriving"/>
-    public bool? IsPairDriving => _pair.IsPairDriving;
+    /// <summary>True while another OpSync may drive the client without notice, whatever the configuration declares.</summary>
+    public bool IsContested { get; set; }
 
     /// <summary>True if a probe found no other driver and none was ever seen. Persisted, it shortens the next start.</summary>
     public bool IsAlone => _otherDriver == OtherDriver.Absent;
 
     /// <summary>True if another driver may change the client's heads at any time.</summary>
-    public bool MayHaveOtherDriver => _otherDriver == OtherDriver.Seen || _pair.IsPaired;
+    public bool MayHaveOtherDriver => IsContested || (_otherDriver == OtherDriver.Seen && !(IsExclusive && options.WatchesFirst));
 
     /// <summary>The latest failover, or null.</summary>
-    public Failover? Latest { get; private set; } = options.IsSoleDriver ? null : options.OpenFailover;
+    public Failover? Latest { get; private set; } = options.StartsImmediately ? null : options.OpenFailover;
+
+    /// <summary>The latest failover until its failback; otherwise null.</summary>
+    public Failover? Open => Latest is { FailbackAt: null } ? Latest : null;
 
     /// <summary>Time between polls of the client's heads. Jittered while active, so that a fleet is not polled at once.</summary>
     public TimeSpan PollInterval => _stage switch
     {
         Stage.Probing => TimeSpan.FromMilliseconds(200),
-        Stage.Active => (Latest is { FailbackAt: null } ? UsualDelay : TimeSpan.FromSeconds(10)) * (1 - (options.Spread / 4)),
+        Stage.Active => (Open is null || IsExclusive ? TimeSpan.FromSeconds(10) : UsualDelay) * (1 - (options.Spread / 4)),
         _ => TimeSpan.FromSeconds(1),
     };
 
@@ -146,62 +145,48 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private bool MayBeReplaced => _stageBeforeIsolation is not null;
 
     /// <summary>True if no other driver can exist.</summary>
-    private bool IsExclusive => options.IsSoleDriver && !MayBeReplaced;
+    private bool IsExclusive => options.IsSoleDriver && IsActive && !MayBeReplaced && !IsContested;
 
     /// <summary>Without this, a single change of the head may be a late response or an operator's action.</summary>
-    private bool IsOtherDriverSuspected =>
-        _stage == Stage.Probing || _evidence == Evidence.UnexpectedHeads
-            || (_stage == Stage.Starting && _pair.Role == PairRole.Driving);
+    private bool IsOtherDriverSuspected => _stage == Stage.Probing || _evidence == Evidence.UnexpectedHeads;
 
     /// <summary>True if another driver has had time to take over since the last contact, so a poll must come first.</summary>
     public bool IsContactStale(Instant now) => IsActive && !IsExclusive && now - _contactAt > _stallThreshold;
 
-    /// <summary>True while the other instance of the HA pair drives too, or may have begun to at the same time.</summary>
-    public bool MayShareClient(Instant now) => _pair.Role switch
-    {
-        PairRole.Driving => true,
-        PairRole.Stopped => false,
-        _ => _pair.IsPaired && now - _activatedAt <= PairDriverTracker.ReportDelay,
-    };
-
     /// <summary>True if another program changes the client's heads, although OpSync is configured as its only driver.</summary>
     public bool HasSecondDriver(Instant now) => _secondDriver.IsDetected(now);
 
-    /// <summary>Records the role of the other instance of the HA pair.</summary>
-    /// <param name="openFailover">That instance's open failover from the client's op-node, or null.</param>
-    /// <param name="isSecond">True in the one instance that yields if both keep driving.</param>
-    /// <returns>True if it has handed the client over.</returns>
-    public bool SetPairRole(PairRole role, Failover? openFailover, bool isSecond, Instant now)
+    /// <summary>Leaves the client, with any open failover, to a successor.</summary>
+    public void Suspend()
     {
-        if (_pair.Update(role, openFailover, now))
-        {
-            Latest = _pair.OpenFailover ?? Latest;
-            _baseline = Baseline.None;   // its last block is no evidence of another driver
-            return Activate(now);
-        }
-
-        if (IsStandby) PassOnFailover(now);
-        if (!IsActive) return false;
-
-        // Both instances may have taken over, and the one that saw the op-node stop may have yielded.
-        if (Latest is not { FailbackAt: null }) Latest = openFailover ?? Latest;
-        if (role == PairRole.Driving) OnBothDriving(isSecond, now);
-        else _pair.OnActive();
-        return false;
+        _stage = Stage.Suspended;
+        if (Open is not null) Latest = null;
     }
 
-    /// <summary>Probes can collide, and a client that is far behind gets none, so the second instance has a deadline.</summary>
-    private void OnBothDriving(bool isSecond, Instant now)
+    /// <summary>Continues where a predecessor has stopped. A stall that began meanwhile counts toward a failover.</summary>
+    public void Resume(bool wasActive, bool wasStandby, Instant now)
     {
-        if (_pair.OnOverlap(now) && isSecond)
-        {
-            EnterStandby(now);
-            _movedAt = now;
-        }
-        else if (now - _activatedAt > PairDriverTracker.ReportDelay)
-        {
-            AddEvidence(Evidence.Indirect, now);
-        }
+        if (wasStandby || Open is not null) _otherDriver = OtherDriver.Seen;
+        else if (!IsAlone) _otherDriver = OtherDriver.Unknown;
+
+        _stage = wasStandby ? Stage.Standby : Stage.Starting;
+        IgnoreChanges();
+        if (wasStandby) FailBack(now);
+        if (wasActive) Activate(now);
+    }
+
+    /// <summary>Continues the open failover of a predecessor.</summary>
+    public void Adopt(Failover open)
+    {
+        Latest = open;
+        _otherDriver = OtherDriver.Seen;
+    }
+
+    /// <summary>Records that changes of the client's heads up to the next poll are no evidence of another driver.</summary>
+    public void IgnoreChanges()
+    {
+        _baseline = Baseline.None;
+        _evidence = Evidence.None;
     }
 
     /// <summary>Records whether another silo may have taken over the client.</summary>
@@ -218,7 +203,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
 
         bool wasActive = _stageBeforeIsolation is Stage.Active or Stage.Probing;
         _stageBeforeIsolation = null;
-        if (IsExclusive || (wasActive && _stage == Stage.Starting && _evidence != Evidence.UnexpectedHeads)) Activate(now);
+        bool isUnchallenged = wasActive && _stage == Stage.Starting && _evidence != Evidence.UnexpectedHeads;
+        if (options.StartsImmediately || isUnchallenged) Activate(now);
         return true;
     }
 
@@ -247,9 +233,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         if (_contactAt is null && IsActive && !IsExclusive) Activate(now);   // schedules the probes after a handover
         if (!isBusy && WasTakenOver(heads.Unsafe, now)) StepDown(now);
         RecordContact(now);
-        bool isComparable = _baseline != Baseline.None;
-        bool expectsNoChange = IsExclusive && isComparable && !isBusy;
-        if (IsStandby && isComparable && heads.Unsafe.Number > _known.Head) _pair.OnAdvancedOnStandby(now);
+        bool expectsNoChange = IsExclusive && _baseline != Baseline.None && !isBusy;
         CompareHeads(heads, isBusy, now);
         _secondDriver.OnPolled(_known, expectsNoChange, now);
     }
@@ -292,7 +276,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         _seen = (heads.Unsafe, heads.Progress);
         _baseline = isBusy ? Baseline.None : Baseline.HeadAndTags;
         _known = polled;
-        if (!isUnexpected || IsStandby) return;
+        if (!isUnexpected || _stage is Stage.Standby or Stage.Suspended) return;
 
         if (hasRisen && IsOtherDriverSuspected)
         {
@@ -307,33 +291,14 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>An op-node on the client's host has advanced to the tip, so it may be driving this client.</summary>
     public void OnOpNodeAtTip(Instant now)
     {
-        if (_stage == Stage.Active && Latest is { FailbackAt: null }) AddEvidence(Evidence.Indirect, now);
+        if (_stage == Stage.Active && Open is not null) AddEvidence(Evidence.Indirect, now);
     }
 
     /// <summary>The client did not respond, so its next heads cannot be attributed to a driver.</summary>
     public void OnUnreachable()
     {
         _seen = null;
-        _safeStall.Reset();
         _baseline = Baseline.None;
-    }
-
-    /// <summary>Compares the client's safe head with this instance's.</summary>
-    public void TrackSafeHead(NodeHeads client, NodeSyncTarget target, Instant now)
-    {
-        if (IsStandby && _pair.Role == PairRole.Driving) _safeStall.OnStandby(client, target, now);
-        else if (IsActive && !MayShareClient(now)) _safeStall.OnDriving(target);
-        else _safeStall.Reset();
-    }
-
-    /// <summary>Leaves the client to the other instance of the HA pair, and returns true, if that one drives it.</summary>
-    public bool TryYieldToPair(Instant now)
-    {
-        if (_pair.Role != PairRole.Driving) return false;
-
-        if (!IsStandby) EnterStandby(now);
-        _movedAt = now;
-        return true;
     }
 
     /// <summary>Returns whether OpSync may send payloads and forkchoice updates now.</summary>
@@ -349,11 +314,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         TimeSpan newer = now - (_newerAt ?? now);
         switch (_stage)
         {
-            case Stage.Active when hasAll && IsOvertakenByPair(top):
-                EnterStandby(now);
-                return false;
             case Stage.Active:
-                if (hasAll || isFar || !IsProbeDue(now)) return true;
+                if (hasAll || isFar || IsExclusive || !IsProbeDue(now)) return true;
                 _stage = Stage.Probing;
                 _newerAt = now;
                 return false;
@@ -362,42 +324,25 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             case Stage.Probing when newer >= ProbeMin + (_jitter * ProbeJitter):
                 OnProbeFoundNothing(now);
                 return Activate(now);
-            case Stage.Starting when stalledFor >= StartDelay(isFar) && MayStart(hasAll, newer):
-                _pair.OnTakeover(now);
+            case Stage.Starting when stalledFor >= StartDelay(isFar) && (hasAll || newer >= UsualDelay):
                 return Activate(now);
-            case Stage.Standby:
-                return TryTakeOver(top, newer, now);
+            case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
+                return FailOver(now);
             default:
                 return false;
         }
     }
 
-    /// <param name="newer">Time for which the client has been missing blocks.</param>
-    private bool TryTakeOver(BlockId top, TimeSpan newer, Instant now)
+    private bool FailOver(Instant now)
     {
-        TimeSpan stalledFor = now - _movedAt;
-        if (stalledFor >= FailoverDelay(now) && newer >= UsualDelay)
-        {
-            if (!options.IsSoleDriver && !_pair.HaveBothYielded) Latest = BeginFailover(now);
-            _probeBackoff = ProbeBackoffMin;
-        }
-        else if (_safeStall.IsStalled(now) && _seen?.Head == top && stalledFor < _stallThreshold)
-        {
-            // Only the other instance probes, and so yields. Its probe needs a new block for a client at the tip.
-            _probeNotBefore = now + PairDriverTracker.OverlapMax;
-        }
-        else
-        {
-            return false;
-        }
-
-        _pair.OnTakeover(now);
+        if (!options.StartsImmediately) Latest = new Failover((Latest?.Count ?? 0) + 1, now, _known.Head);
+        _probeBackoff = ProbeBackoffMin;
         return Activate(now);
     }
 
     private static Stage InitialStage(EngineDriverOptions options)
     {
-        if (options.IsSoleDriver || options.WasActive) return Stage.Active;
+        if (options.StartsImmediately || options.WasActive) return Stage.Active;
         return options.WasStandby ? Stage.Standby : Stage.Starting;
     }
 
@@ -413,15 +358,6 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     private TimeSpan StartDelay(bool isFar) => IsAlone || isFar ? UsualDelay : _stallThreshold;
-
-    private bool MayStart(bool hasAll, TimeSpan newer) => hasAll ? _pair.Role != PairRole.Driving : newer >= UsualDelay;
-
-    /// <summary>True if the other instance has sent blocks that this one lacks, which leaves no block for a probe.</summary>
-    private bool IsOvertakenByPair(BlockId top) =>
-        _pair.Role == PairRole.Driving && _evidence == Evidence.UnexpectedHeads && _known.Head > top.Number;
-
-    private Failover BeginFailover(Instant now) =>
-        _pair.OpenFailover ?? new Failover((Latest?.Count ?? 0) + 1, now, _known.Head) { IsFromPair = _pair.IsPairDriving };
 
     private bool IsProbeDue(Instant now) => (_evidence != Evidence.None && now >= _probeNotBefore) || _routineProbeAt <= now;
 
@@ -444,34 +380,22 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     {
         _jitter = ((_jitter * 997) + 0.37) % 1;
         _stage = Stage.Active;
-        _activatedAt = now;
-        _pair.OnActive();
         _evidence = Evidence.None;
-        _routineProbeAt = IsAlone || IsExclusive ? null : now + (RoutineProbeInterval * (1 + _jitter));
+        _routineProbeAt = IsAlone || options.IsSoleDriver ? null : now + (RoutineProbeInterval * (1 + _jitter));
         if (MayBeReplaced) _routineProbeAt = now + ReplacedProbeInterval;
         return true;
     }
 
     private void EnterStandby(Instant now)
     {
-        bool yieldsToPair = _pair.Role == PairRole.Driving && Latest is { IsFromPair: not true };
-        if (yieldsToPair) PassOnFailover(now);
-        else FailBack(now);
+        FailBack(now);
         _stage = Stage.Standby;
         _otherDriver = OtherDriver.Seen;
     }
 
-    /// <summary>After yielding to the other instance, this one reports its failover until that one does.</summary>
-    private void PassOnFailover(Instant now)
-    {
-        if (Latest is not { FailbackAt: null }) return;
-        if (_pair.OpenFailover is not null || Latest.IsFromPair is null) Latest = null;
-        else if (_pair.IsPairDriving == false) FailBack(now);
-    }
-
     private void FailBack(Instant now)
     {
-        if (Latest is not { FailbackAt: null } open) return;
+        if (Open is not { } open) return;
         Latest = open with { FailbackAt = now, FailbackBlock = _known.Head };
         _failbacks = (now - _failbacks.At < FlapWindow ? _failbacks.Times + 1 : 0, now);
     }

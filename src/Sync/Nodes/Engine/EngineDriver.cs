@@ -15,6 +15,9 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Retry interval while the client refuses connections, which is cheap to detect.</summary>
     private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>Poll interval of a standby whose next poll can cause a claim.</summary>
+    private static readonly TimeSpan ClaimPollInterval = TimeSpan.FromMilliseconds(250);
+
     private readonly ClientHeads _heads = new();
     private readonly SyncProgress _progress = new();
     private readonly RejectedBlockRetry _rejection = new();
@@ -29,6 +32,8 @@ public sealed class EngineDriver : NodeDriver
     private readonly ForkchoicePlanner _planner;
     private readonly ForkchoiceGate _gate;
     private readonly TipFollower _tip;
+    private readonly ClientSurvey _survey;
+    private readonly PairMember? _pair;
     private DriverState _state = new DriverState.Unknown();
 
     // The situation in which the last step was selected.
@@ -48,6 +53,8 @@ public sealed class EngineDriver : NodeDriver
         _planner = new ForkchoicePlanner(_heads);
         _gate = new ForkchoiceGate(_heads, options.OnViolation);
         _tip = new TipFollower(options.Tip, _heads, _planner);
+        _survey = new ClientSurvey(_tip);
+        _pair = options.IsPaired ? new PairMember(options, _failover) : null;
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
     }
@@ -61,18 +68,21 @@ public sealed class EngineDriver : NodeDriver
     public bool IsActive => _failover.IsActive;
 
     /// <inheritdoc cref="DriverFailover.IsStandby"/>
-    public bool IsStandby => _failover.IsStandby;
+    public bool IsStandby => _failover.IsStandby || Ownership is { IsOwner: false, Driver: not ClientDriver.Unknown };
 
-    /// <inheritdoc cref="DriverFailover.IsPairDriving"/>
-    public bool? IsPairDriving => _failover.IsPairDriving;
+    /// <summary>This instance's state in an HA pair; null without one.</summary>
+    public OwnershipState? Ownership => _pair?.State;
 
     /// <summary>True on standby, unless the driver is the other instance of the HA pair.</summary>
-    public bool HasOwnDriver => IsStandby && IsPairDriving != true;
+    public bool HasOwnDriver => IsStandby && Ownership?.Driver != ClientDriver.Owner;
 
     public override bool IsReorging => _state is DriverState.Reorging;
 
     /// <inheritdoc cref="DriverFailover.Latest"/>
-    public Failover? LatestFailover => _failover.Latest;
+    public Failover? LatestFailover => _pair is null ? _failover.Latest : _pair.LatestFailover;
+
+    /// <summary>The open failover from the op-node, whichever instance of an HA pair reports it; or null.</summary>
+    public Failover? OpenFailover => _pair is null ? _failover.Open : _pair.State.OpenFailover;
 
     public override (BlockId? Safe, BlockId? Finalized) SafeAndFinalized =>
         _heads.Known is { } heads ? (heads.Safe, heads.Finalized) : base.SafeAndFinalized;
@@ -92,16 +102,18 @@ public sealed class EngineDriver : NodeDriver
     /// <inheritdoc cref="DriverFailover.HasSecondDriver"/>
     public bool HasSecondDriver(Instant now) => _failover.HasSecondDriver(now);
 
-    /// <summary>Records the role of the other instance of the HA pair, and its open failover from the op-node.</summary>
-    public void SetPairRole(PairRole role, Failover? openFailover, Instant now, bool isSecond = false)
+    /// <summary>Decides which instance of the HA pair owns the client. In a pair, it must precede each step.</summary>
+    public void UpdateOwnership(OtherInstance other, NodeSyncTarget? tip, Instant now)
     {
-        if (_failover.SetPairRole(role, openFailover, isSecond, now)) _polls.Require();
+        ClientSituation? client = Head is { } head ? _survey.Describe(head, SelectTarget(tip, head), Refused) : null;
+        if (_pair!.Update(other, client, now)) _polls.Require();
     }
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
     {
         NodeStep step = SelectStep(tip, now);
         if (step is NodeStep.GetHeads) _failover.OnPollSent(now);
+        _survey.OnStep(step, now);
         return _tip.LimitStoreAccess(step, _state, Head);
     }
 
@@ -119,8 +131,6 @@ public sealed class EngineDriver : NodeDriver
         if (SelectTarget(tip, heads.Unsafe) is not { } target) return Postpone("No blocks are stored for this node yet.", now);
 
         BlockId newest = _tip.Newest(target.Top);
-        _failover.TrackSafeHead(heads, target, now);
-        if (NeedsUnconfirmedBlocks(heads.Unsafe, target) && _failover.TryYieldToPair(now)) return Observe(heads, newest, now);
         if (!_failover.MayDrive(newest, _heads.IsReorgedOut, now)) return Observe(heads, newest, now);
         if (_heads.MayLoseTags && target.Finalized is null)
         {
@@ -131,10 +141,6 @@ public sealed class EngineDriver : NodeDriver
         NodeStep step = Drive(heads, target, now);
         return step is NodeStep.ProposeForkchoice proposal ? PassGate(proposal, now) : step;
     }
-
-    /// <summary>True if the tip path cannot advance a client, and the stored chain may have been reorged out.</summary>
-    private bool NeedsUnconfirmedBlocks(BlockId head, NodeSyncTarget target) =>
-        target.UnconfirmedHeight is { } height && head != target.Top && (head.Number < height || !_tip.MayExtend(head));
 
     private NodeStep PassGate(NodeStep.ProposeForkchoice proposal, Instant now)
     {
@@ -191,7 +197,7 @@ public sealed class EngineDriver : NodeDriver
     private NodeStep Deliver(DriverState.Delivering state, NodeSyncTarget target, Instant now)
     {
         // During a catch-up, the tags are each driver's own position, so the slower of two would lower them.
-        if (_failover.MayShareClient(now)) target = target with { Safe = null, Finalized = null };
+        if (_pair?.MayShareClient(now) == true) target = target with { Safe = null, Finalized = null };
 
         BlockId delivered = state.Blocks.Delivered;
         bool isOnTipPath = _tip.IsOnTipPath(state);
@@ -239,18 +245,20 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Polls the client without driving it, because another driver is or may be active.</summary>
     private NodeStep Observe(NodeHeads heads, BlockId top, Instant now)
     {
-        string standbyText = IsPairDriving switch
+        string standbyText = Ownership?.Driver switch
         {
-            true => "The other instance of the HA pair drives this client. This instance takes over if its head stalls.",
-            false => "The client's own op-node drives it. OpSync takes over if its head stalls.",
-            null => "Another driver, usually its op-node, advances this client. OpSync takes over if its head stalls.",
+            ClientDriver.Owner =>
+                "The other instance of the HA pair drives this client. This instance takes over if its head stalls.",
+            ClientDriver.OpNode => "The client's own op-node drives it. OpSync takes over if its head stalls.",
+            _ => "Another driver, usually its op-node, advances this client. OpSync takes over if its head stalls.",
         };
         if (!_failover.IsActive) _planner.OnStandby();
-        if (_failover.IsStandby) SetStatus(NodeState.Standby, standbyText, now);
+        if (IsStandby) SetStatus(NodeState.Standby, standbyText, now);
         else if (heads.Progress is not null) SetStatus(NodeState.Syncing, DescribeSync(now), now);
         else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
         else if (!_failover.IsActive && Status.State == NodeState.Unreachable) SetStatus(NodeState.Starting, "", now);
-        return _polls.PollEvery(_failover.PollInterval, wakesOnUpdate: false, now);
+        TimeSpan interval = _pair is { IsClaimImminent: true } ? ClaimPollInterval : _failover.PollInterval;
+        return _polls.PollEvery(interval, wakesOnUpdate: false, now);
     }
 
     /// <summary>Waits for a chain update, the next poll, or the retry of a rejected block.</summary>
@@ -283,6 +291,7 @@ public sealed class EngineDriver : NodeDriver
 
     protected override void Handle(NodeStepResult reply, Instant now)
     {
+        _survey.OnResult(reply);
         switch (_state, reply)
         {
             case (_, NodeStepResult.HeadsReported reported): OnHeadsReported(reported, now); break;
@@ -310,7 +319,7 @@ public sealed class EngineDriver : NodeDriver
 
         // On standby no payload is sent, so only the client's head shows that it was upgraded.
         bool hasPassedRejected = polled.Relation == HeadRelation.Canonical && heads.Unsafe.Number >= Refused?.Number;
-        if (_failover.IsStandby && hasPassedRejected) Refused = null;
+        if (IsStandby && hasPassedRejected) Refused = null;
 
         Head = heads.Unsafe;
         switch (_heads.OnHeads(polled, Blocks))
@@ -392,7 +401,7 @@ public sealed class EngineDriver : NodeDriver
         UnavailableInfo = search.Result is AncestorSearchResult.Pruned pruned
             ? $"The client's blocks at and below height {pruned.Height}."
             : null;
-        if (_locator.FindObstacle(search, _target, Status, _failover.MayHaveOtherDriver) is { } obstacle)
+        if (_locator.FindObstacle(search, _target, Status, _failover.MayHaveOtherDriver || _options.IsPaired) is { } obstacle)
         {
             StartOver(obstacle, now);
             return;
@@ -555,6 +564,7 @@ public sealed class EngineDriver : NodeDriver
     {
         if (!_recovery.IsAwaitingRewind) Head = blocks.Delivered;
         if (!_heads.HasAccepted) _polls.Require();   // only a poll shows that its head has really moved
+        if (_gate.Last.Head != _heads.Known!.Unsafe) _pair?.OnHeadAccepted();
         _heads.OnAccepted(_gate.Last);
         _planner.OnAccepted(_gate.Last);
         blocks.OnForkchoiceAccepted();

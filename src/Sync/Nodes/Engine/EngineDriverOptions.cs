@@ -27,6 +27,15 @@ public sealed record EngineDriverOptions
     /// <summary>True if the configuration declares OpSync the only driver, which disables standby and probes.</summary>
     public bool IsSoleDriver { get; init; }
 
+    /// <summary>True if this is one instance of an HA pair.</summary>
+    public bool IsPaired { get; init; }
+
+    /// <summary>True if even a sole driver stands by until no other driver advances the client.</summary>
+    public bool WatchesFirst => IsPaired;
+
+    /// <summary>True if the driver does not check for another one before its first write.</summary>
+    public bool StartsImmediately => IsSoleDriver && !WatchesFirst;
+
     /// <summary>
     /// Jitter from 0 to 1, different for each OpSync and client, so that one of two instances takes over first.
     /// </summary>

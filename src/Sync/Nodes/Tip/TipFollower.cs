@@ -20,6 +20,10 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, Forkchoi
     /// <summary>True if a block of the client is signed, and neither fork choice nor the store contradicts it.</summary>
     public bool MayExtend(BlockId block) => !heads.IsReorgedOut && Relate(block) != TipRelation.Barred;
 
+    /// <summary>True if the tip path can send a child of a block, other than one that the client has rejected.</summary>
+    public bool HasChild(BlockId block, BlockId? rejected) =>
+        MayExtend(block) && buffer!.FindChild(block, rejected is { } except ? [except] : []) is not null;
+
     /// <summary>Returns the higher of the stored top and the tip in memory.</summary>
     public BlockId Newest(BlockId top) => buffer?.Newest is { } newest && newest.Number > top.Number ? newest : top;
 

@@ -86,7 +86,8 @@ internal sealed class HeadOracle(ServiceWorld world)
             Instance[] drivers = [.. world.Instances.Where(i => CanDrive(i, replica))];
             bool isBehind = !replica.IsNearTip || !replica.IsOnCanonicalChain;
             bool canFollow = !replica.Has(SlowClient) && !replica.MayNeedRepair;
-            if (isBehind && canFollow && drivers.Any(i => HasBlocks(i, replica) && !AwaitsHigherBranch(i, replica.Chain)))
+            IEnumerable<Instance> fastEnough = drivers.Where(i => !replica.Has(SlowUpload, i));
+            if (isBehind && canFollow && fastEnough.Any(i => HasBlocks(i, replica) && !AwaitsHigherBranch(i, replica.Chain)))
                 world.Violations.FailAfter(CatchUpSeconds, "G2", "a driven client does not reach the tip", null, replica);
 
             CheckTags(replica, drivers);
@@ -104,7 +105,7 @@ internal sealed class HeadOracle(ServiceWorld world)
     /// <summary>The documented limit for a reorg after which the sequencer halts.</summary>
     private bool AwaitsHigherBranch(Instance instance, TrueChain chain) => world.IsHalted(chain) && MayMissReorg(instance, chain);
 
-    private bool CanDrive(Instance instance, Replica replica) =>
+    public bool CanDrive(Instance instance, Replica replica) =>
         instance.IsListening && replica.IsUp && !replica.RefusesBlocks && !replica.Has(EngineLost, instance)
         && world.Control.FindDefinition(instance, replica) is { IsDriven: true } definition
         && definition.Secret == replica.Secret && world.Operator[replica].Pause.At(instance) == false;
