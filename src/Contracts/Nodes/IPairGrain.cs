@@ -29,7 +29,7 @@ public interface IPairGrain : IGrainWithIntegerKey
     Task<NodeChangeOutcome> Decide(PairCommand command);
 
     /// <summary>Records the current state as the latest decision. Gateways of version 0.5.0 call it after a command.</summary>
-    /// <returns>False if a decision of the other instance may have overwritten the command, which must be repeated.</returns>
+    /// <returns>Always true, so that the gateway does not repeat the command.</returns>
     [Alias("recordDecision")]
     Task<bool> TryRecordDecision(string[] nodes, DecisionSubject subject);
 }

@@ -54,7 +54,6 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
     public async Task ApplyAsync(DecisionKey key, NodeSetup? setup = null, bool isCommand = false)
     {
         if (replica.Find(key.Text) is not { Mark: null } decision) return;
-        replica.OnApplying(key.Text);
         string? mark = key.Subject switch
         {
             DecisionSubject.Definition => await ApplyDefinitionAsync(key.Node, decision, setup),

@@ -18,7 +18,7 @@ namespace OpSync.Grains.Nodes;
 [GrainType("pair")]
 internal sealed class PairGrain(
     [PersistentState("pair", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink link, TimeProvider time,
-    IBlockStores stores, IHeadSourcePoller chains, PairView? view = null)
+    IBlockStores stores, IHeadSourcePoller chains, INodePlacement placement, PairView? view = null)
     : GrainWithDocument<PairDocument>(state, new FencingEpoch(time)), IPairGrain
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
@@ -121,7 +121,6 @@ internal sealed class PairGrain(
         DecisionKey[] keys = subject == DecisionSubject.FleetPause
             ? [DecisionKey.FleetPause]
             : [.. nodes.Select(n => new DecisionKey(subject, n))];
-        if (_replica.TakeOverwritten([.. keys.Select(static k => k.Text)])) return false;
         await Task.WhenAll(keys.Select(_decisions.AdoptAsync));
 
         // The caller may select nodes by their state next, so the received decisions must be applied.
@@ -131,7 +130,8 @@ internal sealed class PairGrain(
 
     private async Task OnReconcileTick()
     {
-        Task pass = _decisions.ReconcileAsync(scansAll: true);
+        // Only a cluster can have an older gateway, which writes to the nodes directly.
+        Task pass = _decisions.ReconcileAsync(scansAll: placement.SiloName is not null);
         pass.Ignore();
         try
         {

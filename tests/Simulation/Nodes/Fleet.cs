@@ -21,7 +21,13 @@ internal static class Fleet
         /// <summary>Null if there is no such node.</summary>
         public bool? IsPaused(string name) => world.Node(name) is { } node ? node.State == NodeState.Paused : null;
 
-        public void Pause(string name, bool on) => world.Wait(world.Grains.GetNode(name).Pause(on));
+        public void Pause(string name, bool on)
+        {
+            NodeReport node = world.Node(name)!;
+            world.Command(c => on ? c.PauseAsync(node, seconds: null, reason: null, world.Time) : c.ResumeAsync(node));
+        }
+
+        public void PauseFleet(string reason) => world.Command(c => c.PauseFleetAsync(TimeSpan.FromDays(1), reason, world.Time));
 
         /// <summary>Sends a command as a gateway does, and waits for its result.</summary>
         public void Command(Func<NodeCommandRouter, Task> send)
@@ -54,8 +60,9 @@ internal static class Fleet
 
         public void RemoveNode(string name)
         {
-            world.Wait(world.Grains.GetNode(name).Remove());
-            world.Wait(world.Grains.GetNodeRegistry().Remove(name));
+            bool isConfigured = world.Node(name)!.IsConfigured;
+            NodeCatalog catalog = new(world.Grains);
+            world.Command(c => isConfigured ? catalog.DeleteAsync(name, NodeOrigin.File) : c.DeleteAsync(name));
         }
     }
 }

@@ -1,5 +1,4 @@
 using OpSync.Contracts.Nodes;
-using OpSync.Gateway.Endpoints;
 using OpSync.GrainSimulationKit.Hosting;
 using static OpSync.Simulation.Service;
 
@@ -48,12 +47,12 @@ public sealed class PairTests
         IsCut = false;
         AreAtBoth(false, false);
 
-        _one.Wait(_one.FleetGrain.PauseAll(DateTimeOffset.MaxValue, "The network is rebuilt."));
+        _one.PauseFleet("The network is rebuilt.");
         AreAtBoth(true, true);
         Assert.EndsWith("The network is rebuilt.", _other.Node("b")!.Note, StringComparison.Ordinal);
         _one.Pause("a", false);   // by name, while all are paused
         AreAtBoth(false, true);
-        _other.Wait(_other.FleetGrain.ResumeAll());
+        _other.Decide(PairCommandKind.ResumeFleet);
         AreAtBoth(false, false);
 
         _other.RemoveNode("b");
@@ -72,7 +71,7 @@ public sealed class PairTests
         IsCut = true;
         _one.Pause("a", false);
         if (secondsBetween > 0) _one.Pass(secondsBetween);
-        _one.Wait(_one.FleetGrain.PauseAll(DateTimeOffset.MaxValue, ""));
+        _one.PauseFleet("");
         _one.Pass(10);
         IsCut = false;
 
@@ -92,7 +91,7 @@ public sealed class PairTests
         IsCut = true;
         if (secondsLater < 0) _other.Pause("a", false);
         _one.Pass(Math.Max(0, -secondsLater));
-        _one.Wait(_one.FleetGrain.PauseAll(DateTimeOffset.MaxValue, ""));
+        _one.PauseFleet("");
         _one.Pass(Math.Max(0, secondsLater));
         if (secondsLater >= 0) _other.Pause("a", false);
         IsCut = false;
@@ -120,8 +119,8 @@ public sealed class PairTests
                 (int instance, int command, string node) = (random.Next(2), random.Next(6), random.Next(2) == 0 ? "a" : "b");
                 int seconds = random.GetItems([0, 0, 1, 3, 15], 1)[0];
                 GrainWorld world = Both[instance];
-                if (command < 2) world.Wait(world.FleetGrain.PauseAll(DateTimeOffset.MaxValue, $"{command}"));
-                else if (command == 2) world.Wait(world.FleetGrain.ResumeAll());
+                if (command < 2) world.PauseFleet($"{command}");
+                else if (command == 2) world.Decide(PairCommandKind.ResumeFleet);
                 else world.Pause(node, command == 3);
                 history.Add($"instance {instance}, command {command}, node {node}, then {seconds} s");
                 _one.Pass(seconds);
@@ -255,7 +254,7 @@ public sealed class PairTests
     [Theory]
     [InlineData(true, "on")]
     [InlineData(false, "paused ")]
-    public void Command_wins_over_an_earlier_decision_that_could_not_be_persisted(bool pauses, string earlier)
+    public void Command_of_an_older_gateway_wins_over_a_decision_that_could_not_be_persisted(bool pauses, string earlier)
     {
         IsCut = true;
         _one.AddNode("a");
@@ -265,27 +264,9 @@ public sealed class PairTests
         Assert.ThrowsAny<Exception>(() => _one.Wait(_one.Grains.GetPair().Exchange(message)));
         _one.Disk.Unwritable.Clear();
 
-        _one.Pause("a", pauses);
+        _one.Wait(_one.Grains.GetNode("a").Pause(pauses));
         Assert.True(_one.Wait(_one.Grains.GetPair().TryRecordDecision(["a"], DecisionSubject.Pause)));
         _one.Wait(_one.Grains.GetPair().Exchange(message));
-
-        Assert.Equal(pauses, _one.IsPaused("a"));
-    }
-
-    [Theory]
-    [InlineData(true, "on")]
-    [InlineData(false, "paused ")]
-    public void Command_wins_over_an_earlier_decision_that_is_applied_just_after_its_write(bool pauses, string earlier)
-    {
-        IsCut = true;
-        _one.AddNode("a");
-        INodeGrain node = _one.Grains.GetNode("a");
-        NodeReport report = _one.Wait(node.Pause(pauses))! with { IsPaired = true };
-        PairEntry entry = new() { Key = "pause/a", Value = earlier, Own = 1, Others = 1 };
-        _one.Wait(_one.Grains.GetPair().Exchange(new PairSyncMessage { Run = "1", Decisions = [entry] }));
-        Assert.NotEqual(pauses, _one.IsPaused("a"));
-
-        _one.Wait(PairDecisions.RecordAsync(_one.Grains, DecisionSubject.Pause, [report], () => node.Pause(pauses)));
 
         Assert.Equal(pauses, _one.IsPaused("a"));
     }
@@ -326,13 +307,13 @@ public sealed class PairTests
     public void Drain_replicates_and_an_undrain_during_a_partition_wins()
     {
         _one.AddNode("a");
-        _one.Wait(_one.FleetGrain.SetDrained("a", true));
+        _one.Decide(PairCommandKind.Drain, "a");
         _one.Pass(10);
         Assert.All(Both, static world => Assert.True(world.Wait(world.FleetGrain.GetReport()).IsDrained("a")));
         AreAtBoth(false, null);
 
         IsCut = true;
-        _other.Wait(_other.FleetGrain.SetDrained("a", false));
+        _other.Decide(PairCommandKind.Undrain, "a");
         _one.Pass(10);
         IsCut = false;
         _one.Pass(10);

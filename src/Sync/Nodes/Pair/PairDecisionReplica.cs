@@ -26,7 +26,6 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     private static readonly TimeSpan SameEnd = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, PairDecision> _all = known.ToDictionary(static d => d.Key);
-    private readonly HashSet<string> _overwritten = [];
 
     /// <summary>All decisions.</summary>
     public IReadOnlyCollection<PairDecision> All => _all.Values;
@@ -68,12 +67,6 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         Changes++;
         if (previous is not null) Set(previous);
     }
-
-    /// <summary>Returns true if one of the decisions was applied since the last call.</summary>
-    public bool TakeOverwritten(IReadOnlyCollection<string> keys) => _overwritten.RemoveWhere(keys.Contains) > 0;
-
-    /// <summary>Records that a decision is about to overwrite the local state.</summary>
-    public void OnApplying(string key) => _overwritten.Add(key);
 
     /// <summary>Merges a decision of the other instance, whose counters are given from this instance's perspective.</summary>
     /// <returns>True if the decision must be applied locally.</returns>
@@ -141,7 +134,6 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         {
             string evicted = _all.Values.MinBy(static d => (d.Value.Length > 0, d.At))!.Key;
             _all.Remove(evicted);
-            _overwritten.Remove(evicted);
         }
 
         _all[decision.Key] = decision;
