@@ -182,7 +182,7 @@ public sealed class ProfileMatrixTests
         Assert.Equal((null, true), (world.Heads.Finalized, world.Heads.IsAwaitingConfirmation));
     }
 
-    /// <summary>Returns the bound that docs/reference/chains.md gives for the delay behind the source's finalized head.</summary>
+    /// <summary>Returns the bound that chains.md and ADR 20 give for the delay behind the source's finalized head.</summary>
     private static TimeSpan FinalityBound(ChainProfile profile, ProfileSource source, bool hasGossip)
     {
         bool showsDerivation = source is ProfileSource.OpNode or ProfileSource.Supernode;

@@ -24,7 +24,7 @@ internal sealed class ProfileWorld : IDisposable
     /// <summary>The step at other times. It is just below the lifetime of a source's report.</summary>
     private static readonly TimeSpan LongStep = TimeSpan.FromSeconds(28);
 
-    /// <summary>No bound applies to a block that is finalized this soon after a start (docs/reference/chains.md).</summary>
+    /// <summary>No bound applies to a block that is finalized this soon after a start (ADR 20).</summary>
     private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(40);
