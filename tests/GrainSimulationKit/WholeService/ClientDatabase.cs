@@ -19,6 +19,13 @@ internal static class ClientDatabase
             client.Choose(client.Head, chain.Safe, chain.Finalized);
     }
 
+    /// <summary>Fills a client that is held behind the tip.</summary>
+    public static void FillToFinalized(ClientModel client, TrueChain chain)
+    {
+        for (ulong number = 1; number <= chain.Finalized.Number; number++) Import(client, chain.Blocks.IdAt(number));
+        client.Choose(client.Head, client.Head, client.Head);
+    }
+
     private static void FinalizeDeadBranch(ClientModel client, TrueChain chain, int length)
     {
         client.SetHead(client.Head.Number - Math.Min(client.Head.Number, (ulong)length));

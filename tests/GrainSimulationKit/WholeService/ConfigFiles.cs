@@ -112,6 +112,9 @@ internal sealed class ConfigFiles(ServiceWorld world, Instance instance)
             JwtSecret = plan.HasOnlyRpc ? null : SecretOf(replica.SecretInFile),
             Rpc = plan.HasRpc ? UrlOf(host, Replica.RpcPort) : null,
             SyncMode = plan.SyncMode,
+            Head = plan.Head,
+            TakesNoTraffic = plan.Head is not null,
+            SkipsStartCheck = plan.SkipsStartCheck,
             IsConfigured = true,
         }.WithDriver(driver);
     }

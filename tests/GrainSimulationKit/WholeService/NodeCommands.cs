@@ -8,7 +8,7 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>A node as a command defines it. The default value is a removed node.</summary>
 internal readonly record struct NodeDefinition(bool Exists, string? Driver, byte Secret)
 {
-    public bool IsDriven => Exists && Driver != NodeSetup.Observe;
+    public bool IsDriven => Exists && Driver is not (NodeSetup.Observe or NodeSetup.Supernode);
 }
 
 /// <summary>The operator's commands for one node name, which go through the handlers of the node routes.</summary>

@@ -15,6 +15,8 @@ internal sealed class PresetPlans(Random random)
 
     private const int QuietAt = FinalizedAt + 150;
 
+    private static readonly string[] HeldHeads = ["safe", "finalized", $"{ReplicaPlan.HeadDelaySeconds}s"];
+
     /// <summary>One client of each kind, which only OpSync drives.</summary>
     public static ServicePlan OutageSetup(params ServiceEvent[] events) =>
         new([.. Enum.GetValues<ClientKind>().Select(static kind => new ReplicaPlan(NodeSetup.SoleDriver, Client: kind))], events)
@@ -104,22 +106,40 @@ internal sealed class PresetPlans(Random random)
 
     private ServicePlan DrawPair()
     {
-        ReplicaPlan[] clients = [.. Enumerable.Range(0, random.Next(1, 3)).Select(_ => DrawClient(hasOpNode: OneIn(3)))];
+        ReplicaPlan[] clients = OneIn(3) ? [DrawPairedClient(), DrawFurtherClient()] : [DrawPairedClient()];
         ServicePlan setup = new(clients, [])
         {
             Deployment = Deployment.Pair,
             HasGossip = !OneIn(4),
             HasHeartbeats = !OneIn(8),
-            Timing = ChainTiming.Devnet(OneIn(10) ? 200 : Pick<ulong>(1_000, 2_000)),
-            QuietAt = QuietAt,
-            Seconds = QuietAt + 120,
+            Timing = ChainTiming.Devnet(OneIn(30) ? 200 : Pick<ulong>(1_000, 2_000, 2_000)),
         };
         List<ServiceEvent> events = DrawEvents(
             setup, Kill, Kill, GracefulRestart, Partition, Partition, ClockJump, SlowLink, SlowUpload, BusyClient, SlowClient,
             EngineLost, Crash, Restore, DeadOpNode, SourceLost, StoreOutage, LostGossip, Halt, ServiceEventKind.Reorg, Pause);
         events.RemoveAll(e => e.Kind == DeadOpNode && !clients[e.Replica!.Value].HasOpNode);
-        return setup with { Events = [.. events.Select(VaryForPair)] };
+        events = [.. events.Select(VaryForPair)];
+
+        // Without a proof, the first finalized head takes most of a run, so only some runs wait for it.
+        int skipped = OneIn(4) || events is [] ? 0 : events[0].At * 2 / 3;
+        events = [.. events.Select(e => e with { At = Math.Max(5, e.At - skipped) })];
+        int quietAt = events.Select(static e => e.End).Append(60).Max();
+        return setup with { Events = [.. events], QuietAt = quietAt, Seconds = quietAt + 120 };
     }
+
+    /// <remarks>A canary has the sole driver's setting while its op-node still runs.</remarks>
+    private ReplicaPlan DrawPairedClient()
+    {
+        ReplicaPlan client = DrawClient(hasOpNode: OneIn(3)) with { HasRpc = OneIn(2), SkipsStartCheck = OneIn(4) };
+        return client with { Driver = OneIn(6) ? NodeSetup.SoleDriver : client.Driver };
+    }
+
+    private ReplicaPlan DrawFurtherClient() => random.Next(6) switch
+    {
+        0 => DrawPairedClient() with { HasOpNode = true, Driver = Pick(NodeSetup.Observe, NodeSetup.Supernode) },
+        1 or 2 => DrawPairedClient() with { HasOpNode = false, Head = Pick(HeldHeads) },
+        _ => DrawPairedClient(),
+    };
 
     /// <summary>Limits most events to one instance, and lets some outlast a takeover by minutes.</summary>
     private ServiceEvent VaryForPair(ServiceEvent e)

@@ -47,7 +47,8 @@ internal sealed class Replica
             Peers = plan.HasPeers ? Chain.Find : null,
             ReportsDatabaseErrors = world.Random.Next(2) == 0,
         };
-        ClientDatabase.Fill(Model, Chain, Events);
+        if (plan.Head is null) ClientDatabase.Fill(Model, Chain, Events);
+        else ClientDatabase.FillToFinalized(Model, Chain);
         CachedHead = Model.Head;
     }
 
@@ -95,8 +96,11 @@ internal sealed class Replica
     /// <summary>Age of the head in seconds.</summary>
     public long Age => _world.Scheduler.Wall.ToUnixTimeSeconds() - (long)Chain.TimeOf(Model.Head);
 
-    /// <summary>True if the head is within 20 s of the sequencer's, which allows for the age of a report.</summary>
-    public bool IsNearTip => Chain.TimeOf(Model.Head) + 20 >= Chain.TimeOf(Chain.Tip);
+    /// <summary>Seconds by which the head is older than the one that the client is configured to follow.</summary>
+    public long Lag => (long)Chain.Blocks.Spec.TimestampOf(DueHeight) - (long)Chain.TimeOf(Model.Head);
+
+    /// <summary>True if the lag is at most 20 s, which allows for the age of a report.</summary>
+    public bool IsNearTip => Lag <= 20;
 
     public TimeSpan ExecutionTime => _world.Plan.Timing.BlockTime * (Has(ServiceEventKind.SlowClient) ? 2 : UsualLoad);
 
@@ -119,6 +123,15 @@ internal sealed class Replica
 
     public bool IsOpNodeRunning =>
         IsUp && Plan.HasOpNode && !Has(ServiceEventKind.DeadOpNode) && !Has(ServiceEventKind.ReplacePod);
+
+    /// <remarks><see cref="Oracles.TagOracle"/> compares the instances' heads with the true chain.</remarks>
+    private ulong DueHeight => Plan.Head switch
+    {
+        null => Chain.Tip.Number,
+        "safe" => _world.Instances.Min(i => i.Process?.FindHeads(Chain)?.Safe?.Id.Number) ?? 0,
+        "finalized" => _world.Instances.Min(i => i.Process?.FindHeads(Chain)?.Finalized?.Id.Number) ?? 0,
+        _ => Chain.Tip.Number - (ulong)(ReplicaPlan.HeadDelaySeconds / _world.Plan.Timing.BlockTime.TotalSeconds),
+    };
 
     /// <summary>The share of the block time that the client needs per block, unless it is too slow.</summary>
     private double UsualLoad => Find(ServiceEventKind.BusyClient) is { } busy ? busy.Size / 2_000.0 : 0.015;

@@ -17,6 +17,9 @@ internal enum ReplicaOrigin
 /// <param name="HasRpc">True if the <c>rpc</c> setting names the port that users call.</param>
 internal sealed record ReplicaPlan(string? Driver, bool HasRpc = true, ClientKind Client = ClientKind.Reth)
 {
+    /// <summary>The delay of a client whose <see cref="Head"/> is a duration.</summary>
+    public const int HeadDelaySeconds = 60;
+
     /// <summary>Index of the replica's chain.</summary>
     public int Chain { get; init; }
 
@@ -38,6 +41,11 @@ internal sealed record ReplicaPlan(string? Driver, bool HasRpc = true, ClientKin
 
     public NodeSyncMode SyncMode { get; init; }
 
+    /// <summary>The <c>head</c> setting. A client that has one is an indexer, with <c>"replica": false</c>.</summary>
+    public string? Head { get; init; }
+
+    public bool SkipsStartCheck { get; init; }
+
     /// <inheritdoc cref="ClientModel.KeepsStates"/>
     public ulong? KeepsStates { get; init; }
 
@@ -45,5 +53,5 @@ internal sealed record ReplicaPlan(string? Driver, bool HasRpc = true, ClientKin
         $"{Client} on chain {Chain}, from {Origin}, driver {Driver ?? "any"}"
         + $"{(HasRpc ? ", rpc" : "")}{(HasOnlyRpc ? " only" : "")}{(IsCached ? ", cached" : "")}"
         + $"{(HasOpNode ? ", op-node" : "")}{(HasLateOpNode ? " late" : "")}{(HasPeers ? ", peers" : "")}"
-        + $", {SyncMode} sync, states: {KeepsStates?.ToString(null, null) ?? "all"}";
+        + $", head {Head ?? "newest"}, {SyncMode} sync, states: {KeepsStates?.ToString(null, null) ?? "all"}";
 }

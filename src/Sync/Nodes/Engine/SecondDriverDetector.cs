@@ -21,7 +21,10 @@ internal sealed class SecondDriverDetector
     private int _quietPolls = 1;
 
     /// <summary>True if the next poll should run between a payload and its forkchoice update.</summary>
-    public bool IsCheckDue => _quietPolls % PollsPerCheck == 0 || (_changes.Count > 0 && _quietPolls < PollsPerCheck);
+    public bool IsCheckDue => _quietPolls % PollsPerCheck == 0 || IsSuspected;
+
+    /// <summary>True if one of the latest polls has shown a change.</summary>
+    public bool IsSuspected => _changes.Count > 0 && _quietPolls < PollsPerCheck;
 
     /// <summary>True until the changes have ceased for clearly longer than they were apart.</summary>
     public bool IsDetected(Instant now)

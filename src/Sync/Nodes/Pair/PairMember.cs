@@ -129,7 +129,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
         if (decision == OwnershipDecision.Claim) _term++;
         if (!IsOwner)
         {
-            bool hasOwnerFailed = _other.State is null || (isOwnedByOther && need.StalledFor > TimeSpan.Zero);
+            bool hasOwnerFailed = _other.State is null || (isOwnedByOther && need.StalledFor >= PairOwnership.UnableOwnerStall);
             TakeOver(hasOwnerFailed, now);
         }
 

@@ -16,7 +16,7 @@ internal sealed class ControlOracle(ServiceWorld world)
     {
         if (MayHaveDuplicate(client) && client.Plan.Driver != NodeSetup.Observe) return;
 
-        if (client.Plan.Driver == NodeSetup.Observe || IsObserved(instance, client))
+        if (client.Plan.Driver is NodeSetup.Observe or NodeSetup.Supernode || IsObserved(instance, client))
             world.Violations.Fail("G7", "an observed client got a write", $"{client.Name}, from {instance}");
         if (client.Index is not null && world.Operator[client].Pause.Confirmed == true)
             world.Violations.Fail("G7", "a client got a write after its pause was confirmed", $"{client.Name}, from {instance}");

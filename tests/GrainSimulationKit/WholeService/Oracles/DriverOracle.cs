@@ -132,7 +132,8 @@ internal sealed class DriverOracle(ServiceWorld world)
         foreach (Replica client in world.Replicas)
         {
             NodeReport?[] reports = [.. world.Instances.Select(i => i.Views[client].Status)];
-            if (!IsAtTip(client.Chain, client.Model.Head)) Fail("a client does not end at the tip", $"{reports[0]?.Text}");
+            bool isAtHead = client.Plan.Head is null ? IsAtTip(client.Chain, client.Model.Head) : HasOwnHead(client);
+            if (!isAtHead) Fail("a client does not end at the tip", $"{reports[0]?.Text}");
             if (!reports.All(static r => r?.State is NodeState.AtTip or NodeState.Standby))
                 Fail("a client at the tip has another state", $"{client.Name}: {reports[0]?.State} {reports[0]?.Text}");
         }
@@ -140,6 +141,9 @@ internal sealed class DriverOracle(ServiceWorld world)
         foreach (DrivenOpNode node in world.OpNodes.Where(n => !IsAtTip(n.Chain, n.Model.Executed)))
             Fail("an op-node does not end at the tip", $"{node.Name} has {node.Model.Executed}");
     }
+
+    /// <summary>Such a head can move by a whole L1 epoch at once.</summary>
+    private bool HasOwnHead(Replica client) => client.IsOnCanonicalChain && client.Lag <= (long)world.Plan.Timing.EpochSeconds;
 
     /// <summary>The latest blocks may still be in flight.</summary>
     private static bool IsAtTip(TrueChain chain, BlockId head) =>

@@ -113,7 +113,8 @@ internal sealed class HeadOracle(ServiceWorld world)
     /// <summary>Without its source or its store, an instance has only gossip, which fills no gap.</summary>
     private bool HasBlocks(Instance instance, Replica replica) =>
         instance.HasSourceAndStore(replica.Chain)
-        || (world.Plan.HasGossip && !world.Plan.Events.Any(e => e.At <= world.Now && MayCauseGap(e)));
+        || (world.Plan.HasGossip && replica.Plan.Head is null
+            && !world.Plan.Events.Any(e => e.At <= world.Now && MayCauseGap(e)));
 
     private static bool MayCauseGap(ServiceEvent e) => e.Kind is not (SourceLost or StoreOutage or StoreHung or DiskFull
         or HeadGrainDown or FlakyStore or PortClosed or PortFailing or PortHanging or WrongToken or Drain or Partition
@@ -161,12 +162,11 @@ internal sealed class HeadOracle(ServiceWorld world)
     /// <summary>Checks a client whose driver has lost its source or its store, while the other instance has both.</summary>
     private void CheckTakeover(Replica replica, Instance[] working)
     {
-        // The documented limit: this takeover needs a client at a moving tip, and instances that reach each other.
-        bool isAtMovingTip = replica.IsNearTip && replica.IsOnCanonicalChain && !world.IsHalted(replica.Chain);
-        if (!isAtMovingTip || world.Has(Partition) || world.Plan.Deployment != Deployment.Pair) return;
+        // The documented limit: silence alone causes no takeover.
+        if (!replica.IsOnCanonicalChain || world.Has(Partition) || world.Plan.Deployment != Deployment.Pair) return;
 
         ulong safe = replica.Model.Safe?.Number ?? 0;
-        if (working.Any(i => i.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number > safe))
+        if (safe < replica.Model.Head.Number && working.Any(i => i.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number > safe))
             world.Violations.FailAfter(TakeoverTagSeconds, "G2", "the safe head stalls beside a working instance", safe, replica);
     }
 

@@ -45,9 +45,10 @@ internal sealed class PairOracle(ServiceWorld world)
     private void CheckStall(Replica replica, Progress progress)
     {
         BlockId head = replica.Model.Head;
-        if (head != progress.Head || head == replica.Chain.Tip)
+        if (head != progress.Head || replica.Lag <= 0)
         {
-            if (replica.Age > CrashSeconds) progress.LaggedAt = world.Now;
+            long age = replica.Plan.Head is null ? replica.Age : replica.Lag;
+            if (age > CrashSeconds) progress.LaggedAt = world.Now;
             progress.Head = head;
             progress.ServedAt = world.Now;
             return;

@@ -48,7 +48,7 @@ internal sealed class TrafficOracle(ServiceWorld world)
         Instance[] gateways = [.. world.Instances.Where(static i => i.IsListening)];
         foreach ((TrueChain chain, Queue<ulong> best) in _bestHeadTimes)
         {
-            Replica[] pool = [.. world.Replicas.Where(r => r.Chain == chain)];
+            Replica[] pool = [.. world.Replicas.Where(r => r.Chain == chain && r.Plan.Head is null)];
             best.Enqueue(pool.Max(r => chain.TimeOf(r.Model.Head)));
             if (best.Count > 300) best.Dequeue();
 
