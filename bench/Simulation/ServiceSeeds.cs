@@ -7,6 +7,8 @@ namespace OpSync.Bench.Simulation;
 /// <summary>Runs seeds of the whole service for a given time.</summary>
 internal static class ServiceSeeds
 {
+    private const int ProgressInterval = 100;
+
     /// <summary>Prints each violation, the reduced run for the first of each rule, and the totals.</summary>
     /// <returns>The exit code.</returns>
     public static int Run(TimeSpan time, int threads, int first, Preset preset)
@@ -23,6 +25,7 @@ internal static class ServiceSeeds
                 long startedAt = Stopwatch.GetTimestamp();
                 IReadOnlyList<Violation> violations = new ServiceWorld(plan).Run();
                 results.Add((plan.Seed, Stopwatch.GetElapsedTime(startedAt), violations.Count > 0));
+                if (results.Count % ProgressInterval == 0) Console.WriteLine($"{results.Count} seeds have run");
                 foreach (Violation violation in violations)
                 {
                     int count = rules.AddOrUpdate($"{violation.Guarantee}: {violation.Rule}", 1, static (_, seen) => seen + 1);

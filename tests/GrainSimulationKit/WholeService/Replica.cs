@@ -96,7 +96,17 @@ internal sealed class Replica
     /// <summary>Age of the head in seconds.</summary>
     public long Age => _world.Scheduler.Wall.ToUnixTimeSeconds() - (long)Chain.TimeOf(Model.Head);
 
-    /// <summary>Seconds by which the head is older than the one that the client is configured to follow.</summary>
+    /// <summary>Height of the head that the client is configured to follow.</summary>
+    /// <remarks><see cref="Oracles.TagOracle"/> compares the instances' heads with the true chain.</remarks>
+    public ulong DueHeight => Plan.Head switch
+    {
+        null => Chain.Tip.Number,
+        "safe" => _world.Instances.Min(i => i.Process?.FindHeads(Chain)?.Safe?.Id.Number) ?? 0,
+        "finalized" => _world.Instances.Min(i => i.Process?.FindHeads(Chain)?.Finalized?.Id.Number) ?? 0,
+        _ => Chain.Tip.Number - (ulong)(ReplicaPlan.HeadDelaySeconds / _world.Plan.Timing.BlockTime.TotalSeconds),
+    };
+
+    /// <summary>Seconds by which the head is older than the due one.</summary>
     public long Lag => (long)Chain.Blocks.Spec.TimestampOf(DueHeight) - (long)Chain.TimeOf(Model.Head);
 
     /// <summary>True if the lag is at most 20 s, which allows for the age of a report.</summary>
@@ -123,15 +133,6 @@ internal sealed class Replica
 
     public bool IsOpNodeRunning =>
         IsUp && Plan.HasOpNode && !Has(ServiceEventKind.DeadOpNode) && !Has(ServiceEventKind.ReplacePod);
-
-    /// <remarks><see cref="Oracles.TagOracle"/> compares the instances' heads with the true chain.</remarks>
-    private ulong DueHeight => Plan.Head switch
-    {
-        null => Chain.Tip.Number,
-        "safe" => _world.Instances.Min(i => i.Process?.FindHeads(Chain)?.Safe?.Id.Number) ?? 0,
-        "finalized" => _world.Instances.Min(i => i.Process?.FindHeads(Chain)?.Finalized?.Id.Number) ?? 0,
-        _ => Chain.Tip.Number - (ulong)(ReplicaPlan.HeadDelaySeconds / _world.Plan.Timing.BlockTime.TotalSeconds),
-    };
 
     /// <summary>The share of the block time that the client needs per block, unless it is too slow.</summary>
     private double UsualLoad => Find(ServiceEventKind.BusyClient) is { } busy ? busy.Size / 2_000.0 : 0.015;

@@ -29,6 +29,9 @@ internal sealed class ElSyncTracker(EngineDriverOptions options, ClientHeads hea
         /// <summary>The client needs the tip's payload, and then its forkchoice update.</summary>
         Announcing,
 
+        /// <summary>The client has the target's payload, and needs its forkchoice update.</summary>
+        Pushed,
+
         /// <summary>The client has its target, which stays until the next poll.</summary>
         Waiting,
 
@@ -51,14 +54,21 @@ internal sealed class ElSyncTracker(EngineDriverOptions options, ClientHeads hea
         BlockId head = heads.Known!.Unsafe;
         IsTesting = IsTestDue(head, top, now);
         if (IsTesting) return Test(head, top, now);
+
+        // If a payload takes longer than the block time, there is always a newer tip, and the client would never get a target.
+        if (_phase == Phase.Pushed && Target is { } pushed && pushed.Number < top.Number)
+        {
+            return new NodeStep.ProposeForkchoice(pushed);
+        }
+
         if (_phase != Phase.Waiting && Target != top)
         {
             Target = top;
-            _phase = Phase.Announcing;
+            _phase = Phase.Pushed;
             return new NodeStep.Push(top.Number, top.Number, Parent: null);
         }
 
-        return _phase == Phase.Announcing ? new NodeStep.ProposeForkchoice(top) : null;
+        return _phase is Phase.Announcing or Phase.Pushed ? new NodeStep.ProposeForkchoice(top) : null;
     }
 
     /// <summary>Records a poll, before <see cref="SyncProgress"/> does.</summary>

@@ -140,6 +140,7 @@ public sealed class EngineDriver : NodeDriver
             return Postpone("Queries for the client's safe and finalized blocks fail. An update would erase them.", now);
         }
 
+        if (Status.State == NodeState.Standby) SetStatus(NodeState.Syncing, "", now);
         _target = target;
         NodeStep step = Drive(heads, target, now);
         return step is NodeStep.ProposeForkchoice proposal ? PassGate(proposal, now) : step;

@@ -127,13 +127,15 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
         _term = Math.Max(_term, other.Term);
         if (decision == OwnershipDecision.Standby) return;
         if (decision == OwnershipDecision.Claim) _term++;
-        if (!IsOwner)
-        {
-            bool hasOwnerFailed = _other.State is null || (isOwnedByOther && need.StalledFor >= PairOwnership.UnableOwnerStall);
-            TakeOver(hasOwnerFailed, now);
-        }
-
+        if (!IsOwner) TakeOver(hasOwnerFailed: _other.State is null || (isOwnedByOther && HasFailed(other, need)), now);
         if (!other.IsOwner) LearnFromStandby(other, isNewTerm: decision == OwnershipDecision.Claim, now);
+    }
+
+    /// <summary>An owner whose source is merely later has not failed. If that lasts, its own incident names the source.</summary>
+    private bool HasFailed(OwnershipState owner, ClientNeed need)
+    {
+        bool isWorking = owner.ReachesClient && owner.CallTime < PairOwnership.UnableOwnerStall;
+        return need.StalledFor >= PairOwnership.UnableOwnerStall && !(isWorking && owner.Supply < State.Supply);
     }
 
     private void Yield()

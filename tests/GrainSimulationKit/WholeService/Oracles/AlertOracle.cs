@@ -100,6 +100,7 @@ internal sealed class AlertOracle(ServiceWorld world)
             PortClosed or PortFailing or PortHanging => replica.IsUp && instance.Views[replica].HasPortResponded,
             EngineLost => !replica.Plan.HasOnlyRpc,
             DeadOpNode when replica.Plan.Driver == NodeSetup.Observe => world.Operator[replica].Alias.Confirmed == false,
+            DeadOpNode when replica.Plan.Driver == NodeSetup.SoleDriver => false,   // the setting declares it unnecessary
             DeadOpNode => instance.Views[replica].HasSeenOpNode,
             ListedTwice => world.Operator[replica].Alias.At(instance) == true && !instance.MayObserve
                 && !(world.Plan.HasTwoNetworks && instance.Index == 1),

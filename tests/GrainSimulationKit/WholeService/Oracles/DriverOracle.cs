@@ -134,7 +134,7 @@ internal sealed class DriverOracle(ServiceWorld world)
             NodeReport?[] reports = [.. world.Instances.Select(i => i.Views[client].Status)];
             bool isAtHead = client.Plan.Head is null ? IsAtTip(client.Chain, client.Model.Head) : HasOwnHead(client);
             if (!isAtHead) Fail("a client does not end at the tip", $"{reports[0]?.Text}");
-            if (!reports.All(static r => r?.State is NodeState.AtTip or NodeState.Standby))
+            if (client.Plan.Head is null && !reports.All(static r => r?.State is NodeState.AtTip or NodeState.Standby))
                 Fail("a client at the tip has another state", $"{client.Name}: {reports[0]?.State} {reports[0]?.Text}");
         }
 

@@ -142,7 +142,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         // The instances' heads differ with their sources. While blocks arrive, the one that sends them is the driver.
         if (sender is not null && drivers.Contains(sender) && !world.IsHalted(replica.Chain)) drivers = [sender];
 
-        ulong head = replica.Model.Head.Number;
+        ulong head = Math.Min(replica.Model.Head.Number, replica.DueHeight);
         due.Enqueue((
             Math.Min(head, drivers.Min(i => i.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number ?? 0)),
             Math.Min(head, drivers.Min(i => i.Process!.FindHeads(replica.Chain)?.Finalized?.Id.Number ?? 0))));

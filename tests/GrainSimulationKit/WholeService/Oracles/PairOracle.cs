@@ -48,7 +48,7 @@ internal sealed class PairOracle(ServiceWorld world)
         if (head != progress.Head || replica.Lag <= 0)
         {
             long age = replica.Plan.Head is null ? replica.Age : replica.Lag;
-            if (age > CrashSeconds) progress.LaggedAt = world.Now;
+            if (age > CrashSeconds || replica.DueHeight == 0) progress.LaggedAt = world.Now;
             progress.Head = head;
             progress.ServedAt = world.Now;
             return;
