@@ -6,9 +6,6 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Sends heartbeats to the other instance of the HA pair, periodically and on each change of a role.</summary>
 public sealed class PairHeartbeatSender(NodeServices silo, ILogger<PairHeartbeatSender> log)
 {
-    /// <summary>Both instances send, and each response is a heartbeat too, so each receives four per second.</summary>
-    internal static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
-
     /// <summary>Combines the changes of many clients into few requests.</summary>
     private static readonly TimeSpan IntervalMin = TimeSpan.FromMilliseconds(50);
 
@@ -25,7 +22,7 @@ public sealed class PairHeartbeatSender(NodeServices silo, ILogger<PairHeartbeat
         {
             Task changed = silo.Heartbeats.OwnChanged;
             await SendAsync();
-            await changed.WaitAtMostAsync(Period, silo.Time, stop);
+            await changed.WaitAtMostAsync(PairHeartbeats.Period, silo.Time, stop);
             if (changed.IsCompleted) await Task.Delay(IntervalMin, silo.Time, CancellationToken.None);
         }
     }

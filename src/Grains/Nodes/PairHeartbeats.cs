@@ -7,11 +7,14 @@ namespace OpSync.Grains.Nodes;
 /// <remarks>Thread-safe.</remarks>
 public sealed class PairHeartbeats(TimeProvider time, BackgroundScheduler scheduler)
 {
+    /// <summary>Both instances send, and each response is a heartbeat too, so each receives four per second.</summary>
+    public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+
     /// <summary>An instance is silent after this long. Its acknowledgments expire no later than it may claim a client.</summary>
     public static readonly TimeSpan Ttl = TimeSpan.FromSeconds(2);
 
     /// <summary>The same if it refuses connections. Behind a firewall, its own requests still arrive within this time.</summary>
-    private static readonly TimeSpan RefusedTtl = PairHeartbeatSender.Period * 1.5;
+    private static readonly TimeSpan RefusedTtl = Period * 1.5;
 
     private readonly Lock _lock = new();
     private readonly long _startedAt = time.GetTimestamp();
@@ -119,7 +122,8 @@ public sealed class PairHeartbeats(TimeProvider time, BackgroundScheduler schedu
             if (isStopped && last.Run == _stoppedRun) return new OtherInstance(default(OwnershipState));
 
             TimeSpan now = Uptime;
-            if (now - _receivedAt >= (_isRefused ? RefusedTtl : Ttl)) return new OtherInstance { RefusesConnections = _isRefused };
+            bool isSilent = now - _receivedAt >= (_isRefused ? RefusedTtl : Ttl);
+            if (isSilent) return new OtherInstance { RefusesConnections = _isRefused };
 
             PairClientState? client = _others.GetValueOrDefault(name);
             return new OtherInstance(client is null ? default(OwnershipState) : PairStateMapper.FromMessage(client, clock))

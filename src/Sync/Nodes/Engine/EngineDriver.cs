@@ -93,7 +93,7 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>True if the client lacks at least a full batch of blocks.</summary>
     private bool IsFarBehind => _lag >= EngineDriverOptions.ForkchoiceInterval;
 
-    /// <summary>A pair's sole driver may have had an op-node, which can return. Only a lagging client is spared the poll.</summary>
+    /// <summary>An op-node can return even beside a sole driver, so only a lagging client is spared the poll.</summary>
     private bool MayTagsBeOutdated => _failover.MayHaveOtherDriver || (_failover.HasSeenOtherDriver && _lag <= 1);
 
     /// <summary>True while the client reports progress in execution-layer sync.</summary>

@@ -11,7 +11,7 @@ internal readonly record struct ClientNeed(
     TimeSpan StalledFor = default, TimeSpan SafeStalledFor = default, bool IsFallingBehind = false, bool HasHadTrial = false);
 
 /// <summary>Measures the <see cref="ClientNeed"/> of one client.</summary>
-/// <remarks>A duration ends when the last poll was sent, so that a late response or a freeze of the standby is no stall.</remarks>
+/// <remarks>A duration ends when the last poll was sent, so a late response or a frozen standby is no stall.</remarks>
 internal sealed class ClientNeedTracker(TimeSpan blockTime)
 {
     /// <summary>The lag must grow in this many consecutive intervals, because one burst of blocks is no trend.</summary>

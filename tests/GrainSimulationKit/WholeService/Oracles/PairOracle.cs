@@ -18,7 +18,9 @@ internal sealed class PairOracle(ServiceWorld world)
     /// <summary>Seconds after a fault in which it can still cause a takeover.</summary>
     private const int AftermathSeconds = 60;
 
-    private readonly Dictionary<Replica, Progress> _progress = world.Replicas.ToDictionary(static r => r, static _ => new Progress());
+    private readonly Dictionary<Replica, Progress> _progress =
+        world.Replicas.ToDictionary(static r => r, static _ => new Progress());
+
     private readonly Dictionary<(Replica, Instance), int> _unableAt = [];
     private readonly HashSet<(Replica, Instance, ulong Block)> _takeovers = [];
 
