@@ -73,7 +73,11 @@ public sealed class AncestryIndex
     /// <summary>Returns the ancestor of a block at a height, or the lowest known ancestor if the links end above it.</summary>
     public BlockId AncestorAt(BlockId block, ulong height)
     {
-        BlockId at = block;
+        if (block.Number <= height) return block;
+
+        // One pass repeats each query many times.
+        if (!_steps.TryGetValue((block.Hash, height), out BlockId at)) at = block;
+        else if (at.Number <= height) return at;
         while (at.Number > height)
         {
             if (_steps.TryGetValue((at.Hash, height), out BlockId ancestor)) at = ancestor;

@@ -46,6 +46,12 @@ public sealed class SourceBallots(SourceBallot[] all)
         List<SourceBallot> kept = new(all.Length);
         foreach (SourceBallot ballot in all)
         {
+            if (ballot.Reports.Length > 0 && Array.TrueForAll(ballot.Reports, counts))
+            {
+                kept.Add(ballot);
+                continue;
+            }
+
             SourceHeads[] reports = Array.FindAll(ballot.Reports, counts);
             if (ballot.IsAwaited || reports.Length > 0) kept.Add(ballot with { Reports = reports });
         }
@@ -67,8 +73,8 @@ public sealed class SourceBallots(SourceBallot[] all)
     /// <param name="blockOf">Returns the block for which a report votes, or null.</param>
     public BlockId? FindMajorityBlock(Func<SourceHeads, BlockId?> blockOf, AncestryIndex ancestry)
     {
-        Dictionary<string, BlockId?> votes =
-            all.ToDictionary(static b => b.Name, b => b.Reports.Select(blockOf).Reverse().MaxBy(static block => block?.Number));
+        if (all is [var only]) return FindVote(only, blockOf);
+        Dictionary<string, BlockId?> votes = all.ToDictionary(static b => b.Name, b => FindVote(b, blockOf));
         return votes.Values.OrderByDescending(static block => block?.Number).FirstOrDefault(
             block => HasMajority(b => votes[b.Name]?.Number >= block?.Number && !ancestry.Diverge(votes[b.Name], block)));
     }
@@ -87,6 +93,18 @@ public sealed class SourceBallots(SourceBallot[] all)
         SourceBallots voters = WithReports(static r => r.Safe is not null).WithSources(static b => b.Reports.Length > 0)
             .WithAbstentions(all.Where(b => b.IsAbsent && awaitsAbsent));
         return [.. voters.All.Select(b => MeasureProgress(b, voters.WeightOf(b), isDiverged))];
+    }
+
+    /// <summary>Returns the highest block of a source's reports, and of equally high ones the latest; or null.</summary>
+    private static BlockId? FindVote(SourceBallot ballot, Func<SourceHeads, BlockId?> blockOf)
+    {
+        BlockId? highest = null;
+        foreach (SourceHeads report in ballot.Reports)
+        {
+            if (blockOf(report) is { } block && block.Number >= (highest?.Number ?? 0)) highest = block;
+        }
+
+        return highest;
     }
 
     /// <summary>Several nodes may respond behind a URL, so the report that holds a safe head the longest counts.</summary>
