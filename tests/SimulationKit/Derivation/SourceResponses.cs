@@ -53,7 +53,7 @@ internal sealed class SourceResponses(IRollup rollup)
     private JsonDocument Write(Action<Utf8JsonWriter> writeMembers)
     {
         _buffer.ResetWrittenCount();
-        using (Utf8JsonWriter json = new(_buffer))
+        using (Utf8JsonWriter json = new(_buffer, new JsonWriterOptions { SkipValidation = true }))
         {
             json.WriteStartObject();
             writeMembers(json);
@@ -69,8 +69,8 @@ internal sealed class SourceResponses(IRollup rollup)
         json.WriteStartObject(name);
         WriteId(json, block?.Id ?? default);
         Hash32 parent = block is { Number: > 0 } ? rollup.L1[block.Number - 1].Id.Hash : default;
-        json.WriteString("parentHash", parent.ToString());
-        json.WriteNumber("timestamp", block is null ? 0 : rollup.L1TimeOf(block.Number));
+        WriteHash(json, "parentHash"u8, parent);
+        json.WriteNumber("timestamp"u8, block is null ? 0 : rollup.L1TimeOf(block.Number));
         json.WriteEndObject();
     }
 
@@ -80,18 +80,27 @@ internal sealed class SourceResponses(IRollup rollup)
         L2BlockRef reference = block?.Ref ?? default;
         json.WriteStartObject(name);
         WriteId(json, reference.Id);
-        json.WriteString("parentHash", reference.ParentHash.ToString());
-        json.WriteNumber("timestamp", reference.Timestamp);
-        json.WriteStartObject("l1origin");
+        WriteHash(json, "parentHash"u8, reference.ParentHash);
+        json.WriteNumber("timestamp"u8, reference.Timestamp);
+        json.WriteStartObject("l1origin"u8);
         WriteId(json, reference.L1Origin ?? default);
         json.WriteEndObject();
-        json.WriteNumber("sequenceNumber", reference.SequenceNumber);
+        json.WriteNumber("sequenceNumber"u8, reference.SequenceNumber);
         json.WriteEndObject();
     }
 
     private static void WriteId(Utf8JsonWriter json, BlockId id)
     {
-        json.WriteString("hash", id.Hash.ToString());
-        json.WriteNumber("number", id.Number);
+        WriteHash(json, "hash"u8, id.Hash);
+        json.WriteNumber("number"u8, id.Number);
+    }
+
+    /// <summary>Allocates no string, because each seed writes tens of thousands of hashes.</summary>
+    private static void WriteHash(Utf8JsonWriter json, ReadOnlySpan<byte> name, Hash32 hash)
+    {
+        Span<byte> text = stackalloc byte[2 + (2 * Hash32.Size)];
+        "0x"u8.CopyTo(text);
+        Convert.TryToHexStringLower(hash.Bytes, text[2..], out _);
+        json.WriteString(name, text);
     }
 }
