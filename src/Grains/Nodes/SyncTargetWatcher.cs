@@ -175,6 +175,7 @@ public sealed class SyncTargetWatcher(
             return target with
             {
                 IsSafeHeld = heads.IsSafeHeld,
+                HasSources = heads.Source is not null,
                 Sources = previous.AsSpan().SequenceEqual(heads.SourceProgress) ? previous : heads.SourceProgress,
                 HeadTime = heads.Unsafe?.Block.Timestamp ?? 0,
                 UnconfirmedHeight = FindUnconfirmedHeight(heads),

@@ -18,6 +18,9 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
     /// </summary>
     public bool IsSafeHeld { get; init; }
 
+    /// <summary>True if the chain has trusted sources, whether or not they respond.</summary>
+    public bool HasSources { get; init; }
+
     /// <summary>How far the trusted sources have derived. While that is unknown, a client keeps a higher safe head.</summary>
     public SourceProgress[]? Sources { get; init; }
 
@@ -54,6 +57,7 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
         return new NodeSyncTarget(block, Lower(Safe, TrustRank.Safe), Lower(Finalized, TrustRank.Finalized))
         {
             IsSafeHeld = IsSafeHeld,
+            HasSources = HasSources,
             Sources = Sources,
             HeadTime = HeadTime,
             ClockAdjustment = ClockAdjustment,

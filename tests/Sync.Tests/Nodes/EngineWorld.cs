@@ -80,6 +80,7 @@ internal sealed class EngineWorld : ListStore
         HasFinalized && SafeLag is { } twice ? At(Top - Math.Min(Top, 2 * twice)) : null)
     {
         IsSafeHeld = IsSafeHeld,
+        HasSources = SafeLag is not null,
         Sources = Sources(),
         ClockAdjustment = ClockAdjustment,
     };

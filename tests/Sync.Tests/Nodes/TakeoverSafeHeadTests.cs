@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Nodes;
 using OpSync.Sync.Nodes.Engine;
 
@@ -91,6 +92,33 @@ public sealed class TakeoverSafeHeadTests
         Assert.Equal(world.At(380), world.Engine.Safe);
     }
 
+    [Theory]
+    [InlineData(180, 3)]
+    [InlineData(86_400, 60)]
+    public void Replacement_that_the_client_has_derived_is_kept_until_the_source_has_passed_it_or_for_1_hour(
+        int lateSeconds, int minutes)
+    {
+        EngineWorld world = TakeOverAtReplacement();
+        BlockId replacement = world.Engine.Head;
+        world.Sources = () => [Source(world, lateSeconds)];
+        world.RunFor(TimeSpan.FromMinutes(minutes) - TimeSpan.FromSeconds(1));
+        Assert.Equal((replacement, replacement), (world.Engine.Head, world.Engine.Safe));
+        Assert.Equal(NodeState.Waiting, world.Driver.Status.State);
+        world.RunFor(TimeSpan.FromSeconds(30));
+        Assert.Equal((world.At(405), world.At(380)), (world.Engine.Head, world.Engine.Safe));
+    }
+
+    [Theory]
+    [InlineData(15UL)]
+    [InlineData(null)]
+    public void Replacement_is_reorged_immediately_if_the_source_contradicts_it_or_there_is_no_source(ulong? safeLag)
+    {
+        EngineWorld world = TakeOverAtReplacement();
+        world.SafeLag = safeLag;
+        world.RunFor(TimeSpan.FromSeconds(1));
+        Assert.Equal(world.At(405), world.Engine.Head);
+    }
+
     [Fact]
     public void Safe_head_that_cannot_be_read_at_first_is_not_lowered()
     {
@@ -157,6 +185,15 @@ public sealed class TakeoverSafeHeadTests
     {
         EngineWorld world = new(new EngineDriverOptions { WasActive = true }, ClientKind.Reth) { Top = 405, SafeLag = 25 };
         DriveExternally(world, head: 400, safe: 381, finalized: 300);
+        return world;
+    }
+
+    /// <summary>The client's op-node has derived another block 390 than the sequencer signed.</summary>
+    private static EngineWorld TakeOverAtReplacement()
+    {
+        EngineWorld world = new(new EngineDriverOptions { WasActive = true }, ClientKind.Reth) { Top = 405, SafeLag = 25 };
+        world.GiveFork(from: 390, to: 390);
+        world.Engine.Choose(world.Engine.Head, world.Engine.Head, world.At(300));
         return world;
     }
 

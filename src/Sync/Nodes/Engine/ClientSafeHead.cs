@@ -10,6 +10,7 @@ internal sealed class ClientSafeHead
 {
     private BlockId? _block;
     private SafeHeadHold? _hold;   // null if fork choice has selected the block, and so applies the rule itself
+    private (BlockId Block, SafeHeadHold Hold)? _otherBranch;
 
     /// <summary>Records the client's safe head and the chain's.</summary>
     public void Observe(BlockId? safe, NodeSyncTarget target, Instant now)
@@ -41,6 +42,20 @@ internal sealed class ClientSafeHead
     {
         if (target.IsSafeHeld) return true;
         return _block is { } block && _hold?.IsReleased(block.Number, target.Sources ?? [], now) == false;
+    }
+
+    /// <summary>True if the client stays on another branch, because the sources may still derive its safe head.</summary>
+    /// <param name="forkPoint">Height of the highest block that the client shares with the chain.</param>
+    public bool HoldsBranch(BlockId safe, ulong forkPoint, NodeSyncTarget target, Instant now)
+    {
+        bool wasSelected = safe == _block && _hold is null;
+        if (!target.HasSources || wasSelected || target.Safe?.Number > forkPoint) return false;
+        if (_otherBranch?.Block != safe) _otherBranch = (safe, new SafeHeadHold(FindLatestBatchTime(target, now), now));
+
+        // This hold stalls the client, so it ends even if the sources never recover.
+        SafeHeadHold hold = _otherBranch.Value.Hold;
+        if (now - hold.Since >= ForkChoiceTimeouts.Default.MissingVote) return false;
+        return !hold.IsReleased(safe.Number, target.Sources ?? [], now);
     }
 
     /// <summary>Returns a Unix time that is not before any batch so far. The local clock alone may be behind.</summary>

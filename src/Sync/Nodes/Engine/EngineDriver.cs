@@ -412,6 +412,12 @@ public sealed class EngineDriver : NodeDriver
         }
 
         PayloadDeliveryCursor blocks = new(search, _heads.Known!.Unsafe);
+        if (search.IsFork && _planner.FindReorgObstacle(blocks.Delivered.Number, _target, now) is { } hold)
+        {
+            StartOver(hold, now);
+            return;
+        }
+
         Enter(search.NeedsReorg ? new DriverState.Reorging(blocks) : new DriverState.Following(blocks));
         if (IsReorging) SetStatus(NodeState.Syncing, $"Reorging the client from block {blocks.Delivered.Number + 1}.", now);
     }

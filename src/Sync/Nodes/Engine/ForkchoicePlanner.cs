@@ -49,6 +49,21 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
         return isUpToDate ? null : new NodeStep.ProposeForkchoice(head, tags);
     }
 
+    /// <summary>Returns why a client on another branch is not reorged yet; null if it may be.</summary>
+    /// <remarks>
+    /// When derivation replaces a signed block, the replacement becomes both the safe and the unsafe head. The sequencer can sign
+    /// the old branch for minutes, and fork choice follows it until the sources have read the same batch.
+    /// </remarks>
+    /// <param name="forkPoint">Height of the highest block that the client shares with the chain.</param>
+    public RetryStatus? FindReorgObstacle(ulong forkPoint, NodeSyncTarget target, Instant now)
+    {
+        BlockId head = heads.Known!.Unsafe;
+        if (heads.Known.Safe != head || !_safeHead.HoldsBranch(head, forkPoint, target, now)) return null;
+        string text = $"The client's safe block {head.Number} is on another branch, which L1 may confirm. "
+            + "OpSync waits up to 1 hour for the trusted sources to derive that far. Check them if this lasts.";
+        return RetryStatus.ForChain(NodeState.Waiting, text, RetryStatus.UsualDelay);
+    }
+
     /// <summary>True if new blocks have kept the client so busy that <see cref="Next"/> must run between two of them.</summary>
     /// <remarks>That happens once per head, or a client that responds slowly would get only tags.</remarks>
     public bool AreTagsOverdue(BlockId head, Instant now)

@@ -35,6 +35,12 @@ public sealed class DerivationTests
     [Fact]
     public void Sources_that_report_no_safe_head_do_not_release_it() => Assert.Null(DerivationScenario.Run(818));
 
+    [Theory]
+    [InlineData(8_974)]
+    [InlineData(9_442)]
+    [InlineData(9_712)]
+    public void Replica_that_derives_a_replacement_before_the_sources_keeps_it(int seed) => Assert.Null(RunSeed(seed));
+
     /// <summary>Without gossip, nothing reveals that the source's client has rejected a transaction (ADR 10, limits).</summary>
     [Long]
     [Theory]

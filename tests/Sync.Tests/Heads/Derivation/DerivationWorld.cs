@@ -35,7 +35,7 @@ internal sealed class DerivationWorld
         Rollup.OnBuilt = block => Follower.SetContent(block.Ref.Id.Hash, block.Transactions.Content);
         _finalized = Rollup.Tip;
         _safeHeads = new SafeHeadOracle(Rollup, Sources);
-        Replica = new DrivenReplica((tip, block) => Find(tip)!.Contains(Find(block)!));
+        Replica = new DrivenReplica((one, other) => Find(one)!.CommonAncestor(Find(other)!).Ref.Id);
     }
 
     public Rollup Rollup { get; }
@@ -171,7 +171,7 @@ internal sealed class DerivationWorld
     private void DriveReplica()
     {
         HeadTags before = Replica.Tags;
-        if (Rollup.Slot < OpNodeRunsUntil) Replica.FollowOpNode(Rollup.Reference.Safe.Ref.Id, Rollup.Reference.Finalized.Ref.Id);
+        if (Rollup.Slot < OpNodeRunsUntil) FollowOpNode();
         else if (Rollup.Slot >= _startsAt && !IsHeadInvalid()) Replica.Drive(Follower.Heads, Now);
         if (Replica.Tags == before) return;
 
@@ -181,6 +181,14 @@ internal sealed class DerivationWorld
         if (Rollup.Slot < OpNodeRunsUntil) return;
         Require(isAccepted, "safe head of the replica falls");
         Require(!(finalized?.Number < before.Finalized?.Number), "finalized head of the replica falls");
+    }
+
+    /// <summary>An op-node follows the sequencer only on the branch that it has derived.</summary>
+    private void FollowOpNode()
+    {
+        RollupBlock safe = Rollup.Reference.Safe;
+        RollupBlock head = Rollup.Tip.Contains(safe) ? Rollup.Tip : safe;
+        Replica.FollowOpNode(head.Ref.Id, safe.Ref.Id, Rollup.Reference.Finalized.Ref.Id);
     }
 
     /// <summary>A client rejects an invalid block, so it accepts no forkchoice update to that branch.</summary>

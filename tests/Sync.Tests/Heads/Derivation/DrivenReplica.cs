@@ -6,18 +6,20 @@ using OpSync.Sync.Nodes.Engine;
 namespace OpSync.Sync.Tests.Heads.Derivation;
 
 /// <summary>The tags that users see on a replica, as the production planner sets them. It executes blocks instantly.</summary>
-/// <param name="contains">Returns true if the second block is the first one or its ancestor.</param>
-internal sealed class DrivenReplica(Func<BlockId, BlockId, bool> contains)
+/// <param name="findCommonAncestor">Returns the highest block that the chains of two blocks share.</param>
+internal sealed class DrivenReplica(Func<BlockId, BlockId, BlockId> findCommonAncestor)
 {
     private readonly ClientHeads _heads = new();
     private ForkchoicePlanner? _planner;
+    private BlockId? _head;
     private bool _isStandby;
 
     public HeadTags Tags { get; private set; }
 
     /// <summary>Applies an update from the replica's own op-node, during which OpSync is on standby.</summary>
-    public void FollowOpNode(BlockId safe, BlockId finalized)
+    public void FollowOpNode(BlockId head, BlockId safe, BlockId finalized)
     {
+        _head = head;
         Tags = new HeadTags(safe, finalized);
         _isStandby = true;
         _planner?.OnStandby();
@@ -30,22 +32,26 @@ internal sealed class DrivenReplica(Func<BlockId, BlockId, bool> contains)
     public void Drive(ChainHeads chain, Instant now)
     {
         if (chain is not { ContiguousHead: { } head, ForkChoice: { } choice }) return;
-        bool isAhead = Tags.Safe is { } safe && safe != head && contains(safe, head);
+        bool isAhead = Tags.Safe is { } safe && safe != head && Contains(safe, head);
         if (isAhead || !IsOnChain(Tags.Finalized)) return;
 
         // A failover needs a block that the client lacks.
         if (_isStandby && head.Number < Tags.Safe?.Number) return;
         _isStandby = false;
 
-        NodeHeads client = new(head, Tags.Safe, Tags.Finalized);
-        _heads.OnHeads(new(client, HeadRelation.Canonical) { IsSafeReorgedOut = !IsOnChain(Tags.Safe) }, blocks: null);
         _planner ??= new ForkchoicePlanner(_heads);
         NodeSyncTarget target = new(head, choice.HasSafeMajority || choice.IsSafeHeld ? choice.Safe : null, choice.Finalized)
         {
             IsSafeHeld = choice.IsSafeHeld,
+            HasSources = true,
             Sources = [.. choice.SourceProgress],
             HeadTime = chain.Unsafe?.Block.Timestamp ?? 0,
         };
+        if (IsReorgPostponed(_planner, target, now)) return;
+
+        _head = head;
+        NodeHeads client = new(head, Tags.Safe, Tags.Finalized);
+        _heads.OnHeads(new(client, HeadRelation.Canonical) { IsSafeReorgedOut = !IsOnChain(Tags.Safe) }, blocks: null);
         DriverState.Following state = new(new PayloadDeliveryCursor(head));
         NodeStep? step = _planner.Next(state, target, now);
         if (step is NodeStep.Confirm && IsLinked(target.Safe) && IsLinked(target.Finalized))
@@ -58,8 +64,20 @@ internal sealed class DrivenReplica(Func<BlockId, BlockId, bool> contains)
         _planner.OnAccepted(new NodeStep.UpdateForkchoice(head, tags.Safe, tags.Finalized));
         Tags = new HeadTags(tags.Safe ?? Tags.Safe, tags.Finalized ?? Tags.Finalized);
 
-        bool IsOnChain(BlockId? block) => block is not { } id || contains(head, id);
+        bool IsOnChain(BlockId? block) => block is not { } id || Contains(head, id);
 
-        bool IsLinked(BlockId? block) => IsOnChain(block) || contains(block!.Value, head);
+        bool IsLinked(BlockId? block) => IsOnChain(block) || Contains(block!.Value, head);
     }
+
+    /// <summary>Consults the planner as <see cref="EngineDriver"/> does after it has located a client on a fork.</summary>
+    private bool IsReorgPostponed(ForkchoicePlanner planner, NodeSyncTarget target, Instant now)
+    {
+        if (_head is not { } own) return false;
+        BlockId ancestor = findCommonAncestor(own, target.Top);
+        if (ancestor == own || ancestor == target.Top) return false;
+        _heads.OnHeads(new(new NodeHeads(own, Tags.Safe, Tags.Finalized), HeadRelation.Replaced), blocks: null);
+        return planner.FindReorgObstacle(ancestor.Number, target, now) is not null;
+    }
+
+    private bool Contains(BlockId tip, BlockId block) => findCommonAncestor(tip, block) == block;
 }

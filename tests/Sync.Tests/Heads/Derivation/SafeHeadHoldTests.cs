@@ -149,7 +149,7 @@ public sealed class SafeHeadHoldTests
         long stoppedAt = recording.Polls[0].Time + 160;
         var last = recording.Polls.FindLast(p => p.Node == "sequencer" && p.Time <= stoppedAt).Status;
         DrivenReplica replica = CreateReplica(recording.Tree);
-        replica.FollowOpNode(last.SafeL2.Id, last.FinalizedL2.Id);
+        replica.FollowOpNode(last.UnsafeL2.Id, last.SafeL2.Id, last.FinalizedL2.Id);
         ulong? ownSafe = null;
         BlockId? finalized = RecordedSourceTests.Replay(recording, "late-source", "source", WithGossip, 0, (follower, time) =>
         {
@@ -208,8 +208,18 @@ public sealed class SafeHeadHoldTests
         Assert.InRange(safe[^1], last - 2, last);
     }
 
-    private static DrivenReplica CreateReplica(BlockTree tree) => new(
-        (tip, block) => block.Number <= tip.Number && tree.Ancestor(tree.Find(tip.Hash)!.Value, block.Number).Id == block);
+    private static DrivenReplica CreateReplica(BlockTree tree) => new((one, other) =>
+    {
+        while (one != other)
+        {
+            if (one.Number > other.Number) one = ParentOf(one);
+            else other = ParentOf(other);
+        }
+
+        return one;
+
+        BlockId ParentOf(BlockId block) => new(block.Number - 1, tree.Find(block.Hash)!.Value.ParentHash);
+    });
 
     private DerivingNode AddSource(DerivingNode node, bool isExecution = false)
     {
