@@ -148,6 +148,28 @@ public sealed class SafeHeadProofTests
         Assert.Equal(0, _world.FinalizedHeight);
     }
 
+    /// <summary>A claim must be linked too, so scenarios fail only if both of these checks are missing.</summary>
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public void Record_confirms_a_block_only_if_it_is_linked_to_the_head_and_to_that_block(bool linksToHead, bool linksToBlock)
+    {
+        _world.RunUntil(20);
+        RollupBlock recorded = BlockAt(10, linksToHead);
+        RollupBlock finalized = BlockAt(5, linksToBlock);
+        AncestryIndex ancestry = new();
+        foreach (RollupBlock block in Rollup.Blocks.Values) ancestry.Add(new KnownBlock(block.Ref, block.Transactions.Content));
+        ForkChoiceContext context = new(new(), new([]), ancestry, Rollup.Chain, _world.Options, Now: default);
+        SafeHeadProof proof = new(context, new SelectedChain(context, Rollup.Tip.Ref.Id, signed: null));
+        SourceHeads report = new(null, finalized.Ref, finalized.Ref) { Proof = new(Rollup.L1[15].Id, recorded.Ref.Id) };
+
+        Assert.Equal(linksToHead && linksToBlock ? finalized.Ref.Id : null, proof.FindConfirmed(report));
+
+        RollupBlock BlockAt(int number, bool isCanonical) =>
+            isCanonical ? Rollup.Tip.At(number) : Rollup.Build(Rollup.Tip.At(number - 1), Transactions.Deposits);
+    }
+
     private static DerivationWorld Create(RollupPlan plan)
     {
         DerivationWorld world = new(plan, new Random(1));
