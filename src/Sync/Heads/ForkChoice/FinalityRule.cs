@@ -120,6 +120,10 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         if (chain.Excludes(safe.Id) || chain.Excludes(claim)) return FinalityWait.Majority;
         if (context.NeedsProof && MayBeForced(safe) && !chain.IsSignedAbove(safe.Id))
             return chain.IsSigned && IsWithinProofDepth(safe.Id) ? FinalityWait.Link : FinalityWait.RecentBatch;
+
+        // After a resync, the source's recent safe block may be linked to the new head, and its earlier claim only to the stored
+        // one. Forced blocks on that dead branch would then count as growth.
+        if (context.NeedsProof && chain.FindLinkedTip(safe.Id) != chain.FindLinkedTip(claim)) return FinalityWait.Link;
         return chain.Contains(safe.Id, report) && IsLinked(claim, report)
             ? CheckImplementation(report, claim) : FinalityWait.Link;
     }

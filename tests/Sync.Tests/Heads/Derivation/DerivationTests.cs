@@ -41,6 +41,9 @@ public sealed class DerivationTests
     [InlineData(9_712)]
     public void Replica_that_derives_a_replacement_before_the_sources_keeps_it(int seed) => Assert.Null(RunSeed(seed));
 
+    [Fact]
+    public void Safe_block_of_a_resynced_source_supports_no_claim_on_its_old_branch() => Assert.Null(RunSeed(11_065));
+
     /// <summary>Without gossip, nothing reveals that the source's client has rejected a transaction (ADR 10, limits).</summary>
     [Long]
     [Theory]
