@@ -19,6 +19,11 @@ public interface IPairHeartbeatGrain : IGrainWithIntegerKey
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
 public sealed record PairHeartbeat
 {
+    /// <summary>Far above any real term, and far enough below an overflow.</summary>
+    private const long TermMax = 1L << 52;
+
+    private const int RunLengthMax = 64;
+
     /// <summary>Run ID of the sender, which changes on every start.</summary>
     [Id(0)] public required string Run { get; init; }
 
@@ -33,6 +38,10 @@ public sealed record PairHeartbeat
 
     /// <summary>The clients that the sender may drive. It has released all others.</summary>
     [Id(4)] public required PairClientState[] Clients { get; init; }
+
+    /// <summary>False if the JSON had a null or an implausible value.</summary>
+    public bool IsValid() => this is { Run.Length: > 0 and <= RunLengthMax, Clients: not null }
+        && Array.TrueForAll(Clients, static client => client is { Name: not null, Term: >= 0 and <= TermMax, CallMs: >= 0 });
 }
 
 /// <summary>An instance's state for one execution client.</summary>

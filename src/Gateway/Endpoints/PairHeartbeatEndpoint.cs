@@ -10,11 +10,6 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>The route on which the instances of an HA pair state which clients they own.</summary>
 internal static class PairHeartbeatEndpoint
 {
-    /// <summary>Far above any real term, and far enough below an overflow.</summary>
-    private const long TermMax = 1L << 52;
-
-    private const int RunLengthMax = 64;
-
     public static void Map(IEndpointRouteBuilder routes) =>
         routes.MapPost("/fleet/pair/heartbeat", ExchangeAsync).WithTags("nodes").RequireAuthorization(Policies.Admin)
             .Produces<PairHeartbeat>().WithProblems(400, 409)
@@ -23,9 +18,8 @@ internal static class PairHeartbeatEndpoint
 
     private static async Task<IResult> ExchangeAsync(PairHeartbeat body, IGrainFactory grains)
     {
-        bool isValid = body is { Run.Length: > 0 and <= RunLengthMax, Clients: not null }
-            && body.Clients.All(static client => client is { Name: not null, Term: >= 0 and <= TermMax, CallMs: >= 0 });
-        if (!isValid) return Problem.Bad("bad-pair", "Invalid heartbeat. Expected a run, and clients with a name and a term.");
+        if (!body.IsValid())
+            return Problem.Bad("bad-pair", "Invalid heartbeat. Expected a run, and clients with a name and a term.");
 
         return await grains.GetGrain<IPairHeartbeatGrain>(0).Exchange(body) is { } response
             ? TypedResults.Ok(response)

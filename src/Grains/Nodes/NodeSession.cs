@@ -33,6 +33,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private Task _running = Task.CompletedTask;
     private Task _monitoring = Task.CompletedTask;
     private CancellationTokenSource _stop = new();
+    private Action? _abandonCall;
     private ulong? _opNodeTip;
     private ExecutionTimeAverage _executionTime;
 
@@ -195,9 +196,11 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         stop.ThrowIfCancellationRequested();
         OwnWaitTimer ownWaits = new(silo.Time);
         PendingCall = (step, Now, ownWaits);
+        using CancellationTokenSource call = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        _abandonCall = call.Cancel;
         try
         {
-            NodeStepResult reply = await silo.Links.DoAsync(_driven.Node, step, ownWaits, stop);
+            NodeStepResult reply = await silo.Links.DoAsync(_driven.Node, step, ownWaits, call.Token);
             FailedCalls += reply.FailedCalls;
             if (reply is NodeStepResult.Pushed { ExecutionTime.Ticks: > 0 } pushed)
             {
@@ -206,8 +209,13 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
             return reply;
         }
+        catch (OperationCanceledException) when (call.IsCancellationRequested && !stop.IsCancellationRequested)
+        {
+            return new NodeStepResult.Outdated();
+        }
         finally
         {
+            _abandonCall = null;
             PendingCall = null;
             _firstPoll.TrySetResult();
         }
@@ -232,6 +240,13 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         PairSnapshot snapshot = silo.PairView.GetSnapshot();
         _nodeList ??= new NodeListAdapter(name, Clock);
         return silo.Heartbeats.Find(name, snapshot.IsStopped, Clock) ?? _nodeList.Translate(snapshot, own);
+    }
+
+    /// <summary>Ownership changes between calls, and a write whose response was lost times out only after minutes.</summary>
+    private void AbandonSupersededCall()
+    {
+        if (!HasSlowCall || Driver is not EngineDriver { Ownership: { } own }) return;
+        if (FindOtherInstance(own).HasSuperseded(own)) _abandonCall?.Invoke();
     }
 
     private void PublishOwnership(bool isCalling)
@@ -287,6 +302,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         Task[] runs = Array.ConvertAll(checks, static _ => Task.CompletedTask);
         while (!stop.IsCancellationRequested)
         {
+            AbandonSupersededCall();
             for (int i = 0; i < checks.Length; i++)
             {
                 if (runs[i].IsCompleted) runs[i] = CheckAsync(checks[i], stop);

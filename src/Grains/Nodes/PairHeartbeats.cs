@@ -96,7 +96,7 @@ public sealed class PairHeartbeats(TimeProvider time, BackgroundScheduler schedu
         lock (_lock)
         {
             _isRefused = result.IsRefused;
-            if (result.Response is { } response) Receive(response);
+            if (result.Response is { } response && response.IsValid()) Receive(response);
             if (result.IsUnsupported) _received = null;
             if (result.IsRefused) _otherChanged.Pulse();
         }

@@ -24,6 +24,7 @@ internal sealed class SafeHeadReader(JsonRpcClient client, TimeProvider time, Ur
 
     private (ulong Height, long At)? _requested;
     private (SafeHeadRecord Record, long At)? _proof;
+    private bool _isSlow;
 
     /// <summary>The response to the last request, until it is read.</summary>
     private Task<(JsonElement Result, CallProblem? Problem)>? _response;
@@ -65,8 +66,13 @@ internal sealed class SafeHeadReader(JsonRpcClient client, TimeProvider time, Ur
         _requested = (height, time.GetTimestamp());
         RequestBody request = RequestBody.Of(JsonRpcClient.Write(Method, $"[{Quantity(height)}]"));
         _response = client.CallAsync(source, request, JsonValueKind.Object, RepeatPeriod, cancellationToken);
+
+        // Without gossip, each wait for a slow source would delay new blocks.
+        if (_isSlow) return;
+
         Task wait = _response.WaitAsync(CallTimeout, time, cancellationToken);
         await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _isSlow = !_response.IsCompleted;
         cancellationToken.ThrowIfCancellationRequested();
     }
 

@@ -15,7 +15,7 @@ internal sealed class PresetPlans(Random random)
 
     private const int QuietAt = FinalizedAt + 150;
 
-    private static readonly string[] HeldHeads = ["safe", "finalized", $"{ReplicaPlan.HeadDelaySeconds}s"];
+    private static readonly string[] HeldHeads = ["safe", "finalized", $"{ReplicaPlan.HeadDelaySeconds / 60}m"];
 
     /// <summary>One client of each kind, which only OpSync drives.</summary>
     public static ServicePlan OutageSetup(params ServiceEvent[] events) =>

@@ -13,6 +13,7 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
 
     private static readonly TimeSpan SlowUploadTime = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan Latency = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan WorkTimeout = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Time until the network reports that no pod has an address.</summary>
@@ -72,6 +73,12 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
     public async Task<NodeRpcResponse> PushAsync(BlockLink block, BlockId? following)
     {
         if (await BeginWriteAsync() is { } error) return error;
+
+        if (Target.Has(ServiceEventKind.LostUpload, instance))
+        {
+            await WaitAsync(WorkTimeout);
+            return new NodeRpcResponse(NodeStatusCode.Timeout);
+        }
 
         TimeSpan work = Target.Model.Find(block.Id.Hash) is null ? Target.ExecutionTime : Latency;
         if (Target.Has(ServiceEventKind.SlowUpload, instance)) work += SlowUploadTime;

@@ -95,6 +95,9 @@ internal enum ServiceEventKind
     /// <summary>Each payload of an instance takes 4 s to reach a client.</summary>
     SlowUpload,
 
+    /// <summary>An instance's payloads are lost on a connection that stays open.</summary>
+    LostUpload,
+
     Crash,
 
     /// <summary>A client is stopped, and starts from an older snapshot.</summary>
@@ -197,7 +200,7 @@ internal sealed record ServiceEvent(int At, ServiceEventKind Kind, int Seconds, 
     public bool IsReorg => Kind is >= ServiceEventKind.Reorg and <= ServiceEventKind.BranchReturn;
 
     public bool TargetsInstance => Kind is (>= ServiceEventKind.SourceLost and <= ServiceEventKind.Kill)
-        or ServiceEventKind.SlowLink or ServiceEventKind.SlowUpload
+        or ServiceEventKind.SlowLink or ServiceEventKind.SlowUpload or ServiceEventKind.LostUpload
         or ServiceEventKind.EngineLost or ServiceEventKind.GracefulRestart or ServiceEventKind.ObserveService;
 
     /// <summary>True if the event changes the configuration file or a node's definition.</summary>

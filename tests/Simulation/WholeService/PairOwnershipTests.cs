@@ -56,6 +56,24 @@ public sealed class PairOwnershipTests
     }
 
     [Fact]
+    public void Trial_that_moves_a_client_to_a_worse_link_is_reversed()
+    {
+        ServiceWorld world = Run(
+            Plan(Driven, new ServiceEvent(40, SlowUpload, 200) { Instance = 1 }, new ServiceEvent(70, SlowClient, 20)));
+
+        Assert.Equal(world.Chains[0].Tip, world.Replicas[0].Model.Head);
+    }
+
+    [Fact]
+    public void Instance_whose_call_was_lost_can_take_over_again()
+    {
+        ServiceWorld world = Run(
+            Plan(Driven, new ServiceEvent(50, LostUpload, 2) { Instance = 0 }, new ServiceEvent(90, Kill, 200) { Instance = 1 }));
+
+        Assert.Equal(world.Chains[0].Tip, world.Replicas[0].Model.Head);
+    }
+
+    [Fact]
     public void Lagging_client_gets_as_many_calls_from_its_owner_as_from_a_single_instance()
     {
         ServiceEvent[] events = [new(60, Crash, 60), new(60, BusyClient, 300, Size: 999), new(60, SlowLink, 300, Size: 999)];

@@ -34,6 +34,13 @@ public sealed class PresetTests
     public void Outages_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Outages, seeds: 6);
 
     [Long]
+    [Theory]
+    [InlineData(41)]    // a client follows the safe head, and the standby's source is earlier
+    [InlineData(67)]    // in EL sync, a payload takes longer than the block time
+    [InlineData(336)]   // a client without peers is in EL sync, and its next block is not stored
+    public void Pair_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Pair));
+
+    [Long]
     [Fact]
     public void Pair_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Pair, seeds: 20);
 

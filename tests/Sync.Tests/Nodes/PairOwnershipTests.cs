@@ -57,7 +57,7 @@ public sealed class PairOwnershipTests
     [Fact]
     public void Instances_do_not_take_a_client_from_each_other_in_turn_after_their_trials()
     {
-        ClientNeed need = new(Hour, Hour, IsFallingBehind: true, HasHadTrial: true);
+        ClientNeed need = new(Hour, Hour, IsFallingBehind: true) { IsTrialDelayed = true };
 
         Assert.Empty(
             from one in Standbys

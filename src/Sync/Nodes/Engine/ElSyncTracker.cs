@@ -45,8 +45,9 @@ internal sealed class ElSyncTracker(EngineDriverOptions options, ClientHeads hea
     /// <summary>True if the last payload or forkchoice update was a test.</summary>
     public bool IsTesting { get; private set; }
 
-    /// <summary>True if the client reports no stages, and its head has stalled past the timeout.</summary>
-    public bool IsStuck(Instant now) => !progress.HasStages && progress.StalledFor(now) >= EngineDriverOptions.StuckAfter;
+    /// <summary>True if the client reports no stages, and its head has stalled past the timeout or needs a backfill.</summary>
+    public bool IsStuck(Instant now) => !progress.HasStages
+        && progress.StalledFor(now) >= (_isTestBlockMissing ? NearGracePeriod : EngineDriverOptions.StuckAfter);
 
     /// <summary>Returns the next payload or forkchoice update; null to wait for the next poll.</summary>
     public NodeStep? Next(BlockId top, Instant now)

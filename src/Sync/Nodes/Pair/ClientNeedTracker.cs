@@ -6,9 +6,15 @@ namespace OpSync.Sync.Nodes.Pair;
 /// <param name="StalledFor">Time for which its head has not moved, although the standby had blocks for it.</param>
 /// <param name="SafeStalledFor">The same for its safe head.</param>
 /// <param name="IsFallingBehind">True if its lag keeps growing.</param>
-/// <param name="HasHadTrial">True if the standby has owned the client during this episode of lag.</param>
 internal readonly record struct ClientNeed(
-    TimeSpan StalledFor = default, TimeSpan SafeStalledFor = default, bool IsFallingBehind = false, bool HasHadTrial = false);
+    TimeSpan StalledFor = default, TimeSpan SafeStalledFor = default, bool IsFallingBehind = false)
+{
+    /// <summary>True if the standby has driven the client during this episode of lag.</summary>
+    public bool WasDriven { get; init; }
+
+    /// <summary>True during the backoff since then.</summary>
+    public bool IsTrialDelayed { get; init; }
+}
 
 /// <summary>Measures the <see cref="ClientNeed"/> of one client.</summary>
 /// <remarks>A duration ends when the last poll was sent, so a late response or a frozen standby is no stall.</remarks>
@@ -25,6 +31,10 @@ internal sealed class ClientNeedTracker(TimeSpan blockTime)
     /// <summary>A longer lag counts as a new episode, because its cause may have changed.</summary>
     private static readonly TimeSpan EpisodeMax = TimeSpan.FromMinutes(10);
 
+    /// <summary>A trial can move a client to a worse link, so it must be reversible. Each further one waits longer.</summary>
+    private static readonly TimeSpan[] TrialBackoff =
+        [TimeSpan.Zero, TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(4), EpisodeMax];
+
     private (BlockId Head, string? Progress)? _position;
     private BlockId? _safe;
     private Instant? _stalledSince;
@@ -32,6 +42,7 @@ internal sealed class ClientNeedTracker(TimeSpan blockTime)
     private Instant? _ownedAt;
     private (TimeSpan Lag, Instant At)? _sample;
     private int _growthIntervals;
+    private int _trials;   // claims of this instance during the episode
 
     /// <summary>True if the client was near the tip when its head last moved, and has responded ever since.</summary>
     public bool WasFollowing { get; private set; }
@@ -50,6 +61,16 @@ internal sealed class ClientNeedTracker(TimeSpan blockTime)
 
     /// <summary>Records that this instance drives the client.</summary>
     public void OnDriving(Instant now) => _ownedAt = now;
+
+    /// <summary>Records that this instance has taken the client from an owner that was driving it.</summary>
+    public void OnClaimed() => _trials = Math.Min(_trials + 1, TrialBackoff.Length - 1);
+
+    /// <summary>Ends the episode of lag.</summary>
+    public void OnAtTip()
+    {
+        _ownedAt = null;
+        _trials = 0;
+    }
 
     /// <param name="client">Null if the client is unreachable, or this instance owns it.</param>
     public ClientNeed Measure(ClientSituation? client, Instant now)
@@ -71,8 +92,11 @@ internal sealed class ClientNeedTracker(TimeSpan blockTime)
         // In EL sync, the head stays behind until the last stage.
         bool isFallingBehind = _growthIntervals >= GrowthIntervalsMin && lag >= UsualLag && seen.Heads.Progress is null;
         return new ClientNeed(
-            seen.PolledAt - _stalledSince ?? default, seen.PolledAt - _safeStalledSince ?? default, isFallingBehind,
-            HasHadTrial: now - _ownedAt < EpisodeMax);
+            seen.PolledAt - _stalledSince ?? default, seen.PolledAt - _safeStalledSince ?? default, isFallingBehind)
+        {
+            WasDriven = now - _ownedAt < EpisodeMax,
+            IsTrialDelayed = now - _ownedAt < TrialBackoff[_trials],
+        };
     }
 
     private void RecordMovement(NodeHeads heads, bool isNearTip)
@@ -82,7 +106,7 @@ internal sealed class ClientNeedTracker(TimeSpan blockTime)
         if (_position == (heads.Unsafe, heads.Progress)) return;
 
         WasFollowing = heads.Unsafe.Number > _position?.Head.Number && isNearTip;
-        if (WasFollowing) _ownedAt = null;
+        if (WasFollowing) OnAtTip();
         _position = (heads.Unsafe, heads.Progress);
         _stalledSince = null;
     }

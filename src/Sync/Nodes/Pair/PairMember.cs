@@ -19,6 +19,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     private OtherInstance _other;
     private ClientSituation? _client;
     private long _term;
+    private long? _acknowledgedTerm;
     private Instant? _drivingSince;
     private bool _isOpNodeIdentified;
     private (ClientDriver Driver, Failover? OpenFailover) _copy;   // the owner's state, while this instance is the standby
@@ -66,7 +67,8 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     /// <returns>True if the other instance may have changed the client's heads, so that a poll must come next.</returns>
     public bool Update(OtherInstance other, ClientSituation? client, Instant now)
     {
-        (bool IsOwner, bool IsAcknowledged) before = (IsOwner, IsAcknowledged);
+        bool wasOwner = IsOwner;
+        bool wasAcknowledged = IsAcknowledged;
         bool wasOtherDriving = _other.State is { IsDriving: true };
         RestartNeedIfOwnerImproved(other.State);
         _other = other;
@@ -77,13 +79,19 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
         Apply(PairOwnership.Decide(State, other, need), need, now);
 
         _drivingSince = failover.IsActive ? _drivingSince ?? now : null;
+        if (IsOwner && client is { Lag: 0 }) _need.OnAtTip();
         if (failover.IsActive && client is not null) _need.OnDriving(now);
         if (!failover.IsActive) EndTakeover(now);
         failover.IsContested = !IsAcknowledged;
 
         // The previous owner's last write is no evidence of an op-node.
         if (wasOtherDriving && now - _drivingSince < LastCallTimeout) failover.IgnoreChanges();
-        return IsOwner && before != (IsOwner, IsAcknowledged);
+        if (!IsAcknowledged) return IsOwner && (!wasOwner || wasAcknowledged);
+
+        // An instance that acknowledges the same term again has claimed nothing meanwhile.
+        bool isNewTerm = _acknowledgedTerm != _term;
+        _acknowledgedTerm = _term;
+        return isNewTerm;
     }
 
     /// <summary>Records that the client has accepted a new head from this instance.</summary>
@@ -127,6 +135,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
         _term = Math.Max(_term, other.Term);
         if (decision == OwnershipDecision.Standby) return;
         if (decision == OwnershipDecision.Claim) _term++;
+        if (!IsOwner && other.IsDriving) _need.OnClaimed();
         if (!IsOwner) TakeOver(hasOwnerFailed: _other.State is null || (isOwnedByOther && HasFailed(other, need)), now);
         if (!other.IsOwner) LearnFromStandby(other, isNewTerm: decision == OwnershipDecision.Claim, now);
     }

@@ -22,7 +22,7 @@ internal enum OwnershipDecision
 /// <item>A client without an owner is claimed by an instance that reaches it.</item>
 /// <item>Silence alone causes no claim: the client must also lack a block that the standby has.</item>
 /// <item>A driving owner loses a client only if that client is in need, and the standby has blocks or a safe head for it.</item>
-/// <item>If the owner states that it is as able as the standby, the claim is a trial, of which an episode of lag has one.</item>
+/// <item>If the owner states that it is as able as the standby, the claim is a trial. Repeated trials back off.</item>
 /// </list>
 /// Two members have no quorum, so both can own a client during a partition. Each is then an ordinary second driver to the other.
 /// </remarks>
@@ -99,13 +99,13 @@ internal static class PairOwnership
     /// <summary>A hung driver or a slow link looks like a slow client. Only driving the client distinguishes them.</summary>
     private static bool IsTrialDue(OwnershipState own, OwnershipState owner, ClientNeed client)
     {
-        if (client.HasHadTrial || own.Supply <= BlockSupply.Unconfirmed || own.Supply < owner.Supply) return false;
+        if (client.IsTrialDelayed || own.Supply <= BlockSupply.Unconfirmed || own.Supply < owner.Supply) return false;
 
         // An owner that stands by for an op-node delays its failover on purpose.
         if (!owner.IsDriving && owner.CallTime < AbleOwnerStall) return false;
 
         // A client that waits for a backfill is expected to stall, but the owner's sources may never complete it.
-        if (own.Supply == BlockSupply.AfterBackfill) return client.StalledFor >= HungCall;
+        if (own.Supply == BlockSupply.AfterBackfill) return client.StalledFor >= HungCall && !client.WasDriven;
         return client.StalledFor >= AbleOwnerStall || client.IsFallingBehind;
     }
 }

@@ -143,7 +143,8 @@ internal sealed class DriverOracle(ServiceWorld world)
     }
 
     /// <summary>Such a head can move by a whole L1 epoch at once.</summary>
-    private bool HasOwnHead(Replica client) => client.IsOnCanonicalChain && client.Lag <= (long)world.Plan.Timing.EpochSeconds;
+    private bool HasOwnHead(Replica client) =>
+        client.IsOnCanonicalChain && client.Lag <= (long)world.Plan.Timing.EpochSeconds && client.Model.Head != client.Chain.Tip;
 
     /// <summary>The latest blocks may still be in flight.</summary>
     private static bool IsAtTip(TrueChain chain, BlockId head) =>

@@ -47,7 +47,10 @@ internal sealed class TagOracle(ServiceWorld world)
         if (world.Now - steadySince < CatchUpSeconds) return;
 
         BlockId due = FindDueSafe(instance, chain, world.Now - FollowSeconds);
-        if ((heads.Safe?.Id.Number ?? 0) < due.Number)
+
+        // A source never derives, or reports, the batches below its mark.
+        bool isReported = 2 * current.Count(s => due.Number > s.MarkHeight) > instance.SourcesOf(chain).Length;
+        if (isReported && (heads.Safe?.Id.Number ?? 0) < due.Number)
             world.Violations.Fail("G2", "an instance's safe head trails L1", $"{instance} has {heads.Safe?.Id}, not {due}");
 
         CheckFinalized(instance, heads, current, Math.Max(steadySince, current.Max(static s => s.CurrentSince!.Value)));
