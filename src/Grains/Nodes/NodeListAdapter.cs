@@ -18,6 +18,7 @@ internal sealed class NodeListAdapter(string name, SteadyTime clock)
 
     private long? _term;   // null while the other instance does not drive
     private Instant? _drivingSince;
+    private bool _hasDrivenAlone;   // otherwise, both instances began at the same time
 
     /// <summary>True if a report shows that its instance drives the client.</summary>
     public static bool IsDriving(NodeReport? remote) => remote switch
@@ -32,16 +33,17 @@ internal sealed class NodeListAdapter(string name, SteadyTime clock)
     {
         Instant now = clock.Now;
         _drivingSince = own.IsDriving ? _drivingSince ?? now : null;
+        NodeReport? remote = other.Nodes?.GetValueOrDefault(name);
+        _hasDrivenAlone = now - _drivingSince > ReportDelay && (_hasDrivenAlone || !IsDriving(remote));
         if (other.Nodes is null && !other.IsStopped) return default;
 
-        NodeReport? remote = other.Nodes?.GetValueOrDefault(name);
         if (remote is null || !IsDriving(remote))
         {
             _term = null;
             return new OtherInstance(TranslatePassive(remote));
         }
 
-        bool isSimultaneous = now - _drivingSince <= ReportDelay;
+        bool isSimultaneous = own.IsDriving && !_hasDrivenAlone;
         _term ??= isSimultaneous ? own.Term : own.Term + 1;
         if (now - _drivingSince > OverlapMax) _term = Math.Max(_term.Value, own.Term);
         OwnershipState state = new()

@@ -22,7 +22,7 @@ public sealed class PairOwnershipTests
 
         Assert.InRange(world.Drivers.LongestStall.TotalSeconds, 0.5, stallMax);
         Assert.Equal(PairDriver.ThisInstance, StatusAt(world, 1).DrivenBy);
-        Assert.Equal(fault != nameof(GracefulRestart), StatusAt(world, 1).Failover is { IsFromPair: true });
+        Assert.Equal(fault == nameof(Kill), StatusAt(world, 1).Failover is { IsFromPair: true });
     }
 
     [Theory]

@@ -38,6 +38,9 @@ public sealed class PresetTests
     [InlineData(41)]    // a client follows the safe head, and the standby's source is earlier
     [InlineData(67)]    // in EL sync, a payload takes longer than the block time
     [InlineData(336)]   // a client without peers is in EL sync, and its next block is not stored
+    [InlineData(1030)]  // without heartbeats, both instances begin a slow call at once
+    [InlineData(1051)]  // an op-node returns to a sole driver's lagging client
+    [InlineData(1063)]  // a slow client causes a trial
     public void Pair_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Pair));
 
     [Long]

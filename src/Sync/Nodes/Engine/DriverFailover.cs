@@ -119,10 +119,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     public bool IsAlone => _otherDriver == OtherDriver.Absent;
 
     /// <summary>True if another driver may change the client's heads at any time.</summary>
-    public bool MayHaveOtherDriver =>
-        IsContested || _secondDriver.IsSuspected || (HasSeenOtherDriver && !(IsExclusive && options.WatchesFirst));
-
-    public bool HasSeenOtherDriver => _otherDriver == OtherDriver.Seen;
+    public bool MayHaveOtherDriver => IsContested || _secondDriver.IsSuspected || _otherDriver == OtherDriver.Seen;
 
     /// <summary>The latest failover, or null.</summary>
     public Failover? Latest { get; private set; } = options.StartsImmediately ? null : options.OpenFailover;

@@ -93,9 +93,6 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>True if the client lacks at least a full batch of blocks.</summary>
     private bool IsFarBehind => _lag >= EngineDriverOptions.ForkchoiceInterval;
 
-    /// <summary>An op-node can return even beside a sole driver, so only a lagging client is spared the poll.</summary>
-    private bool MayTagsBeOutdated => _failover.MayHaveOtherDriver || (_failover.HasSeenOtherDriver && _lag <= 1);
-
     /// <summary>True while the client reports progress in execution-layer sync.</summary>
     public bool IsElSyncAdvancing(Instant now) => _progress.IsAdvancing(now);
 
@@ -487,7 +484,7 @@ public sealed class EngineDriver : NodeDriver
         _planner.OnConfirmed(tags);
 
         // Since the last poll, another driver may have set higher tags, which these would lower.
-        if (tags != default && MayTagsBeOutdated) _polls.Require();
+        if (tags != default && _failover.MayHaveOtherDriver) _polls.Require();
     }
 
     private void OnPushed(PayloadDeliveryCursor blocks, NodeStepResult.Pushed pushed, Instant now)
@@ -499,7 +496,7 @@ public sealed class EngineDriver : NodeDriver
             _detached.OnAccepted();
 
             // The update repeats the client's own tags, which another driver may have raised since the last poll.
-            if (_heads.Traits.ZeroHash == ZeroHashEffect.Stored && MayTagsBeOutdated) _polls.Require();
+            if (_heads.Traits.ZeroHash == ZeroHashEffect.Stored && _failover.MayHaveOtherDriver) _polls.Require();
         }
 
         bool isCatchingUp = blocks.OnPushed(pushed) && (Status.State != NodeState.AtTip || IsFarBehind);

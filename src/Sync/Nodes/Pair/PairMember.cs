@@ -76,7 +76,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
         IdentifyOpNode();
 
         ClientNeed need = _need.Measure(IsOwner ? null : client, now);
-        Apply(PairOwnership.Decide(State, other, need), need, now);
+        Apply(PairOwnership.Decide(State, other, need), now);
 
         _drivingSince = failover.IsActive ? _drivingSince ?? now : null;
         if (IsOwner && client is { Lag: 0 }) _need.OnAtTip();
@@ -125,7 +125,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
         _isOpNodeIdentified = failover.IsStandby && (_isOpNodeIdentified || _other.State is { IsDriving: false });
     }
 
-    private void Apply(OwnershipDecision decision, ClientNeed need, Instant now)
+    private void Apply(OwnershipDecision decision, Instant now)
     {
         OwnershipState other = _other.State.GetValueOrDefault();
         bool isOwnedByOther = PairOwnership.IsOwnedBy(other, _term);
@@ -136,15 +136,10 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
         if (decision == OwnershipDecision.Standby) return;
         if (decision == OwnershipDecision.Claim) _term++;
         if (!IsOwner && other.IsDriving) _need.OnClaimed();
-        if (!IsOwner) TakeOver(hasOwnerFailed: _other.State is null || (isOwnedByOther && HasFailed(other, need)), now);
-        if (!other.IsOwner) LearnFromStandby(other, isNewTerm: decision == OwnershipDecision.Claim, now);
-    }
 
-    /// <summary>An owner whose source is merely later has not failed. If that lasts, its own incident names the source.</summary>
-    private bool HasFailed(OwnershipState owner, ClientNeed need)
-    {
-        bool isWorking = owner.ReachesClient && owner.CallTime < PairOwnership.UnableOwnerStall;
-        return need.StalledFor >= PairOwnership.UnableOwnerStall && !(isWorking && owner.Supply < State.Supply);
+        // A slow client or a later source also causes a claim, but is no failure of the owner.
+        if (!IsOwner) TakeOver(hasOwnerFailed: _other.State is null || (isOwnedByOther && !other.ReachesClient), now);
+        if (!other.IsOwner) LearnFromStandby(other, isNewTerm: decision == OwnershipDecision.Claim, now);
     }
 
     private void Yield()

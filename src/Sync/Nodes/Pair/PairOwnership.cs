@@ -34,7 +34,7 @@ internal static class PairOwnership
     private static readonly TimeSpan SilentOwnerStall = TimeSpan.FromSeconds(2);
 
     /// <summary>The instances normally receive a block, or find a restarted client, less than this apart.</summary>
-    public static readonly TimeSpan UnableOwnerStall = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan UnableOwnerStall = TimeSpan.FromSeconds(3);
 
     /// <summary>Longer than a failback probe and the execution of a block.</summary>
     private static readonly TimeSpan AbleOwnerStall = TimeSpan.FromSeconds(5);

@@ -30,6 +30,7 @@ internal sealed class HeadOracle(ServiceWorld world)
 
     private readonly Dictionary<TrueChain, ulong> _finalizedWhenQuiet = [];
     private readonly Dictionary<Replica, Instance> _lastSenders = [];
+    private readonly Dictionary<Replica, long> _lowestLags = [];
 
     /// <summary>Height of the highest block that OpSync sent as finalized.</summary>
     public ulong HighestFinalized { get; private set; }
@@ -87,12 +88,29 @@ internal sealed class HeadOracle(ServiceWorld world)
             bool isBehind = !replica.IsNearTip || !replica.IsOnCanonicalChain;
             bool canFollow = !replica.Has(SlowClient) && !replica.MayNeedRepair;
             IEnumerable<Instance> fastEnough = drivers.Where(i => !replica.Has(SlowUpload, i));
+            long? progress = MeasureProgress(replica, isDriven: canFollow && fastEnough.Any(i => HasBlocks(i, replica)));
             if (isBehind && canFollow && fastEnough.Any(i => HasBlocks(i, replica) && !AwaitsHigherBranch(i, replica.Chain)))
-                world.Violations.FailAfter(CatchUpSeconds, "G2", "a driven client does not reach the tip", null, replica);
+                world.Violations.FailAfter(CatchUpSeconds, "G2", "a driven client does not reach the tip", progress, replica);
 
             CheckTags(replica, drivers);
             CheckFinality(replica);
         }
+    }
+
+    /// <summary>A busy client or a slow link needs longer, so each 10 s by which its lag shrinks begin a new deadline.</summary>
+    private long? MeasureProgress(Replica replica, bool isDriven)
+    {
+        bool isSlowed = replica.Has(BusyClient) || replica.Has(SlowLink);
+        bool isCatchingUp = isSlowed && isDriven && !replica.IsNearTip;
+        _lowestLags[replica] = isCatchingUp ? Math.Min(replica.Lag, _lowestLags.GetValueOrDefault(replica)) : long.MaxValue;
+        return isCatchingUp ? _lowestLags[replica] / 10 : null;
+    }
+
+    /// <summary>The documented limit: after execution-layer sync, a source reports no safe head until its next batch.</summary>
+    private static ulong FindSafeHeight(Instance instance, TrueChain chain)
+    {
+        int reporting = instance.SourcesOf(chain).Count(static s => s.Node.Safe.Ref.Id.Number != s.MarkHeight);
+        return 2 * reporting > instance.SourcesOf(chain).Length ? instance.Process!.FindHeads(chain)?.Safe?.Id.Number ?? 0 : 0;
     }
 
     private static bool IsLowered(TrueChain chain, BlockId? before, BlockId? after) =>
@@ -144,7 +162,7 @@ internal sealed class HeadOracle(ServiceWorld world)
 
         ulong head = Math.Min(replica.Model.Head.Number, replica.DueHeight);
         due.Enqueue((
-            Math.Min(head, drivers.Min(i => i.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number ?? 0)),
+            Math.Min(head, drivers.Min(i => FindSafeHeight(i, replica.Chain))),
             Math.Min(head, drivers.Min(i => i.Process!.FindHeads(replica.Chain)?.Finalized?.Id.Number ?? 0))));
         if (due.Count <= (replica.Model.Keeps is null ? TagSeconds : PrunedTagSeconds) + ViolationLog.PollDelay) return;
 
@@ -166,7 +184,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         if (!replica.IsOnCanonicalChain || world.Has(Partition) || world.Plan.Deployment != Deployment.Pair) return;
 
         ulong safe = replica.Model.Safe?.Number ?? 0;
-        if (safe < replica.Model.Head.Number && working.Any(i => i.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number > safe))
+        if (safe < replica.Model.Head.Number && working.Any(i => FindSafeHeight(i, replica.Chain) > safe))
             world.Violations.FailAfter(TakeoverTagSeconds, "G2", "the safe head stalls beside a working instance", safe, replica);
     }
 
