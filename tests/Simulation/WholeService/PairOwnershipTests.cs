@@ -122,11 +122,14 @@ public sealed class PairOwnershipTests
     }
 
     [Fact]
-    public void Sole_driver_reports_an_op_node_that_returns()
+    public void Sole_driver_reports_an_op_node_that_returns_and_yields_to_it()
     {
-        ServicePlan plan = Plan(Driven with { HasOpNode = true }, new ServiceEvent(0, DeadOpNode, 60)) with { Seconds = 220 };
+        ServicePlan plan = Plan(Driven with { HasOpNode = true }, new ServiceEvent(0, DeadOpNode, 60)) with { Seconds = 120 };
 
-        Assert.Contains(Run(plan).Instances[0].Warnings, static warning => warning.Code == "nodeSecondDriver");
+        ServiceWorld world = Run(plan);
+
+        Assert.Equal(PairDriver.OpNode, StatusAt(world, 0).DrivenBy);
+        Assert.Contains(world.Instances[0].Warnings, static warning => warning.Code == "nodeSecondDriver");
     }
 
     private static ServicePlan Plan(ReplicaPlan client, params ServiceEvent[] events) =>

@@ -41,6 +41,8 @@ public sealed class PresetTests
     [InlineData(1030)]  // without heartbeats, both instances begin a slow call at once
     [InlineData(1051)]  // an op-node returns to a sole driver's lagging client
     [InlineData(1063)]  // a slow client causes a trial
+    [InlineData(2135)]  // a sole driver's client with a running op-node changes its owner
+    [InlineData(2145)]  // without heartbeats, both instances start at once beside a slow client
     public void Pair_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Pair));
 
     [Long]

@@ -182,6 +182,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         _otherDriver = OtherDriver.Seen;
     }
 
+    /// <summary>Records that a predecessor has seen the client's op-node, which can return.</summary>
+    public void ExpectOtherDriver() => _otherDriver = OtherDriver.Seen;
+
     /// <summary>Records that changes of the client's heads up to the next poll are no evidence of another driver.</summary>
     public void IgnoreChanges()
     {
@@ -234,8 +237,12 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         if (!isBusy && WasTakenOver(heads.Unsafe, now)) StepDown(now);
         RecordContact(now);
         bool expectsNoChange = IsExclusive && _baseline != Baseline.None && !isBusy;
+        bool wasOvertaken = expectsNoChange && heads.Unsafe.Number > _known.Head;
         CompareHeads(heads, isBusy, now);
         _secondDriver.OnPolled(_known, expectsNoChange, now);
+
+        // A sole driver that waits for a running op-node at its start also yields to one that returns.
+        if (wasOvertaken && options.WatchesFirst && _secondDriver.IsDetected(now)) EnterStandby(now);
     }
 
     /// <summary>A late response, as after a freeze, may predate a takeover, so it leaves the contact stale.</summary>

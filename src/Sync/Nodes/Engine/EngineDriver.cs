@@ -137,10 +137,17 @@ public sealed class EngineDriver : NodeDriver
             return Postpone("Queries for the client's safe and finalized blocks fail. An update would erase them.", now);
         }
 
-        if (Status.State == NodeState.Standby) SetStatus(NodeState.Syncing, "", now);
+        ShowDriving(now);
         _target = target;
         NodeStep step = Drive(heads, target, now);
         return step is NodeStep.ProposeForkchoice proposal ? PassGate(proposal, now) : step;
+    }
+
+    /// <summary>The first call can take long, and an instance without heartbeats learns of it only from the status.</summary>
+    private void ShowDriving(Instant now)
+    {
+        bool looksIdle = Status.State == NodeState.Standby || (Status.State == NodeState.Starting && _options.IsPaired);
+        if (looksIdle) SetStatus(NodeState.Syncing, "", now);
     }
 
     private NodeStep PassGate(NodeStep.ProposeForkchoice proposal, Instant now)
@@ -483,8 +490,10 @@ public sealed class EngineDriver : NodeDriver
     {
         _planner.OnConfirmed(tags);
 
-        // Since the last poll, another driver may have set higher tags, which these would lower.
-        if (tags != default && _failover.MayHaveOtherDriver) _polls.Require();
+        // Since the last poll, another driver may have set higher tags, which these would lower. In a pair, only the other
+        // instance may have seen that driver, and at the tip the poll delays nothing.
+        bool mayBeOutdated = _failover.MayHaveOtherDriver || (_options.IsPaired && _lag <= 1);
+        if (tags != default && mayBeOutdated) _polls.Require();
     }
 
     private void OnPushed(PayloadDeliveryCursor blocks, NodeStepResult.Pushed pushed, Instant now)

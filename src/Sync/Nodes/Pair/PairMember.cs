@@ -22,6 +22,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     private long? _acknowledgedTerm;
     private Instant? _drivingSince;
     private bool _isOpNodeIdentified;
+    private bool _hasHadOpNode;
     private (ClientDriver Driver, Failover? OpenFailover) _copy;   // the owner's state, while this instance is the standby
     private Failover? _pendingTakeover;                            // reported only once it has advanced the client
     private Failover? _takeover;
@@ -123,6 +124,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     {
         if (_isOpNodeIdentified && failover.Open is { IsFromPair: null } begun) failover.Adopt(begun with { IsFromPair = false });
         _isOpNodeIdentified = failover.IsStandby && (_isOpNodeIdentified || _other.State is { IsDriving: false });
+        _hasHadOpNode |= State.Driver == ClientDriver.OpNode;
     }
 
     private void Apply(OwnershipDecision decision, Instant now)
@@ -186,6 +188,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     {
         _isOpNodeIdentified = driver == ClientDriver.OpNode;
         failover.Resume(wasActive: driver == ClientDriver.Owner, wasStandby: _isOpNodeIdentified, now);
+        if (_hasHadOpNode) failover.ExpectOtherDriver();
     }
 
     private void EndTakeover(Instant now)

@@ -158,7 +158,9 @@ internal sealed class HeadOracle(ServiceWorld world)
         }
 
         // The instances' heads differ with their sources. While blocks arrive, the one that sends them is the driver.
-        if (sender is not null && drivers.Contains(sender) && !world.IsHalted(replica.Chain)) drivers = [sender];
+        // In a partition, that can be one whose knowledge of a pause is undefined.
+        bool isSending = sender is { IsListening: true } && (drivers.Contains(sender) || world.Has(Partition));
+        if (isSending && !world.IsHalted(replica.Chain)) drivers = [sender!];
 
         ulong head = Math.Min(replica.Model.Head.Number, replica.DueHeight);
         due.Enqueue((
