@@ -63,11 +63,14 @@ public sealed class SyncAbuseTests(Target target)
                 TestContext.Current.TestOutputHelper!.WriteLine(
                     $"{peer.Kind}: asked {peer.Asked} times; {report.ToJsonString()}");
                 Assert.Equal(0, (long)report["ok"]!);
+                if (peer.Kind is not ("snappy bombs" or "bytes without end" or "chunks that claim more than they hold")) continue;
 
-                // Three requests are in flight initially, and the sync may finish before any of them does.
-                bool isCaught = (long)report["malformed"]! + (long)report["timeouts"]! >= 1 || peer.Asked <= 3;
-                Assert.True(peer.Kind is not ("snappy bombs" or "bytes without end" or "chunks that claim more than they hold")
-                    || (isCaught && peer.Asked <= 20), $"{peer.Kind}: a lie proven is not asked for again");
+                // The honest peer can deliver each block before the abusive response ends, which then has no verdict.
+                // The first three requests can also fail because the sync has finished.
+                bool isCaught = (long)report["malformed"]! + (long)report["timeouts"]! >= 1;
+                long excused = (long)report["failed"]! + (long)report["notFound"]! + (long)report["rateLimited"]!;
+                Assert.True(isCaught || excused == 0 || peer.Asked <= 3, $"{peer.Kind}: the abuse counted as a harmless failure");
+                Assert.InRange(peer.Asked, 0, 20);
             }
         }
         finally
