@@ -51,11 +51,11 @@ internal static class FaultInjector
                 await member.FreezeAsync();
                 return member.ThawAsync;
             case Fault.PairInstanceFrozen:
-                fleet.IsFirstInstanceFrozen = true;
+                fleet.FirstInstanceFrozen.SetResult();
                 await member.FreezeAsync();
                 return () =>
                 {
-                    fleet.IsFirstInstanceFrozen = false;
+                    fleet.FirstInstanceFrozen = new TaskCompletionSource();
                     return member.ThawAsync();
                 };
             case Fault.DiskFull:

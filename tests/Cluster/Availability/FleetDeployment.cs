@@ -52,8 +52,8 @@ internal sealed class FleetDeployment : IAsyncDisposable
     /// <summary>Number of blocks that a fault has destroyed. Those below the followed chain are not fetched again.</summary>
     public ulong DestroyedBlocks { get; set; }
 
-    /// <summary>While set, requests go only to the second instance of the pair.</summary>
-    public bool IsFirstInstanceFrozen { get; set; }
+    /// <summary>Once completed, requests go to the second instance of the pair, including those in flight.</summary>
+    public TaskCompletionSource FirstInstanceFrozen { get; set; } = new();
 
     public Uri Gateway => _http.BaseAddress!;
 
@@ -88,9 +88,13 @@ internal sealed class FleetDeployment : IAsyncDisposable
     /// <summary>In a pair, a failed request is repeated on the second instance, as a load balancer would.</summary>
     public async Task<(bool IsSuccess, string Body)> GetAsync(string path)
     {
-        if (IsFirstInstanceFrozen) return await GetAsync(_pairGateway!, path);
+        Task frozen = FirstInstanceFrozen.Task;
+        if (frozen.IsCompleted) return await GetAsync(_pairGateway!, path);
 
-        (bool IsSuccess, string Body) first = await GetAsync(Gateway, path);
+        Task<(bool, string)> request = GetAsync(Gateway, path);
+        if (await Task.WhenAny(request, frozen) == frozen) return await GetAsync(_pairGateway!, path);
+
+        (bool IsSuccess, string Body) first = await request;
         return first.IsSuccess || _pairGateway is null ? first : await GetAsync(_pairGateway, path);
     }
 
