@@ -22,7 +22,7 @@ internal enum OwnershipDecision
 /// <item>A client without an owner is claimed by an instance that reaches it.</item>
 /// <item>Silence alone causes no claim: the client must also lack a block that the standby has.</item>
 /// <item>A driving owner loses a client only if that client is in need, and the standby has blocks or a safe head for it.</item>
-/// <item>If the owner states that it is as able as the standby, the claim is a trial. Repeated trials back off.</item>
+/// <item>If the owner reports no fault, a claim only tests the standby's link, and is retried with backoff.</item>
 /// </list>
 /// Two members have no quorum, so both can own a client during a partition. Each is then an ordinary second driver to the other.
 /// </remarks>
