@@ -72,6 +72,7 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
 
     public async Task<NodeRpcResponse> PushAsync(BlockLink block, BlockId? following)
     {
+        TimeSpan sentAt = world.Scheduler.Now;
         if (await BeginWriteAsync() is { } error) return error;
 
         if (Target.Has(ServiceEventKind.LostUpload, instance))
@@ -84,7 +85,7 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         if (Target.Has(ServiceEventKind.SlowUpload, instance)) work += SlowUploadTime;
         await WaitAsync(work);
         if (!Target.IsUp) return Reset;
-        return await Client.PushAsync(block, following) with { ExecutionTime = work };
+        return await Client.PushAsync(block, following) with { ExecutionTime = world.Scheduler.Now - sentAt };
     }
 
     public async Task<NodeStepResult> DoAsync(NodeStep step)

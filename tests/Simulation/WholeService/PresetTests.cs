@@ -43,6 +43,9 @@ public sealed class PresetTests
     [InlineData(1063)]  // a slow client causes a trial
     [InlineData(2135)]  // a sole driver's client with a running op-node changes its owner
     [InlineData(2145)]  // without heartbeats, both instances start at once beside a slow client
+    [InlineData(3040)]  // an instance without its store has once begun EL sync, and claims the client again
+    [InlineData(4196)]  // the owner changes twice after a failover from an unidentified driver
+    [InlineData(4514)]  // an op-node returns to Nethermind, and the owner has restarted since it last ran
     public void Pair_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Pair));
 
     [Long]

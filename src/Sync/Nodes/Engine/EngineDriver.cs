@@ -93,6 +93,10 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>True if the client lacks at least a full batch of blocks.</summary>
     private bool IsFarBehind => _lag >= EngineDriverOptions.ForkchoiceInterval;
 
+    /// <summary>True if another driver may have raised the client's tags since the last poll.</summary>
+    /// <remarks>In a pair, only the other instance may have seen that driver. A client at the tip has time for a poll.</remarks>
+    private bool MayHaveOutdatedTags => _failover.MayHaveOtherDriver || (_options.IsPaired && _lag <= 1);
+
     /// <summary>True while the client reports progress in execution-layer sync.</summary>
     public bool IsElSyncAdvancing(Instant now) => _progress.IsAdvancing(now);
 
@@ -107,6 +111,9 @@ public sealed class EngineDriver : NodeDriver
     {
         ClientSituation? client = Head is { } head ? _survey.Describe(head, SelectTarget(tip, head), Refused) : null;
         if (_pair!.Update(other, client, now)) _polls.Require();
+
+        // The owner continues an EL sync, so this instance's target and timers would be outdated after its next claim.
+        if (!_pair.IsOwner) EndElSync();
     }
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
@@ -396,6 +403,7 @@ public sealed class EngineDriver : NodeDriver
         }
 
         ForgetSyncTarget();
+        if (Head is { } head && _tip.HasChild(head, Refused)) EndElSync();   // unlike the tip path, EL sync needs the store
         StartOver(RetryStatus.ForChain(NodeState.Waiting, text, RetryStatus.UsualDelay), now);
     }
 
@@ -489,11 +497,7 @@ public sealed class EngineDriver : NodeDriver
     private void OnConfirmed(HeadTags tags)
     {
         _planner.OnConfirmed(tags);
-
-        // Since the last poll, another driver may have set higher tags, which these would lower. In a pair, only the other
-        // instance may have seen that driver, and at the tip the poll delays nothing.
-        bool mayBeOutdated = _failover.MayHaveOtherDriver || (_options.IsPaired && _lag <= 1);
-        if (tags != default && mayBeOutdated) _polls.Require();
+        if (tags != default && MayHaveOutdatedTags) _polls.Require();
     }
 
     private void OnPushed(PayloadDeliveryCursor blocks, NodeStepResult.Pushed pushed, Instant now)
@@ -504,8 +508,8 @@ public sealed class EngineDriver : NodeDriver
             _polls.OnDelivered(now);
             _detached.OnAccepted();
 
-            // The update repeats the client's own tags, which another driver may have raised since the last poll.
-            if (_heads.Traits.ZeroHash == ZeroHashEffect.Stored && _failover.MayHaveOtherDriver) _polls.Require();
+            // The update repeats the client's own tags.
+            if (_heads.Traits.ZeroHash == ZeroHashEffect.Stored && MayHaveOutdatedTags) _polls.Require();
         }
 
         bool isCatchingUp = blocks.OnPushed(pushed) && (Status.State != NodeState.AtTip || IsFarBehind);

@@ -22,7 +22,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     private long? _acknowledgedTerm;
     private Instant? _drivingSince;
     private bool _isOpNodeIdentified;
-    private bool _hasHadOpNode;
+    private bool _mayHaveOpNode;
     private (ClientDriver Driver, Failover? OpenFailover) _copy;   // the owner's state, while this instance is the standby
     private Failover? _pendingTakeover;                            // reported only once it has advanced the client
     private Failover? _takeover;
@@ -124,7 +124,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     {
         if (_isOpNodeIdentified && failover.Open is { IsFromPair: null } begun) failover.Adopt(begun with { IsFromPair = false });
         _isOpNodeIdentified = failover.IsStandby && (_isOpNodeIdentified || _other.State is { IsDriving: false });
-        _hasHadOpNode |= State.Driver == ClientDriver.OpNode;
+        _mayHaveOpNode |= State is { Driver: ClientDriver.OpNode } or { OpenFailover: not null };
     }
 
     private void Apply(OwnershipDecision decision, Instant now)
@@ -188,7 +188,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     {
         _isOpNodeIdentified = driver == ClientDriver.OpNode;
         failover.Resume(wasActive: driver == ClientDriver.Owner, wasStandby: _isOpNodeIdentified, now);
-        if (_hasHadOpNode) failover.ExpectOtherDriver();
+        if (_mayHaveOpNode) failover.ExpectOtherDriver();
     }
 
     private void EndTakeover(Instant now)
