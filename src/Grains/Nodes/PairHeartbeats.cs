@@ -40,6 +40,15 @@ public sealed class PairHeartbeats(TimeProvider time, BackgroundScheduler schedu
     /// <summary>True if the other instance is known to support heartbeats.</summary>
     public bool HasReceived => Volatile.Read(ref _received) is not null;
 
+    /// <summary>True if a new run of the other instance has followed its last graceful stop.</summary>
+    public bool HasOtherRestarted
+    {
+        get
+        {
+            lock (_lock) return _stoppedRun is not null && _received is { } last && last.Run != _stoppedRun;
+        }
+    }
+
     private TimeSpan Uptime => time.GetElapsedTime(_startedAt);
 
     /// <param name="isCalling">True if a call to the client begins now.</param>

@@ -13,12 +13,16 @@ public sealed class PairView(TimeProvider time)
     /// <summary>Time for a started instance to discover its nodes and exchange the first sync messages.</summary>
     private static readonly TimeSpan ConnectTime = TimeSpan.FromSeconds(15);
 
+    /// <summary>A restarted instance sends heartbeats up to this long before its gateway responds.</summary>
+    private static readonly TimeSpan StartupTime = TimeSpan.FromSeconds(60);
+
     private readonly Lock _lock = new();
     private volatile Task _suspension = Task.CompletedTask;
     private Dictionary<string, NodeReport>? _nodes;
     private long _requestedAt;
     private long? _polledAt;
     private long? _stoppedAt;
+    private long? _restartedAt;
     private long? _resumeSentAt;
     private long _connectedAt;
     private bool _isSecond;
@@ -58,7 +62,9 @@ public sealed class PairView(TimeProvider time)
         Dictionary<string, NodeReport>? byName = nodes?.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name);
         lock (_lock)
         {
-            if (_stoppedAt is { } at && (nodes is null || time.GetElapsedTime(at, requestedAt) < ShutdownTime)) return;
+            bool mustRespond = _restartedAt is { } restartedAt && time.GetElapsedTime(restartedAt) >= StartupTime;
+            bool isAbsent = nodes is null && !mustRespond;
+            if (_stoppedAt is { } at && (isAbsent || time.GetElapsedTime(at, requestedAt) < ShutdownTime)) return;
             if (_nodes is null || _stoppedAt is not null) _connectedAt = time.GetTimestamp();
             _nodes = byName;
             _requestedAt = requestedAt;
@@ -81,6 +87,16 @@ public sealed class PairView(TimeProvider time)
 
     public void OnOtherStopping()
     {
-        lock (_lock) _stoppedAt = time.GetTimestamp();
+        lock (_lock)
+        {
+            _stoppedAt = time.GetTimestamp();
+            _restartedAt = null;
+        }
+    }
+
+    /// <summary>Records whether the other instance runs again. Its stop then soon ceases to explain failed polls.</summary>
+    public void SetOtherRestarted(bool hasRestarted)
+    {
+        lock (_lock) _restartedAt = hasRestarted ? _restartedAt ?? time.GetTimestamp() : null;
     }
 }

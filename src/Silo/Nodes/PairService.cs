@@ -7,8 +7,8 @@ namespace OpSync.Silo.Nodes;
 
 /// <summary>Polls the other instance of the HA pair, starts the heartbeats, and hands the clients over at shutdown.</summary>
 internal sealed class PairService(
-    IPairLink link, PairView view, PairHeartbeatSender heartbeats, SiloSettings settings, TimeProvider time,
-    ILogger<PairService> log)
+    IPairLink link, PairView view, PairHeartbeats heartbeats, PairHeartbeatSender sender, SiloSettings settings,
+    TimeProvider time, ILogger<PairService> log)
     : BackgroundService, IHostedLifecycleService
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
@@ -52,12 +52,13 @@ internal sealed class PairService(
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // A heartbeat would reach only one silo of a cluster, which drives only some of the clients.
-        if (settings.Cluster is null) heartbeats.Start(stoppingToken);
+        if (settings.Cluster is null) sender.Start(stoppingToken);
         return Loop.RunPeriodicAsync(Period, time, PollAsync, e => Log.Failed(log, nameof(PairService), e), stoppingToken);
     }
 
     private async Task PollAsync(CancellationToken stop)
     {
+        view.SetOtherRestarted(heartbeats.HasOtherRestarted);
         long requestedAt = time.GetTimestamp();
         view.OnPolled(await link.GetNodesAsync().WaitAsync(stop).ConfigureAwait(false), requestedAt);
     }

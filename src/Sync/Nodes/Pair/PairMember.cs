@@ -22,7 +22,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     private long? _acknowledgedTerm;
     private Instant? _drivingSince;
     private bool _isOpNodeIdentified;
-    private bool _mayHaveOpNode;
+    private bool _mayHaveOpNode = options.WasStandby && !options.IsSoleDriver;
     private (ClientDriver Driver, Failover? OpenFailover) _copy;   // the owner's state, while this instance is the standby
     private Failover? _pendingTakeover;                            // reported only once it has advanced the client
     private Failover? _takeover;
