@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Gateway.Hosting;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
@@ -166,6 +167,8 @@ internal static class ServerHost
         console.AddLogging(builder.Logging.SetLevels(config.LogLevel, stop), config.JsonLogs);
         RedactingLoggerFactory.AddTo(builder.Services);
         builder.Services.AddSingleton(config);
+        builder.Services.AddSingleton<ClusterInterfaces>();
+        if (config.CreateChecker is { } createChecker) builder.Services.AddSingleton(createChecker);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
         if (stores is not null)

@@ -165,6 +165,24 @@ public sealed class StatusTests
     }
 
     [Fact]
+    public void Doctor_reports_a_rejected_proof_as_a_notice()
+    {
+        HeadsReport heads = HeadsReport.Of(10, 1, FollowState.Live) with
+        {
+            Sources = [new(SourceKind.OpNode, "a:9545", null, null) { ProofProblem = "its block is on another branch" }],
+        };
+        (StatusJson status, NodeReport[] nodes) = Read();
+        SourceJson[] sources = status.Chains[0].WithHeads(heads, Networks.OpMainnet, Now).Sources!;
+        ChainDetailJson detail = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples") with { Sources = sources };
+
+        CheckResult check = Assert.Single(
+            ServiceChecks.Evaluate(status, nodes, [detail]), static t => t.About == "source a:9545");
+
+        Assert.Equal(Severity.Notice, check.Level);
+        Assert.EndsWith("its block is on another branch.", check.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Human_readable_log_line_has_a_time_and_a_message()
     {
         using StringWriter output = new();

@@ -1,5 +1,7 @@
 using System.Globalization;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Cli.Diagnostics;
 
@@ -33,6 +35,23 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
 
     public static CheckResult Skipped(string about, string reason) =>
         new(about, Severity.Notice, $"Not checked: {reason}") { IsSkipped = true };
+
+    public static CheckResult From(CheckReport report) => new(report.About, report.Level, report.Text, report.Advice)
+    {
+        IsSkipped = report.Skipped,
+        Subjects = report.Subjects ?? [],
+    };
+
+    /// <summary>Masks secrets, because the gateway that returns the report does not know those of a silo.</summary>
+    public CheckReport ToReport() => new()
+    {
+        About = About,
+        Level = Level,
+        Text = Redactor.Redact(Text),
+        Advice = Advice,
+        Skipped = IsSkipped,
+        Subjects = [.. Subjects],
+    };
 
     /// <summary>Returns the key of a trusted source for <see cref="Subjects"/>.</summary>
     /// <param name="address">Host and port. The path of an op-supernode's chain is ignored, because it is optional.</param>

@@ -27,6 +27,12 @@ internal sealed class ConfigChecks(
     /// <summary>Number of blocks by which the two ports of one client may differ, for example behind a caching proxy.</summary>
     private const ulong RpcHeadTolerance = 5;
 
+    /// <summary>
+    /// True inside the running service, whose configuration must then list all nodes. Omits the checks whose result is in the
+    /// status: the connections to nodes, ports, disks and gossip. Only the status accounts for maintenance.
+    /// </summary>
+    public bool IsInService { get; init; }
+
     /// <summary>True once the checks have found the configured service running on this machine.</summary>
     public bool IsServiceRunning { get; private set; }
 
@@ -41,7 +47,7 @@ internal sealed class ConfigChecks(
 
         List<Task<CheckResult>> checks = [];
         List<KeyValuePair<string, NodeSetup>> nodes = [.. config.Nodes];
-        foreach (NodeGroup group in config.NodeGroups)
+        foreach (NodeGroup group in IsInService ? [] : config.NodeGroups)
         {
             try
             {
@@ -62,8 +68,7 @@ internal sealed class ConfigChecks(
             where node.Value is { Rpc: not null, HasOnlyRpc: false }
             select CheckRpcAsync(node.Key, node.Value, cancellationToken));
         foreach (ChainConfig chain in config.Chains) checks.AddRange(CheckChain(chain, cancellationToken));
-        if (config.Gateway is not null) checks.Add(CheckPortsAsync(cancellationToken));
-        if (config.Postgres is null) checks.AddRange(config.Paths.All.Select(static d => Task.FromResult(CheckDisk(d))));
+        if (!IsInService) checks.AddRange(CheckMachine(cancellationToken));
         Task<IReadOnlyList<CheckResult>> alerts = sendsAlert
             ? AlertChecks.RunAsync(config.Silo, time, cancellationToken) : Task.FromResult<IReadOnlyList<CheckResult>>([]);
         if (!sendsAlert)
@@ -79,16 +84,28 @@ internal sealed class ConfigChecks(
                 "Correct alerts.heartbeat, or the heartbeat service raises false alerts.", cancellationToken));
         }
 
+        CheckResult[] results =
+        [
+            .. await Task.WhenAll(checks), .. await alerts, .. await FindSupernodesAsync(cancellationToken),
+            .. await new FleetAdvice(config, nodes, prober).RunAsync(cancellationToken),
+        ];
+        if (IsInService) return results;
         return
         [
-            .. await Task.WhenAll(checks), .. ListSkipped(), .. await alerts, .. await FindDuplicatesAsync(cancellationToken),
-            .. await FindSupernodesAsync(cancellationToken),
+            .. results, .. ListSkipped(), .. await FindDuplicatesAsync(cancellationToken),
             .. SetupAdvice.FindMissingEngines(
             [
                 .. config.Nodes.Where(static n => n.Value.Driver != NodeSetup.Observe)
                     .Select(static n => ($"op-node {n.Key}", n.Value.ChainId, new Uri(n.Value.Url), n.Value.Kind)),
             ]),
         ];
+    }
+
+    private IEnumerable<Task<CheckResult>> CheckMachine(CancellationToken cancellationToken)
+    {
+        if (config.Gateway is not null) yield return CheckPortsAsync(cancellationToken);
+        if (config.Postgres is not null) yield break;
+        foreach (string directory in config.Paths.All) yield return Task.FromResult(CheckDisk(directory));
     }
 
     private IEnumerable<CheckResult> ListSkipped()
@@ -166,15 +183,16 @@ internal sealed class ConfigChecks(
     {
         SecretFile[] secrets = SecretOf(node) is { } secret ? [new SecretFile("", secret)] : [];
         ProbedNode found = await prober.ProbeAsync(new Uri(node.Url), secrets, cancellationToken);
-        if (node.Driver == NodeSetup.Observe)
-            return await EvaluateAsync($"node {name}", found, secrets, node.ChainId, isDriven: false, cancellationToken);
-        if (await prober.IsSequencingAsync(found, cancellationToken))
+        if (!node.IsReadOnly && await prober.IsSequencingAsync(found, cancellationToken))
         {
             return new CheckResult(
                 $"node {name}", Severity.Warning, "The op-node is an active sequencer, which OpSync must not drive.",
                 $"Remove it and its execution client from nodes, or set their driver to \"{NodeSetup.Observe}\".");
         }
 
+        if (IsInService) return CheckResult.Skipped($"node {name}", "the status has the node's state.");
+        if (node.Driver == NodeSetup.Observe)
+            return await EvaluateAsync($"node {name}", found, secrets, node.ChainId, isDriven: false, cancellationToken);
         if (node.IsReadOnly) found = found with { AcceptsPayloads = true };   // only its op-supernode sends any
         bool isProxy = node is { Kind: NodeKind.Engine, IsReadOnly: false } && found.Kind == ProbedNodeKind.Execution
             && await prober.MayAcceptPayloadsAsync(found.Url, SecretOf(node), cancellationToken);
@@ -199,13 +217,15 @@ internal sealed class ConfigChecks(
             yield return sources[^1];
         }
 
-        if (chain is { Gateway.Sources: [], Following: { Signer: null, L1: null } })
+        // A running silo may have received its sources from a gateway.
+        bool lacksSource = chain.Gateway.Sources.Count == 0 && !IsInService;
+        if (lacksSource && chain.Following is { Signer: null, L1: null })
         {
             yield return Task.FromResult(new CheckResult(
                 chain.Name, Severity.Warning, "The chain has no trusted source or signer, so new blocks cannot be verified.",
                 "Set its source to a trusted op-node, or its signer to the address that signs its blocks."));
         }
-        else if (chain.Gateway.Sources.Count == 0)
+        else if (lacksSource)
         {
             yield return Task.FromResult(SetupAdvice.MissingSource(chain.Name) with { IsConfigWarning = true });
         }

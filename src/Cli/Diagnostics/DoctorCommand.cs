@@ -1,22 +1,16 @@
 using System.CommandLine;
-using System.Globalization;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Config;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
-using OpSync.Silo.Http;
-using OpSync.Silo.Monitoring;
 
 namespace OpSync.Cli.Diagnostics;
 
 /// <c>opsync doctor</c>: checks each connection of a service and suggests fixes.
 internal static class DoctorCommand
 {
-    /// <summary>Delay before a node is probed again. Every chain produces a block within this time.</summary>
-    private static readonly TimeSpan RecheckDelay = TimeSpan.FromSeconds(6);
-
     public static Command Create()
     {
         RemoteOptions remote = new();
@@ -55,7 +49,7 @@ internal static class DoctorCommand
             SettingValues values = AmbientConfig.Read(parsed.GetValue(config));
             if (values.Note is { } note && !json) Terminal.WriteError(note);
             IReadOnlyList<CheckResult> checks = await RunChecksAsync(
-                values, TimeProvider.System, RecheckDelay, parsed.GetValue(sendAlert), cancellationToken,
+                values, TimeProvider.System, NodeChecks.RecheckDelay, parsed.GetValue(sendAlert), cancellationToken,
                 () => remote.Connect(parsed, own: LocalService.Of(values)), parsed.GetValue(role));
             if (parsed.GetValue(strict))
                 checks = [.. checks.Select(static c => c.IsConfigWarning ? c with { Level = Severity.Warning } : c)];
@@ -70,11 +64,12 @@ internal static class DoctorCommand
     {
         string? file = isSpecified ? null : client.ConfigFile ?? RestoredConfig.Find(AmbientConfig.Read().DataDir);
         if (file is not null && !json)
-            Terminal.WriteError($"Not checked: the configuration, ports, clock and storage. To check them, add --config {file}");
+            Terminal.WriteError($"Not checked: the configuration file. To check it, add --config {file}");
         try
         {
             (IReadOnlyList<CheckResult> checks, string text) = await ServiceChecks.RunAsync(client, cancellationToken);
-            return CheckPrinter.Print(checks, json, text);
+            IReadOnlyList<CheckResult> ofConfig = await RemoteConfigChecks.RequestAsync(client, cancellationToken);
+            return CheckPrinter.Print(RemoteConfigChecks.Merge(checks, ofConfig), json, text);
         }
         catch (HttpRequestException e) when (!isSpecified && file is null)
         {
@@ -83,12 +78,6 @@ internal static class DoctorCommand
                     + e.Message, e);
         }
     }
-
-    /// <summary>The hosts of a group's nodes are not known yet, so its port stands for them.</summary>
-    private static bool MayDrive(ServiceConfig config, Uri url) =>
-        config.Nodes.Values.FirstOrDefault(n => new Uri(n.Url) == url) is { } node
-            ? !node.IsReadOnly
-            : config.NodeGroups.Any(g => g.MayDrive && new Uri(g.Setup.Url).Port == url.Port);
 
     /// <summary>Checks everything that a configuration references.</summary>
     /// <param name="recheckDelay">Delay before a node with a stale head is probed again.</param>
@@ -113,26 +102,9 @@ internal static class DoctorCommand
         ];
         if (serviceConfig is null) return checks;
         if (checks.Count == 0) checks.Add(new CheckResult(about, null, "The configuration is valid."));
-        CertificateExpiryTracker certificates = new(time);
-        using ClockSkewHandler clock = new(time, new OutboundHttpHandler(time, certificates));
-        using JsonRpcClient rpc = new(time, Keys(serviceConfig), clock);
-        NodeProber prober = new(rpc, time, url => !MayDrive(serviceConfig, url));
-        ConfigChecks configChecks = new(serviceConfig, prober, time, recheckDelay, sendsAlert);
-        checks.AddRange(await configChecks.RunAsync(cancellationToken));
-        if (role != Role.Gateway)
-        {
-            if (serviceConfig.Postgres is { } postgres)
-                checks.AddRange(await DatabaseChecks.RunAsync(postgres, cancellationToken));
-            checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, cancellationToken));
-            checks.AddRange(await new GossipChecks(serviceConfig, rpc, time).RunAsync(cancellationToken));
-        }
-
-        checks.AddRange(certificates.Expiring.Select(static c => new CheckResult(
-            $"certificate of {c.Whose}", Severity.Warning, string.Create(
-                CultureInfo.InvariantCulture, $"The certificate expires on {c.Ends.UtcDateTime:yyyy-MM-dd}."),
-            "Renew it before then.")));
-        if (clock.Evaluate() is { } clockCheck) checks.Add(clockCheck);
-        if (configChecks.IsServiceRunning && connect is not null)
+        ConfigCheckRunner runner = new(serviceConfig, time) { RecheckDelay = recheckDelay, SendsAlert = sendsAlert };
+        await runner.RunAsync(checks, cancellationToken);
+        if (runner.IsServiceRunning && connect is not null)
         {
             using GatewayClient client = connect();
             IReadOnlyList<CheckResult> running = await RunningServiceChecks.RunAsync(client, checks, cancellationToken);
@@ -141,38 +113,5 @@ internal static class DoctorCommand
         }
 
         return checks;
-    }
-
-    /// <summary>Checks each chain's backfill and gossip. <c>init</c> runs this on the file that it wrote.</summary>
-    internal static async Task<IReadOnlyList<CheckResult>> CheckBlockSupplyAsync(
-        ServiceConfig config, IReadOnlyDictionary<Uri, ProbedNode> probed, TimeProvider time, CancellationToken cancellationToken)
-    {
-        using OutboundHttpHandler http = new(time);
-        using JsonRpcClient rpc = new(time, Keys(config), http);
-        List<CheckResult> checks = [];
-        foreach (ChainConfig chain in config.Chains)
-        {
-            BlockSourceChecks backfill = new(config, chain, new BlockProbe(chain.Spec, rpc, time), probed, time);
-            checks.AddRange(await backfill.RunAsync(cancellationToken));
-            checks.AddRange(SetupAdvice.FindMissingGossip(config, chain, probed));
-            checks.AddRange(SetupAdvice.FindSinglePointsOfFailure(config, chain, probed));
-            checks.AddRange(SetupAdvice.FindSourceClients(config, chain));
-        }
-
-        return checks;
-    }
-
-    /// <summary>Collects the headers for all servers, including those of trusted sources, which have their own file.</summary>
-    private static ServerHeaders Keys(ServiceConfig serviceConfig)
-    {
-        IEnumerable<Uri> urls = serviceConfig.Chains.SelectMany(
-            static c => c.Endpoints.Select(static e => e.Url).Append(c.Following.L1))
-            .Concat(serviceConfig.Nodes.Values.Select(static n => new Uri(n.Url))).OfType<Uri>();
-        var own = from chain in serviceConfig.Chains
-                  from source in chain.Gateway.Sources
-                  from header in source.Headers.Concat(serviceConfig.Silo.Keys.For(source.Url))
-                  select (source.Url, header.Name, header.Value);
-        return new ServerHeaders(own.Concat(
-            from url in urls from header in serviceConfig.Silo.Keys.For(url) select (url, header.Name, header.Value)));
     }
 }

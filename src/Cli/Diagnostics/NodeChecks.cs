@@ -8,6 +8,9 @@ internal static class NodeChecks
     /// <summary>A node whose head is older than this is probed again. Every chain produces several blocks per minute.</summary>
     public static readonly TimeSpan AgeMax = TimeSpan.FromMinutes(1);
 
+    /// <summary>Delay before a node is probed again. Every chain produces a block within this time.</summary>
+    public static readonly TimeSpan RecheckDelay = TimeSpan.FromSeconds(6);
+
     /// <summary>Returns the check result for a node.</summary>
     /// <param name="about">The node's display name.</param>
     /// <param name="later">The result of a second probe a few seconds later, or null if none was needed.</param>

@@ -70,11 +70,15 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
     /// <summary>True if an op-node reports that it builds blocks. That needs its admin API.</summary>
     public async Task<bool> IsSequencingAsync(ProbedNode node, CancellationToken cancellationToken)
     {
-        if (node is not { Kind: ProbedNodeKind.OpNode, Fault: null, AcceptsPayloads: true }) return false;
-        NodeRpc admin = Connect(node.Url, secret: null, cancellationToken);
+        if (node is not { Kind: ProbedNodeKind.OpNode, Fault: null }) return false;
+        NodeRpc admin = ConnectForQuery(node.Url, cancellationToken);
         (JsonElement isActive, _) = await admin.CallAsync("admin_sequencerActive", "[]", JsonValueKind.True);
         return isActive.ValueKind == JsonValueKind.True;
     }
+
+    /// <summary>True if a server rejects a query method. The call has no parameters, so it causes no work.</summary>
+    public async Task<bool> LacksMethodAsync(Uri url, string method, CancellationToken cancellationToken) =>
+        (await ConnectForQuery(url, cancellationToken).CallAsync(method, "[]")).Error?.Status == NodeStatusCode.NoMethod;
 
     /// <summary>Returns the number of an execution client's latest block, or null if the call fails.</summary>
     public async Task<ulong?> ReadHeadAsync(Uri url, JwtSecret? secret, CancellationToken cancellationToken)
@@ -97,6 +101,10 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
 
     private NodeRpc Connect(Uri url, JwtSecret? secret, CancellationToken cancellationToken) =>
         new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret) { IsReadOnly = isReadOnly(url) }, time, cancellationToken);
+
+    /// <summary>Connects without the allowlist of observe mode, so the server must be a source or a driven node.</summary>
+    private NodeRpc ConnectForQuery(Uri url, CancellationToken cancellationToken) =>
+        new(rpc, new NodeAddress(0, NodeKind.OpNode, url, JwtSecret: null), time, cancellationToken);
 
     private static bool DerivesBlocks(SyncStatus? heads) => heads is not null && SyncStatus.IsKnown(heads.PendingSafeL2);
 

@@ -117,7 +117,9 @@ internal static class ServiceChecks
         };
         if (source.Problem is { } problem)
             return check with { Level = Severity.Warning, Text = $"The source has a problem: {problem}." };
-        return source.LacksSafeHeadDatabase ? check.NoSafeHeadDatabase() : check;
+        if (source.LacksSafeHeadDatabase) return check.NoSafeHeadDatabase();
+        if (source.ProofProblem is not { } reason) return check;
+        return check with { Level = Severity.Notice, Text = $"{check.Text} OpSync cannot use its proof of finality: {reason}." };
     }
 
     private static IEnumerable<CheckResult> EvaluateChain(ChainJson chain)

@@ -176,7 +176,7 @@ internal static class InitCommand
 
         IReadOnlyList<CheckResult> supply = written is null
             ? [CheckResult.Skipped("backfill", "the file has errors. 'opsync config check' lists them.")]
-            : await DoctorCommand.CheckBlockSupplyAsync(written, prober.Results, TimeProvider.System, cancellationToken);
+            : await ConfigCheckRunner.CheckBlockSupplyAsync(written, prober.Results, TimeProvider.System, cancellationToken);
         Console.Out.WriteLine();
         CheckPrinter.PrintTable([.. supply, .. FindMissingSupernodes(chains, target)]);
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OpSync.Cli.Arguments;
+using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Output;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
@@ -35,7 +36,8 @@ internal static class RoleCommand
                 ServiceConfig? config = new ChainLoader(role).Load(values);
                 foreach (ConfigProblem warning in values.Warnings) log.Warn(warning.ToString());
                 if (config is null) throw CreateConfigException(values);
-                await ServerHost.RunAsync(config with { Source = source }, HostConsole.Instance, cancellationToken);
+                config = config with { Source = source, CreateChecker = static services => new InServiceChecker(services) };
+                await ServerHost.RunAsync(config, HostConsole.Instance, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {

@@ -232,6 +232,9 @@ public sealed record NodeReport
     /// <inheritdoc cref="ReplicaObservation.IsRpcFailing"/>
     [Id(141), JsonIgnore] public bool IsRpcFailing { get; init; }
 
+    /// <summary>True if the last poll of the RPC port failed. <see cref="IsRpcFailing"/> needs several.</summary>
+    [Id(210), JsonIgnore] public bool MayRpcBeFailing { get; init; }
+
     /// <inheritdoc cref="ReplicaObservation.IsRpcRateLimited"/>
     [Id(143), JsonIgnore] public bool IsRpcRateLimited { get; init; }
 

@@ -2,16 +2,20 @@ using System.ComponentModel.DataAnnotations;
 using System.Globalization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Timeouts;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Routes for incidents and chain history.</summary>
+/// <summary>Routes for incidents, chain history and configuration checks.</summary>
 internal static class MonitoringEndpoints
 {
     /// <summary>Zero-pads IDs so that they sort numerically as strings.</summary>
@@ -30,6 +34,20 @@ internal static class MonitoringEndpoints
         routes.MapGet("/chains/{chain}/history", ShowHistoryAsync).RequireAuthorization(Policies.Read).Produces<HistoryReport>()
             .WithProblems(400, 404).WithTags("chains").WithName("showHistory")
             .WithSummary("Returns the sync rate and lag history of a chain and its nodes, for up to a week.");
+
+        // Readers may not run the checks, because they cause calls to every node and provider.
+        routes.MapPost("/checks", CheckAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<CheckReport>>()
+            .WithMetadata(new DisableRequestTimeoutAttribute()).WithProblems(409).WithTags("status").WithName("runChecks")
+            .WithSummary("Checks the configuration and connections of one silo, within a minute. Changes nothing.");
+    }
+
+    private static async Task<IResult> CheckAsync(IGrainFactory grains, FailOpenTracker failOpenUse, HttpContext context)
+    {
+        if (context.RequestServices.GetService<ClusterInterfaces>()?.IsOnAllSilos<IDoctorGrain>() == false)
+            return Problem.Conflict("upgrade-incomplete", "The checks are available once all silos are upgraded.");
+        CheckReport[] checks = await grains.GetGrain<IDoctorGrain>(0).Check().WaitAsync(context.RequestAborted);
+        if (failOpenUse.Evaluate() is { } notice) checks = [.. checks, notice];
+        return TypedResults.Ok(new PageJson<CheckReport>(checks, Next: null));
     }
 
     private static async Task<IResult> ListAsync(

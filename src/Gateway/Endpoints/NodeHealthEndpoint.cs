@@ -46,7 +46,7 @@ internal static class NodeHealthEndpoint
 
     private static async Task<IResult> ShowAsync(
         string node, [Range(0, LagMax)] double? maxLag, [Range(0, long.MaxValue)] long? maxBehind, bool? failOpen,
-        [AllowedValues("text", "json")] string? format, NodeHealthChecker checker)
+        [AllowedValues("text", "json")] string? format, NodeHealthChecker checker, FailOpenTracker failOpenUse)
     {
         if (maxLag is < 0 or > LagMax or double.NaN)
             return Problem.Bad("bad-lag", $"maxLag must be a number of seconds from 0 to {LagMax}.");
@@ -54,6 +54,7 @@ internal static class NodeHealthEndpoint
         if (format is not (null or "text" or "json")) return Problem.Bad("bad-format", "format must be text or json.");
         ServingLimits limits = new(maxLag, (ulong?)maxBehind);
         if (await checker.CheckAsync(node, limits, failOpen == true) is not { } health) return NodeEndpoints.NoNode(node);
+        if (failOpen is null) failOpenUse.OnOmitted(node);
         return format == "json"
             ? TypedResults.Json(health, GatewayJson.Default.NodeHealthJson, statusCode: StatusOf(health.Passes))
             : ToResult(health.Passes, health.Reason);

@@ -147,6 +147,9 @@ internal sealed record SourceJson
 
     /// <summary>True for an op-node that would serve a proof with <c>--safedb.path</c>; otherwise omitted.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool LacksSafeHeadDatabase { get; init; }
+
+    /// <summary>Why its proof of finality cannot be used; omitted if it can, or if it serves none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? ProofProblem { get; init; }
 }
 
 /// <summary>The latest trusted block.</summary>

@@ -28,6 +28,7 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(PageJson<NodeReport>), TypeInfoPropertyName = "NodePage")]
 [JsonSerializable(typeof(PageJson<BlockedJson>), TypeInfoPropertyName = "BlockedPage")]
 [JsonSerializable(typeof(PageJson<Incident>), TypeInfoPropertyName = "IncidentPage")]
+[JsonSerializable(typeof(PageJson<CheckReport>), TypeInfoPropertyName = "CheckPage")]
 [JsonSerializable(typeof(HealthSummary))]
 [JsonSerializable(typeof(HistoryReport))]
 [JsonSerializable(typeof(BlockPostJson))]

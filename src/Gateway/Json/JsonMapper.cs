@@ -87,6 +87,7 @@ internal static class JsonMapper
                 null => null,
             },
             LacksSafeHeadDatabase = s.LacksSafeHeadDatabase,
+            ProofProblem = s.ProofProblem,
         }),
     ];
 

@@ -11,7 +11,10 @@ namespace OpSync.Gateway.Json;
 internal static class RedactedJson
 {
     private static readonly string[] TextFields =
-        ["Advice", "ClockProblem", "Detail", "Dispute", "Note", "Problem", "Problems", "Refusal", "StallText", "Text"];
+    [
+        "Advice", "ClockProblem", "Detail", "Dispute", "Note", "Problem", "Problems", "ProofProblem", "Refusal", "StallText",
+        "Text",
+    ];
 
     public static IJsonTypeInfoResolver Resolver { get; } = GatewayJson.Default.WithAddedModifier(static type =>
     {

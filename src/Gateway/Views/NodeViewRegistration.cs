@@ -13,6 +13,7 @@ internal static class NodeViewRegistration
         services.TryAddSingleton<NodeStatusCache>();
         services.TryAddSingleton<NodeHealthChecker>();
         services.TryAddSingleton<ProbeReporter>();
+        services.TryAddSingleton<FailOpenTracker>();
         services.TryAddSingleton<GrainReportReader>();
     }
 }

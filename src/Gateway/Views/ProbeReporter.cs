@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Security;
@@ -7,7 +8,7 @@ namespace OpSync.Gateway.Views;
 
 /// <summary>Sends the outcomes of health requests to the health monitor in batches, without delaying a request.</summary>
 /// <remarks>Requests trigger the reports, and repeat every few seconds, so a lost report needs no retry.</remarks>
-internal sealed class ProbeReporter(IGrainFactory grains, TimeProvider time)
+internal sealed class ProbeReporter(IGrainFactory grains, TimeProvider time, ClusterInterfaces? cluster = null)
 {
     /// <summary>Maximum size of each set. A sidecar may request its node under two names.</summary>
     private const int EntriesMax = 2 * INodeRegistryGrain.NodesMax;
@@ -69,6 +70,7 @@ internal sealed class ProbeReporter(IGrainFactory grains, TimeProvider time)
 
         if (_accepted.Count + _rejected.Count + _unknownNodes.Count == 0) return;
         _sentAt = now;
+        if (cluster?.IsOnAllSilos<IProbeMonitorGrain>() == false) return;
         _sending = SendAsync(new ProbeReport([.. _accepted], [.. _rejected], [.. _unknownNodes]));
         _sending.Ignore();
         _accepted.Clear();

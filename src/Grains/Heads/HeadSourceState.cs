@@ -15,6 +15,9 @@ namespace OpSync.Grains.Heads;
 /// </summary>
 internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum, SteadyTime steady)
 {
+    public const string StoppedText =
+        "the source responds, but has stopped deriving blocks from L1: check its L1 and beacon endpoints";
+
     /// <summary>A little more than the longest poll interval.</summary>
     private static readonly TimeSpan FreshAge = TimeSpan.FromSeconds(5);
 
@@ -74,14 +77,12 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         _responses.GetValueOrDefault(endpoint.Key)?.Last?.ProofSafeHead is not null
         && quorum.FindProofFault(endpoint.Key) is null;
 
-    private string AdviseProof(SourceEndpoint endpoint)
-    {
-        string? problem = _responses.GetValueOrDefault(endpoint.Key)?.Last?.ProofProblem
-            ?? ForkChoiceTexts.DescribeProofFault(quorum.FindProofFault(endpoint.Key));
-        return problem is null
-            ? ForkChoiceTexts.SafeHeadDatabaseAdvice
-            : $"OpSync cannot use the proof of {endpoint.DisplayAddress}: {problem}.";
-    }
+    private string AdviseProof(SourceEndpoint endpoint) => FindProofProblem(endpoint) is { } problem
+        ? $"OpSync cannot use the proof of {endpoint.DisplayAddress}: {problem}."
+        : ForkChoiceTexts.SafeHeadDatabaseAdvice;
+
+    private string? FindProofProblem(SourceEndpoint endpoint) => _responses.GetValueOrDefault(endpoint.Key)?.Last?.ProofProblem
+        ?? ForkChoiceTexts.DescribeProofFault(quorum.FindProofFault(endpoint.Key));
 
     /// <summary>Returns the latest block derived from L1; null if no source reports it or none responds.</summary>
     /// <param name="safe">Our safe head. It can trail the source's, which must not be shown as a wait for other chains.</param>
@@ -179,8 +180,14 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             HasProof = HasProof(endpoint),
             LacksSafeHeadDatabase = last.LacksSafeHeadDatabase,
             MayBeStopped = problem is null && quorum.MayBeStalled(endpoint.Key),
+            ProofProblem = FindProofProblem(endpoint),
+            Position = response.Problem is null && IsResponding(endpoint) ? PositionOf(last) : null,
         };
     }
+
+    private static SourcePosition PositionOf(SourceUpdate update) => new(
+        update.L1 > 0 ? update.L1 : update.Unsafe?.Id.Number ?? 0, update.Safe, update.PendingSafe, update.L1Time,
+        update.L1DerivedTime);
 
     /// <summary>Returns the combined status of the trusted sources, for display and for the gateways.</summary>
     /// <param name="hasSafe">True if the sources' last vote produced a safe head.</param>
@@ -280,9 +287,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             Conditions.SourceSilent.Code,
             $"the trusted source of this chain (setting source) has not answered {FormatLastResponse(response)}: "
                 + $"{FailureReason(response)}"),
-        SourceHealth.Stopped => (
-            Conditions.SourceStopped.Code,
-            "the source responds, but has stopped deriving blocks from L1: check its L1 and beacon endpoints"),
+        SourceHealth.Stopped => (Conditions.SourceStopped.Code, StoppedText),
         SourceHealth.Lagging => (
             Conditions.SourceLate.Code, "the source is minutes behind the others and is ignored: check its L1 endpoint and load"),
         SourceHealth.Diverged => (

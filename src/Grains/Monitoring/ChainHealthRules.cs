@@ -133,7 +133,7 @@ internal static class ChainHealthRules
         {
             HealthFinding found = new(
                 Conditions.Find(g.Key) ?? Conditions.SourceStopped,   // a newer silo may report a code that is unknown here
-                string.Join(" ", g.Select(static s => $"{s.Host}: {Sentence(s.Problem!)}")))
+                string.Join(" ", g.Select(static s => Describe(s.Host, s.Problem!))))
             {
                 Advice = g.Key == "sourceSilent" ? AdviseOnSilentSource(heads) : null,
             };
@@ -145,6 +145,9 @@ internal static class ChainHealthRules
             return since is null ? found : found with { Since = since, GracePeriod = SourceOutageGracePeriod };
         }).Concat(KeepStoppedSourcesOpen(heads));
     }
+
+    /// <summary>Returns the text for one trusted source's problem.</summary>
+    public static string Describe(string host, string problem) => $"{host}: {Sentence(problem)}";
 
     /// <summary>After a restart of OpSync, confirming a stall again takes minutes. Its incident stays open meanwhile.</summary>
     private static IEnumerable<HealthFinding> KeepStoppedSourcesOpen(HeadsReport heads)

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Monitoring;
 using OpSync.Grains.Documents;
+using OpSync.Sync.Heads;
 
 namespace OpSync.Grains.Monitoring;
 
@@ -15,6 +16,15 @@ internal sealed partial class HealthMonitorDocument : IDocument
 
     /// <summary>The findings that have no incident yet.</summary>
     public PendingFinding[] Pending { get; set; } = [];
+
+    /// <summary>The faults that are suspected, whether or not they have a finding yet.</summary>
+    public Suspicion[] Suspicions { get; set; } = [];
+
+    /// <summary>The trusted sources whose derivation does not keep up with L1.</summary>
+    public Dictionary<string, DerivationState> SourceDerivations { get; set; } = [];
+
+    /// <summary>The nodes whose own op-node may have stopped deriving.</summary>
+    public NodeHeadLag[] NodeLags { get; set; } = [];
 
     /// <summary>Ids of the incidents whose alerts are suppressed because the other instance of the HA pair sends them.</summary>
     public long[] Held { get; set; } = [];

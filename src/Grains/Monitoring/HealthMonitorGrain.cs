@@ -45,7 +45,6 @@ internal sealed class HealthMonitorGrain(
     private readonly HealthEventLog _events = new(log, time.GetUtcNow());
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly CertificateExpiryRules _certificates = new();
-    private readonly NodeDerivationRules _derivation = new();
     private readonly ConfigReloadRules _configuration = new();
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
     private readonly PendingCalls _calls = new();
@@ -54,6 +53,8 @@ internal sealed class HealthMonitorGrain(
     private HeadAgeRules _headAges = null!;
     private ChainServingRules _serving = null!;
     private MaintenanceTracker _maintenance = null!;
+    private NodeDerivationRules _derivation = null!;
+    private ResumedDetectionRules _resumed = null!;
     private ProbeRules _probes = null!;
     private PairAlertDeduplicator _deduplicator = null!;
     private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
@@ -78,6 +79,8 @@ internal sealed class HealthMonitorGrain(
         _headAges = new HeadAgeRules(Document.HeadProgress);
         _serving = new ChainServingRules(Document.ServedChains);
         _maintenance = new MaintenanceTracker(Document.SettledPods);
+        _derivation = new NodeDerivationRules(Document);
+        _resumed = new ResumedDetectionRules(Document);
         _probes = new ProbeRules(Document.Probes);
         _deduplicator = new PairAlertDeduplicator(
             Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
@@ -111,8 +114,7 @@ internal sealed class HealthMonitorGrain(
         DateTimeOffset now = time.GetUtcNow();
         HashSet<long> wereOpen = [.. Document.Incidents.Where(static i => i.Ended is null).Select(static i => i.Id)];
         HealthFinding[] ofChains = _maintenance.Apply(
-            chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)), nodes, _rollingRestart,
-            time.GetElapsedTime(0));
+            EvaluateChains(chains, now, isPaired: other is not null), nodes, _rollingRestart, time.GetElapsedTime(0));
         int servedChains = Document.ServedChains.Count;
         PendingFinding[] pending = Document.Pending;
         List<Incident> update = _tracker.Update(
@@ -178,6 +180,15 @@ internal sealed class HealthMonitorGrain(
         if (Epoch.IsLost || fleet is null) return;
         bool hasNodeReports = fleet.Length == 0 || fleet.Any(static n => n.Report is not null);
         if (hasNodeReports && _heartbeat.IsDue(chains, time.GetElapsedTime(0))) notifier.SendHeartbeat();
+    }
+
+    private List<HealthFinding> EvaluateChains(ChainSnapshot[] chains, DateTimeOffset now, bool isPaired)
+    {
+        var before = (Document.Suspicions, Document.SourceDerivations, Document.NodeLags);
+        List<HealthFinding> findings = _resumed.Evaluate(chains, now, time.GetElapsedTime(0));
+        findings.AddRange(chains.SelectMany(c => EvaluateChain(c, now, isPaired)));
+        _hasUnwrittenChanges |= before != (Document.Suspicions, Document.SourceDerivations, Document.NodeLags);
+        return findings;
     }
 
     private IEnumerable<HealthFinding> EvaluateChain(ChainSnapshot chain, DateTimeOffset now, bool isPaired)

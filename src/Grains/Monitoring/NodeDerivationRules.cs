@@ -10,7 +10,8 @@ namespace OpSync.Grains.Monitoring;
 /// Warns when a node's own op-node keeps it at the tip, but leaves its safe or finalized head far behind OpSync's. That happens
 /// when the op-node still inserts gossiped blocks, but no longer derives from L1.
 /// </summary>
-internal sealed class NodeDerivationRules
+/// <param name="document">The document whose <see cref="HealthMonitorDocument.NodeLags"/> is replaced on a change.</param>
+internal sealed class NodeDerivationRules(HealthMonitorDocument document)
 {
     /// <summary>Minimum lag in chain time. op-node polls L1 finality once per epoch, so two nodes can differ by one.</summary>
     private static readonly TimeSpan LagMin = TimeSpan.FromMinutes(15);
@@ -22,10 +23,12 @@ internal sealed class NodeDerivationRules
     private static readonly TimeSpan ObservationGapMax = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<(ulong Chain, string Node, string Head), Lag> _lags = [];
+    private bool _isRestored;
 
     /// <param name="clock">Monotonic time.</param>
     public IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, TimeSpan clock)
     {
+        if (!_isRestored) Restore(clock);
         foreach (var old in _lags.Where(l => clock - l.Value.SeenAt >= ObservationGapMax).ToArray()) _lags.Remove(old.Key);
         if (snapshot.Heads is not { } heads) return [];
         List<HealthFinding> findings = [];
@@ -37,7 +40,27 @@ internal sealed class NodeDerivationRules
             if (found is not null) findings.Add(found);
         }
 
+        Save();
         return findings;
+    }
+
+    private void Restore(TimeSpan clock)
+    {
+        _isRestored = true;
+        foreach (NodeHeadLag lag in document.NodeLags)
+            _lags[(lag.ChainId, lag.Node, lag.Head)] = new Lag(lag.BlockTime, clock - lag.Observed) { SeenAt = clock };
+    }
+
+    private void Save()
+    {
+        HashSet<NodeHeadLag> lasting =
+        [
+            .. from lag in _lags
+               let observed = PendingFindingLog.Round(lag.Value.SeenAt - lag.Value.Since, StallThreshold)
+               where observed > TimeSpan.Zero
+               select new NodeHeadLag(lag.Key.Chain, lag.Key.Node, lag.Key.Head, lag.Value.BlockTime, observed),
+        ];
+        if (!lasting.SetEquals(document.NodeLags)) document.NodeLags = [.. lasting];
     }
 
     /// <summary>True if no OpSync sets the node's safe head. A node that is not at the tip has another incident.</summary>
@@ -79,3 +102,6 @@ internal sealed class NodeDerivationRules
         public TimeSpan SeenAt { get; init; }
     }
 }
+
+/// <summary>A node's safe or finalized head that is far behind OpSync's, and how long that has been observed.</summary>
+internal sealed record NodeHeadLag(ulong ChainId, string Node, string Head, DateTimeOffset BlockTime, TimeSpan Observed);

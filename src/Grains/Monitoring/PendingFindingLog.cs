@@ -5,15 +5,19 @@ namespace OpSync.Grains.Monitoring;
 internal sealed class PendingFindingLog(HealthMonitorDocument document)
 {
     /// <summary>The most observed time that a crash loses. A shorter finding causes no write.</summary>
-    private static readonly TimeSpan Resolution = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan Resolution = TimeSpan.FromSeconds(15);
 
     /// <summary>Time for a rule to find its problem again after a restart. A hanging RPC port takes 30 s.</summary>
-    private static readonly TimeSpan ResumeWindow = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan ResumeWindow = TimeSpan.FromMinutes(1);
 
     /// <summary>A resumed finding must last this long again, because the startup itself causes brief findings.</summary>
-    private static readonly TimeSpan ConfirmationTime = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan ConfirmationTime = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<IncidentKey, PendingFinding> _interrupted = document.Pending.ToDictionary(KeyOf);
+
+    /// <summary>Rounds an observed time down and limits it, so that a lasting problem causes few writes.</summary>
+    public static TimeSpan Round(TimeSpan observed, TimeSpan limit) =>
+        observed >= limit ? limit : Resolution * Math.Floor(observed / Resolution);
 
     /// <summary>Returns how long a finding was observed before the restart; zero if it was not, or was resumed before.</summary>
     public TimeSpan Resume(HealthFinding finding)

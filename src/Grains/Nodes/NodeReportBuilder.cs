@@ -58,6 +58,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             HasSlowCall = session.HasSlowCall,
             RpcPort = GetRpcPortStatus(observed),
             IsRpcFailing = session.Rpc.IsFailing || session.Driver is PassiveNodeDriver { IsRpcFailing: true },
+            MayRpcBeFailing = session.Rpc.MayBeFailing,
             IsRpcRateLimited = session.Rpc.IsRateLimited || session.Driver is PassiveNodeDriver { IsRpcRateLimited: true },
             Stall = BuildStallReport(),
             Finality = session.Finality,

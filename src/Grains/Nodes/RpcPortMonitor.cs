@@ -26,6 +26,8 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
 
     public bool IsFailing => _tracker.IsFailing;
 
+    public bool MayBeFailing => _tracker.MayBeFailing;
+
     public bool IsRateLimited => _tracker.IsRateLimited;
 
     /// <summary>The port's head while the Engine API is unreachable or rejects OpSync's credentials; otherwise null.</summary>

@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway;
 using OpSync.Hosting.Cluster;
@@ -93,6 +94,9 @@ internal sealed record ServiceConfig
 
     /// <summary>The source for hot reload, or null to disable it.</summary>
     public ConfigSource? Source { get; init; }
+
+    /// <summary>Creates the checks of <c>opsync doctor</c>, which are part of the CLI; null to omit them.</summary>
+    public Func<IServiceProvider, IServiceChecker>? CreateChecker { get; init; }
 
     /// <summary>Display name of this process in a cluster; empty for a standalone process.</summary>
     public string ProcessName => Role switch

@@ -59,6 +59,9 @@ internal sealed class ConfigReloader(
     private string? _fault;
     private bool _hasFailed;   // in the current reconcile pass
 
+    /// <summary>The configuration that is in effect.</summary>
+    public ServiceConfig Running => _running ?? started;
+
     private ConfigSource Source => started.Source!;
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
@@ -72,7 +75,7 @@ internal sealed class ConfigReloader(
     /// <summary>Queues the steps that lead to a valid configuration.</summary>
     internal ConfigDiff QueueSteps(ServiceConfig wanted)
     {
-        ConfigDiff changes = ConfigDiff.Find(started, _running ?? started, wanted, time);
+        ConfigDiff changes = ConfigDiff.Find(started, Running, wanted, time);
         _running = changes.Plan;
         _warnings = changes.Warnings;
         SetFailedChains(wanted.FailedChains.UnionBy(FindAwaitingRestart(wanted), static f => f.Label));
@@ -115,7 +118,7 @@ internal sealed class ConfigReloader(
 
     private async Task ReconcileAsync(CancellationToken stop)
     {
-        if (_saving.IsCompleted) _saving = SaveChainsAsync(_running ?? started, stop);
+        if (_saving.IsCompleted) _saving = SaveChainsAsync(Running, stop);
         await Source.ReloadRequested.WaitAsync(Period, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool isRequested = Source.ReloadRequested.IsCompleted;   // an explicit request means that all files are written
         if (Source.HasChanged())
@@ -186,7 +189,7 @@ internal sealed class ConfigReloader(
     private void Read(bool isRetry = false)
     {
         _readAt = time.GetTimestamp();
-        ServiceConfig? read = Source.Read(out string errors, (_running ?? started).Chains);
+        ServiceConfig? read = Source.Read(out string errors, Running.Chains);
         if (errors.Length > 0 && !(isRetry && errors == _status.Error))
         {
             LogMessages.Warning(log, $"Failed to reload {Source.Name}. The previous configuration stays in use. {errors}");
@@ -194,7 +197,7 @@ internal sealed class ConfigReloader(
         }
 
         if (read is not { } wanted) return;
-        foreach (string warning in wanted.Warnings.Except((_running ?? started).Warnings)) LogMessages.Warning(log, warning);
+        foreach (string warning in wanted.Warnings.Except(Running.Warnings)) LogMessages.Warning(log, warning);
         ConfigDiff changes = QueueSteps(wanted);
         _status = _status with
         {

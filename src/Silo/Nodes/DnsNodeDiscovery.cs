@@ -17,7 +17,7 @@ namespace OpSync.Silo.Nodes;
 /// <param name="resolve">Resolves a host name.</param>
 internal sealed class DnsNodeDiscovery(
     NodeGroup group, Func<string, CancellationToken, Task<IPAddress[]>> resolve, IGrainFactory grains, TimeProvider time,
-    ILogger<DnsNodeDiscovery> log) : BackgroundService
+    ILogger<DnsNodeDiscovery> log, ClusterInterfaces? cluster = null) : BackgroundService
 {
     internal static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
 
@@ -142,9 +142,10 @@ internal sealed class DnsNodeDiscovery(
         && IPAddress.TryParse(url.Host, out IPAddress? address)
         && resolved?.ContainsValue(address) == true;
 
-    /// <summary>Does not wait, because discovery must continue while the health monitor is busy or on an older silo.</summary>
+    /// <summary>Does not wait, because discovery must continue while the health monitor is busy.</summary>
     private void ReportRemoval(string node, Dictionary<string, IPAddress>? resolved)
     {
+        if (cluster?.IsOnAllSilos<IProbeMonitorGrain>() == false) return;
         bool isRenamed = group.AddressOf(node) is { } address && resolved?.ContainsValue(address) == true;
         if (!isRenamed) grains.GetProbeMonitor().ReportDnsRemoval(node, group.Setup.ChainId).Ignore();
     }

@@ -1,3 +1,4 @@
+using System.Net;
 using Npgsql;
 
 namespace OpSync.Storage.Postgres;
@@ -25,6 +26,11 @@ public static class PostgresRequirements
             Severity.Notice, "The server runs without fsync, so a power loss can corrupt the database. Set fsync = on."),
         new("current_setting('autovacuum') = 'off'",
             Severity.Notice, "The server runs without autovacuum, and OpSync never runs VACUUM. Set autovacuum = on."),
+        new("current_setting('synchronous_standby_names') = '' AND EXISTS (SELECT FROM pg_stat_replication)",
+            Severity.Notice, "No standby is synchronous, so a failover can lose commands. Set synchronous_standby_names."),
+        new("current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int"
+                + $" - (SELECT sum(numbackends) FROM pg_stat_database) < {PostgresOptions.SiloConnectionsMax}",
+            Severity.Notice, "The server has too few free connections for one more silo. Raise max_connections."),
     ];
 
     /// <summary>Returns the requirements that are not met.</summary>
@@ -36,10 +42,25 @@ public static class PostgresRequirements
         ArgumentNullException.ThrowIfNull(options);
         await using PostgresDatabase database = PostgresDatabase.Create(options, null);
         await PostgresPoolerCheck.RequireSessionsAsync(database, cancellationToken).ConfigureAwait(false);
-        return await database.RunAsync(
+        List<PostgresFinding> findings = await database.RunAsync(
             database.StateGate, c => FindAsync(c, options.MigrateAtStart, cancellationToken), cancellationToken)
             .ConfigureAwait(false);
+        if (IsUnverified(options.Complete()))
+        {
+            findings.Add(new PostgresFinding(
+                Severity.Notice, "The server's identity is not verified. Set SSL Mode=VerifyFull, or sslmode=verify-full."));
+        }
+
+        return findings;
     }
+
+    /// <summary>True if a connection leaves this machine without a check of the server's certificate and name.</summary>
+    internal static bool IsUnverified(NpgsqlConnectionStringBuilder settings) =>
+        settings.SslMode != SslMode.VerifyFull && !settings.Host!.Split(',', StringSplitOptions.TrimEntries).All(IsLocal);
+
+    /// <param name="host">A socket directory, name or address, with an optional port.</param>
+    private static bool IsLocal(string host) => host is ['/' or '@', ..] || host.Split(':')[0] == "localhost"
+        || (IPEndPoint.TryParse(host, out IPEndPoint? endpoint) && IPAddress.IsLoopback(endpoint.Address));
 
     private static async Task<List<PostgresFinding>> FindAsync(
         NpgsqlConnection connection, bool mayMigrate, CancellationToken cancellationToken)

@@ -9,7 +9,7 @@ namespace OpSync.Sync.Heads;
 /// After a restart the position falls and climbs again, so any change is progress. It falls repeatedly in a reset loop or a
 /// crash loop, and if several stalled nodes share a URL. Then only a position above all earlier ones is progress.
 /// </remarks>
-internal sealed class DerivationProgress
+public sealed class DerivationProgress
 {
     /// <summary>Falls without a new highest position that count as a loop. One restart can reset the pipeline twice.</summary>
     private const int LoopFalls = 3;
@@ -26,6 +26,7 @@ internal sealed class DerivationProgress
     private Observation _changed;   // the first report of the current position
     private int _falls;
     private Instant _reportedAt;
+    private ulong _l1HeadTime;
     private bool _hasProgressed;
 
     /// <summary>True if the latest report shows that derivation has stopped.</summary>
@@ -36,6 +37,35 @@ internal sealed class DerivationProgress
     /// OpSync may continue, but a light node whose upstream is catching up reports the same.
     /// </summary>
     public bool MayBeStalled { get; private set; }
+
+    /// <summary>Continues from a saved state. The time in between does not count.</summary>
+    public static DerivationProgress Restore(DerivationState state, Instant now)
+    {
+        return new DerivationProgress
+        {
+            _highest = Read(state.Highest),
+            _changed = Read(state.Changed ?? state.Highest with { L1Time = 0, Height = 0, Age = TimeSpan.Zero }),
+            _falls = state.Falls,
+            _reportedAt = now,
+        };
+
+        Observation Read(DerivationMark mark) => new(new Position(mark.L1Time, mark.Height), mark.L1HeadTime, now - mark.Age);
+    }
+
+    /// <summary>Returns the state at the last report; null while the source keeps up with L1.</summary>
+    /// <param name="resolution">Durations are rounded down to a multiple of this, so that the state rarely changes.</param>
+    public DerivationState? Save(TimeSpan resolution)
+    {
+        if (_l1HeadTime <= _highest.L1HeadTime || Write(_highest) is not { } highest) return null;
+        return new DerivationState(highest, _falls == LoopFalls ? null : Write(_changed), _falls);
+
+        DerivationMark? Write(Observation seen)
+        {
+            long ticks = Math.Min((_reportedAt - seen.At).Ticks, StallThreshold.Ticks);
+            TimeSpan age = resolution * (ticks / resolution.Ticks);
+            return age == TimeSpan.Zero ? null : new(seen.Position.L1Time, seen.Position.Height, seen.L1HeadTime, age);
+        }
+    }
 
     public void OnReport(SourceHeads heads, Instant now)
     {
@@ -49,6 +79,7 @@ internal sealed class DerivationProgress
         bool hasChanged = position != _changed.Position;
         bool wasDown = now - _reportedAt >= Timeouts.ReportLifetime;
         _reportedAt = now;
+        _l1HeadTime = heads.L1Time;
         if (position.L1Time < _changed.Position.L1Time && _falls < LoopFalls) _falls++;
         if (position.IsAbove(_highest.Position))
         {

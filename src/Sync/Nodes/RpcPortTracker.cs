@@ -47,6 +47,9 @@ public sealed class RpcPortTracker(RpcPortHistory history)
     /// <summary>True if the port has responded before, and now accepts connections but fails every request.</summary>
     public bool IsFailing => History == RpcPortHistory.Responded && _failures >= FailuresMin;
 
+    /// <summary>True if the port has responded before, and failed its last poll.</summary>
+    public bool MayBeFailing => History == RpcPortHistory.Responded && _failures > 0;
+
     /// <summary>True if a rate limit caused one of the latest failures. An overloaded port also times out in between.</summary>
     public bool IsRateLimited => IsFailing && _pollsSinceRateLimit < FailuresMin;
 

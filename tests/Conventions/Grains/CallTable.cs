@@ -34,6 +34,7 @@ internal static class CallTable
         ["PairHeartbeatGrain"] = ([], []),
         ["PairReaderGrain"] = ([], []),
         ["NodeReaderGrain"] = (["IHeadGrain"], []),
+        ["DoctorGrain"] = ([], []),
         ["HistoryGrain"] = ([], []),
         ["NodeRegistryGrain"] = ([], []),
         ["ServeRateLimitGrain"] = ([], []),

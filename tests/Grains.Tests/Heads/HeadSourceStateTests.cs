@@ -174,6 +174,7 @@ public sealed class HeadSourceStateTests
 
         Assert.False(Assert.Single(sources.ReportEach()).HasProof);
         Assert.Contains(reason, sources.ProofAdvice, StringComparison.Ordinal);
+        Assert.Contains(reason, sources.ReportEach()[0].ProofProblem, StringComparison.Ordinal);
     }
 
     [Fact]

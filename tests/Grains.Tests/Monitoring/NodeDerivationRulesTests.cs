@@ -21,14 +21,32 @@ public sealed class NodeDerivationRulesTests
     private static readonly ChainSpec Chain = ChainProfile.Small.CreateSpec(Start);
 
     private readonly HealthMonitorDocument _document = new();
-    private NodeDerivationRules _rules = new();
+    private NodeDerivationRules _rules;
     private IncidentTracker _tracker;
     private NodeReport _node =
         new() { Name = "n", ChainId = Chain.ChainId, Address = "http://n", State = NodeState.Standby, LagSeconds = 1 };
     private int _batchInterval = Minute;
     private int _now;
 
-    public NodeDerivationRulesTests() => _tracker = new IncidentTracker(_document);
+    public NodeDerivationRulesTests()
+    {
+        _rules = new NodeDerivationRules(_document);
+        _tracker = new IncidentTracker(_document);
+    }
+
+    [Fact]
+    public void Restart_of_OpSync_pauses_the_detection()
+    {
+        Run(22 * Minute, static _ => (0, 0));
+        _now += Hour;
+        _rules = new NodeDerivationRules(_document);
+        _tracker = new IncidentTracker(_document);
+
+        Run((3 * Minute) - 10, static _ => (0, 0));
+        Assert.Empty(_document.Incidents);
+        Run(40, static _ => (0, 0));
+        Assert.Single(_document.Incidents);
+    }
 
     [Theory]
     [InlineData(NodeKind.Engine, NodeState.Standby, null, true)]
@@ -57,7 +75,7 @@ public sealed class NodeDerivationRulesTests
             "The op-node receives new blocks, but leaves the safe head at block 20,000,000, 1,800 blocks behind OpSync's.",
             incident.Text);
 
-        _rules = new NodeDerivationRules();
+        _rules = new NodeDerivationRules(_document);
         _tracker = new IncidentTracker(_document);
         Run(Hour, static _ => (0, 0));
         Assert.Null(Assert.Single(_document.Incidents).Ended);

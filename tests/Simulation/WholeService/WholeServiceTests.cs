@@ -353,6 +353,18 @@ public sealed class WholeServiceTests
     }
 
     [Fact]
+    public void Restart_does_not_repeat_the_detection_of_a_hanging_port_or_a_stopped_source()
+    {
+        ServicePlan plan = Short(
+            [Driven, Driven], new ServiceEvent(30, SourceFrozen, 400) { Source = 0 }, new ServiceEvent(250, PortHanging, 200, 0),
+            new ServiceEvent(290, Kill, 20));
+        ServiceWorld world = new(plan with { Seconds = 345 });
+
+        Assert.Empty(world.Run());
+        Assert.Equal(["nodeRpcClosed", "sourceStopped"], world.Instances[0].Warnings.Select(static w => w.Code).Order());
+    }
+
+    [Fact]
     public void Maintenance_that_overruns_opens_an_incident()
     {
         ServicePlan plan = new([Driven, Driven], [new(60, Maintenance, 3_000, 0, Size: 1)]) { Seconds = 1_950 };

@@ -61,6 +61,26 @@ public sealed class PostgresRequirementsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Asynchronous_standby_and_few_free_connections_are_notices()
+    {
+        await ExecuteAsync("CREATE VIEW pg_stat_replication AS SELECT 1");
+        await ExecuteAsync("CREATE VIEW pg_stat_database AS SELECT current_setting('max_connections')::int - 5 AS numbackends");
+
+        IReadOnlyList<PostgresFinding> findings = await PostgresRequirements.CheckAsync(Shadowed, Token);
+
+        Assert.All(findings, static f => Assert.Equal(Severity.Notice, f.Level));
+        Assert.Matches("synchronous_standby_names.*max_connections", string.Concat(findings.Select(static f => f.Text)));
+    }
+
+    [Theory]
+    [InlineData("Host=db;SSL Mode=Require", true)]
+    [InlineData("Host=localhost,db:5433", true)]
+    [InlineData("Host=db;SSL Mode=VerifyFull", false)]
+    [InlineData("Host=/run/postgresql,localhost:5433,127.0.0.1,[::1]:5433", false)]
+    public void Only_a_remote_server_needs_a_verified_certificate(string connection, bool isReported) =>
+        Assert.Equal(isReported, PostgresRequirements.IsUnverified(new NpgsqlConnectionStringBuilder(connection)));
+
+    [Fact]
     public async Task Role_needs_the_schema_privileges_and_must_own_the_tables()
     {
         // A built-in role, because a new one would outlive the schema.

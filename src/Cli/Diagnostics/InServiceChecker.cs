@@ -1,0 +1,73 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using OpSync.Contracts;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Reload;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary>Runs the checks of <c>doctor --config</c> inside the service, on the settings and nodes that are in effect.</summary>
+internal sealed class InServiceChecker(IServiceProvider services) : IServiceChecker
+{
+    /// <summary>Allows several calls in sequence to time out, and is below the timeouts of the grain call and the CLI.</summary>
+    private static readonly TimeSpan RunTimeout = TimeSpan.FromSeconds(45);
+
+    private static readonly TimeSpan GrainTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly TimeProvider _time = services.GetRequiredService<TimeProvider>();
+    private readonly IGrainFactory _grains = services.GetRequiredService<IGrainFactory>();
+
+    /// <summary>Leaves the calling grain's scheduler, which would run the checks on one thread.</summary>
+    public Task<CheckReport[]> RunAsync() => Task.Run(CheckAsync);
+
+    private async Task<CheckReport[]> CheckAsync()
+    {
+        using CancellationTokenSource deadline = new(RunTimeout, _time);
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
+            deadline.Token, services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
+        ServiceConfig config = services.GetServices<IHostedService>().OfType<ConfigReloader>().Single().Running;
+        List<CheckResult> checks = [.. config.Warnings.Select(static w => new CheckResult("configuration", Severity.Notice, w))];
+        List<CheckResult> skipped = [];
+        try
+        {
+            Dictionary<string, NodeSetup>? nodes = await TryListNodesAsync(stop.Token);
+            if (nodes is null) skipped.Add(CheckResult.Skipped("nodes' settings", "the status of some nodes is unavailable."));
+            ConfigCheckRunner runner = new(config with { Nodes = nodes ?? [] }, _time) { IsInService = true };
+            await runner.RunAsync(checks, stop.Token);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            skipped.Add(CheckResult.Skipped("some connections", "the checks timed out, or the service is stopping."));
+        }
+
+        return [.. checks.Where(c => !IsCoveredByStatus(c, config)).Concat(skipped).Select(static c => c.ToReport())];
+    }
+
+    /// <summary>Only the status has the discovered peers, which supply the blocks of a chain without endpoints.</summary>
+    private static bool IsCoveredByStatus(CheckResult check, ServiceConfig config) => check.IsSkipped
+        || config.Chains.Any(c => c.Endpoints.Count == 0 && check.Subjects.Contains(BackfillRule.AboutOf(c.Name)));
+
+    /// <summary>Returns the responding nodes, including those from commands and DNS; null if a grain does not respond.</summary>
+    private async Task<Dictionary<string, NodeSetup>?> TryListNodesAsync(CancellationToken stop)
+    {
+        try
+        {
+            string[] names = await _grains.GetNodeRegistry().List().WaitAsync(GrainTimeout, _time, stop);
+            NodeSetup?[] setups = await Task.WhenAll(names.Select(FindSetupAsync)).WaitAsync(GrainTimeout, _time, stop);
+            return names.Zip(setups).Where(static n => n.Second is not null)
+                .ToDictionary(static n => n.First, static n => n.Second!);
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            return null;
+        }
+    }
+
+    private async Task<NodeSetup?> FindSetupAsync(string name)
+    {
+        INodeGrain node = _grains.GetNode(name);
+        return await node.GetReport() is { IsSilent: false } ? (await node.GetOverrides())?.Setup : null;
+    }
+}

@@ -1,0 +1,166 @@
+using System.Text.Json.Nodes;
+using OpSync.Cli.Diagnostics;
+using OpSync.Contracts.Nodes;
+using OpSync.Hosting.Configuration;
+using OpSync.Model;
+using OpSync.ProcessKit;
+using OpSync.Silo.Nodes;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Configuration;
+
+/// <summary><c>doctor</c> checks the manual's preconditions, alike for a file and for a running service.</summary>
+public sealed class PreconditionTests : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string Config => _temp["opsync.json"];
+
+    public void Dispose() => _temp.Dispose();
+
+    [Long]
+    [Fact]
+    public async Task Running_service_checks_its_reloaded_settings_and_a_node_that_a_command_added()
+    {
+        await using RpcEndpoint sequencer = new(DevnetBlocks.ChainId, static _ => null)
+        {
+            Listed = ["optimism_rollupConfig", "optimism_syncStatus", "admin_postUnsafePayload", "admin_sequencerActive"],
+            Method = static m => m == "admin_sequencerActive" ? "\"result\":true" : DevnetOpNode.Answer(m),
+        };
+        Write();
+        await using Service service = await Service.StartAsAsync("up", "--config", Config);
+        await Opsync.RunAsync("nodes", "add", "a", "--op-node", $"{sequencer.Url}", "--gateway", service.Address);
+        Write(settings: $$""", "alerts": { "webhook": "http://127.0.0.1:{{FreePort.Find()}}/SECRET" }""");
+        string[] expected = ["active sequencer", "optimism_outputAtBlock in the proxy", "alerts.webhook", "failOpen=true"];
+
+        Opsync.Result doctor = await TestTime.UntilAsync(
+            async () =>
+            {
+                (await service.Http.GetAsync("/v1/nodes/a/health", Token)).Dispose();
+                return await Opsync.RunAsync("doctor", "--json", "--gateway", service.Address);
+            },
+            result => expected.All(text => result.Output.Contains(text, StringComparison.Ordinal)), static r => r.Output);
+
+        Assert.DoesNotContain("SECRET", doctor.ExpectExit(1).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Service_sends_no_payload_call_and_finds_a_wrong_L1()
+    {
+        int payloadCalls = 0;
+        await using RpcEndpoint opNode = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
+        {
+            Method = method =>
+            {
+                if (method.Contains("Payload", StringComparison.Ordinal)) Interlocked.Increment(ref payloadCalls);
+                return DevnetOpNode.Answer(method);
+            },
+        };
+        Write($", \"l1\": \"{opNode.Url}\"", $$""", "nodes": [ { "name": "a", "opNode": "{{opNode.Url}}" } ]""");
+
+        CheckResult failure = Assert.Single(await CheckInServiceAsync(Parse()), static c => c.Level == Severity.Critical);
+
+        Assert.Equal(("L1 of chain-901", 0), (failure.About, payloadCalls));
+    }
+
+    [Fact]
+    public async Task Op_geth_on_a_chain_with_Karst_and_a_pod_without_a_name_are_notices()
+    {
+        await using RpcEndpoint geth = new(10, static _ => null)
+        {
+            Method = static m => m == "web3_clientVersion" ? "\"result\":\"Geth/v1.101702.3\"" : null,
+            Listed = ["eth_chainId", "web3_clientVersion"],
+        };
+        await File.WriteAllTextAsync(Config, """{ "dataDir": "data", "chains": [ { "network": "op-mainnet" } ] }""", Token);
+        NodeSetup node = new() { ChainId = 10, Kind = NodeKind.Engine, Url = $"{geth.Url}" };
+
+        List<CheckResult> checks = await CheckInServiceAsync(Parse() with
+        {
+            Nodes = new Dictionary<string, NodeSetup> { ["pods-0"] = node, ["pods-127.0.0.1"] = node },
+            NodeGroups = [new NodeGroup("pods", node) { HasPodNames = true }],
+        });
+
+        Assert.Contains(checks, static c => c is { About: "clients of op-mainnet", Level: Severity.Notice });
+        CheckResult names = Assert.Single(checks, static c => c is { About: "names of pods", Level: Severity.Notice });
+        Assert.EndsWith(": pods-127.0.0.1.", names.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData(""", "follow": { "finality": "proven" }""", false)]
+    public async Task Chain_with_only_an_execution_source_needs_a_finality_mode(string follow, bool isAdvised)
+    {
+        await using RpcEndpoint source = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Listed = ["eth_chainId"] };
+        Write($", \"source\": \"{source.Url}\"{follow}");
+
+        Assert.Equal(isAdvised, (await CheckInServiceAsync(Parse())).Exists(static c => c.About == "finality of chain-901"));
+    }
+
+    [Fact]
+    public async Task Source_of_a_custom_chain_with_Lagoon_needs_to_serve_its_dependency_set()
+    {
+        await using RpcEndpoint source = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
+        {
+            Method = DevnetOpNode.Answer,
+            Listed = ["optimism_syncStatus"],
+        };
+        JsonNode rollup = JsonNode.Parse(await File.ReadAllTextAsync(DevnetBlocks.Rollup, Token))!;
+        foreach (string fork in (string[])["isthmus", "jovian", "karst", "lagoon"]) rollup[$"{fork}_time"] ??= 4_000_000_000;
+        await File.WriteAllTextAsync(_temp["lagoon.json"], rollup.ToJsonString(), Token);
+        Write($", \"source\": \"{source.Url}\"", rollup: "lagoon.json");
+
+        Assert.Contains(await CheckInServiceAsync(Parse()), static c => c.About == "interop of chain-901");
+    }
+
+    [Theory]
+    [InlineData("", """ "name": "b", """, null)]
+    [InlineData("", "", "names of nodes")]
+    [InlineData("", """ "name": "b", "driver": "opsync", """, "alerts")]
+    [InlineData(""", "follow": { "onConflict": "sources" }""", """ "name": "b", """, "fork choice of chain-901")]
+    public void Risky_setting_is_a_notice_and_the_defaults_have_none(string chain, string node, string? about)
+    {
+        Write(chain, $$""", "nodes": [ { "name": "a", "engine": "http://a:8551" }, { {{node}} "engine": "http://b:8551" } ]""");
+
+        Assert.Equal(about, DeploymentAdvice.Evaluate(Parse(), new(750_000_000, 2, true)).SingleOrDefault()?.About);
+    }
+
+    [Fact]
+    public void Scarce_resources_are_notices()
+    {
+        Write();
+        ServiceConfig config = Parse();
+
+        Assert.Equal(["memory", "CPU"], Advise(config, new(300_000_000, 1, false)));
+        Assert.Equal(["CPU", "cluster ports"], Advise(config with { Role = Role.Silo }, new(750_000_000, 2, true)));
+
+        static IEnumerable<string> Advise(ServiceConfig config, ResourceLimits limits) =>
+            DeploymentAdvice.Evaluate(config, limits).Where(static c => !c.NeedsAction).Select(static c => c.About);
+    }
+
+    private static async Task<List<CheckResult>> CheckInServiceAsync(ServiceConfig config)
+    {
+        List<CheckResult> checks = [];
+        ConfigCheckRunner runner = new(config, PatientTime.Instance) { IsInService = true, RecheckDelay = TimeSpan.Zero };
+        await runner.RunAsync(checks, Token);
+
+        // On a busy machine, a late response looks like clock skew.
+        return checks.FindAll(static c => c.About != "clock");
+    }
+
+    private ServiceConfig Parse()
+    {
+        SettingValues values = new();
+        values.AddFile(Config);
+        ServiceConfig? config = new ServiceConfigParser(values, Role.Up).Parse();
+        Assert.True(config is not null, string.Join('\n', values.FormatErrors()));
+        return config;
+    }
+
+    private void Write(string chain = "", string settings = "", string? rollup = null) => File.WriteAllText(Config, $$"""
+        { "dataDir": "data", "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" },
+          "chains": [ { "rollup": "{{rollup ?? DevnetBlocks.Rollup}}" {{chain}} } ] {{settings}} }
+        """);
+}
