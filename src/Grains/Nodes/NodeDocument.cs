@@ -119,6 +119,9 @@ internal sealed record NodeDocument : IDocument
     /// <summary>True if OpSync was on standby, so that taking over after a restart or a pause is a failover.</summary>
     public bool IsStandby { get; set; }
 
+    /// <summary>True if that standby was known to be for the op-node, and not for the other instance of an HA pair.</summary>
+    public bool IsOpNodeIdentified { get; set; }
+
     /// <summary>The conclusion about <see cref="Rpc"/>. A restart must not return a closed port to service.</summary>
     public RpcPortHistory RpcHistory { get; set; }
 
@@ -146,7 +149,8 @@ internal sealed record NodeDocument : IDocument
     [JsonIgnore]
     public bool Exists => ChainId != 0;
 
-    public PersistedNodeState ToProgress() => new(Head, Refused, IsAlone, Reconnects, OpenFailover, IsStandby);
+    public PersistedNodeState ToProgress() =>
+        new(Head, Refused, IsAlone, Reconnects, OpenFailover, IsStandby, IsOpNodeIdentified);
 
     public NodeDocument WithProgress(PersistedNodeState progress) => this with
     {
@@ -156,6 +160,7 @@ internal sealed record NodeDocument : IDocument
         Reconnects = progress.Reconnects,
         OpenFailover = progress.OpenFailover,
         IsStandby = progress.IsStandby,
+        IsOpNodeIdentified = progress.IsOpNodeIdentified,
     };
 
     public NodeSetup ToSetup() => new()
@@ -217,6 +222,7 @@ internal sealed record NodeDocument : IDocument
         Epoch = Epoch,
         Pause = Pause.AfterRemoval(IsConfigured),
         IsStandby = HasStartupGrace && HasHadOpNode(),
+        IsOpNodeIdentified = HasStartupGrace && IsOpNodeIdentified,
     };
 
     /// <summary>Applies or ends the override of observe mode. Returns this instance if there is nothing to change.</summary>

@@ -393,6 +393,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 Tip = FollowDistance is null ? silo.Links.GetTip(ChainId) : null,
                 WasActive = wasActive,
                 WasStandby = _progress.IsStandby,
+                WasOpNodeIdentified = _progress is { IsStandby: true, IsOpNodeIdentified: true },
                 ChecksHeads = ChecksHeads,
                 Genesis = chain.Genesis.Number,
                 Refused = _progress.Refused,

@@ -69,13 +69,17 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
             driver.Head ?? persisted.Head,   // keep the last known head while the node is unreachable
             driver.Refused, driver is PassiveNodeDriver ? persisted.IsSoleDriver : driver.IsSoleDriver,
             _reconnectsBefore + driver.Reconnects,
-            FindOpenFailover(), driver is EngineDriver engine ? engine.HasOwnDriver : persisted.IsStandby);
+            FindOpenFailover(), driver is EngineDriver engine ? engine.HasOwnDriver : persisted.IsStandby,
+            IsOpNodeIdentified());
         bool isDue = host.Now - _persistedAt >= PersistInterval * (1 - (Spread / 4));
         if ((isDue ? known : known with { Head = persisted.Head }) == persisted) return Task.CompletedTask;
         persisted = known;
         _persistedAt = host.Now;
         return host.PersistAsync(known);
     }
+
+    private bool IsOpNodeIdentified() =>
+        driver is EngineDriver engine ? engine.Ownership?.Driver == ClientDriver.OpNode : persisted.IsOpNodeIdentified;
 
     private Failover? FindOpenFailover() => driver is EngineDriver engine ? engine.OpenFailover : persisted.OpenFailover;
 
@@ -110,8 +114,10 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
 /// <param name="Reconnects">Number of times it came back after being unreachable.</param>
 /// <param name="OpenFailover">The latest failover, until its failback.</param>
 /// <param name="IsStandby">True if another driver advanced it.</param>
+/// <param name="IsOpNodeIdentified">True if an HA pair has established that this driver was its op-node.</param>
 public readonly record struct PersistedNodeState(
-    BlockId? Head, BlockId? Refused, bool IsSoleDriver, int Reconnects, Failover? OpenFailover = null, bool IsStandby = false);
+    BlockId? Head, BlockId? Refused, bool IsSoleDriver, int Reconnects, Failover? OpenFailover = null, bool IsStandby = false,
+    bool IsOpNodeIdentified = false);
 
 /// <summary>The environment of a <see cref="NodeRunner"/>, implemented by the node grain and by simulations.</summary>
 /// <remarks>No member may wait long for the store or a grain, or fail with them: the tip path runs in the same loop.</remarks>

@@ -48,6 +48,7 @@ public sealed class PresetTests
     [InlineData(4514)]  // an op-node returns to Nethermind, and the owner has restarted since it last ran
     [InlineData(5555)]  // an instance restarts gracefully while the other one cannot call it
     [InlineData(5717)]  // a client's op-node stops during a pause, and returns after two changes of the owner
+    [InlineData(5770)]  // an op-node stops while both instances are down
     public void Pair_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Pair));
 
     [Long]

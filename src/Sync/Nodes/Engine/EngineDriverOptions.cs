@@ -47,6 +47,9 @@ public sealed record EngineDriverOptions
     /// <summary>True if the previous driver was on standby. Taking over is then a failover.</summary>
     public bool WasStandby { get; init; }
 
+    /// <summary>True if that standby was known to be for the op-node, and not for the other instance of an HA pair.</summary>
+    public bool WasOpNodeIdentified { get; init; }
+
     /// <summary>A block that the client rejected before this driver started, or null.</summary>
     public BlockId? Refused { get; init; }
 

@@ -21,8 +21,8 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     private long _term;
     private long? _acknowledgedTerm;
     private Instant? _drivingSince;
-    private bool _isOpNodeIdentified;
-    private bool _mayHaveOpNode = options.WasStandby && !options.IsSoleDriver;
+    private bool _isOpNodeIdentified = options.WasOpNodeIdentified;
+    private bool _mayHaveOpNode;
     private (ClientDriver Driver, Failover? OpenFailover) _copy;   // the owner's state, while this instance is the standby
     private Failover? _pendingTakeover;                            // reported only once it has advanced the client
     private Failover? _takeover;
