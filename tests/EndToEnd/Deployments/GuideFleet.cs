@@ -69,11 +69,15 @@ internal sealed class GuideFleet : IAsyncDisposable
                 await StartServiceAsync(machine, command + ToLoopback(" --rpc http://10.0.0.21:8545 --listen 10.0.0.21:8647"));
                 return (0, "");
             case ["opsync" or "curl" or "od", ..]:
-                return await RunInTerminalAsync(machine, command);
+                return await RunInTerminalAsync(machine, $"({command}) </dev/null");
             default:
                 throw new NotSupportedException($"The guide's test cannot run '{command}'.");
         }
     }
+
+    /// <summary>Runs a command, and types "y" in case it asks for confirmation.</summary>
+    public Task<(int ExitCode, string Output)> RunAndConfirmAsync(string machine, string command) =>
+        RunInTerminalAsync(machine, ToLoopback(command), "y");
 
     /// <summary>Ends the trial, and copies the guide's configuration and the secrets to the machines.</summary>
     public async Task InstallPairAsync(string config)
@@ -138,9 +142,10 @@ internal sealed class GuideFleet : IAsyncDisposable
         return text;
     }
 
-    private async Task<(int ExitCode, string Output)> RunInTerminalAsync(string machine, string command)
+    private async Task<(int ExitCode, string Output)> RunInTerminalAsync(string machine, string command, string? input = null)
     {
-        using Process process = Start(machine, "script", "-qec", $"stty cols 80; ({command}) </dev/null", "/dev/null");
+        using Process process = Start(machine, "script", "-qec", $"stty cols 80; {command}", "/dev/null");
+        if (input is not null) await process.StandardInput.WriteLineAsync(input);
         string output = await process.StandardOutput.ReadToEndAsync(Token).WaitAsync(TestTime.Max, Token);
         await process.WaitForExitAsync(Token);
         output = _addresses.Aggregate(output, static (all, a) => all.Replace(a.Value, a.Key, StringComparison.Ordinal));
@@ -157,7 +162,7 @@ internal sealed class GuideFleet : IAsyncDisposable
             Assert.Fail(await File.ReadAllTextAsync(_temp[$"{machine}/service.log"], Token));
     }
 
-    private async Task StopServiceAsync(string machine)
+    public async Task StopServiceAsync(string machine)
     {
         if (!_services.TryGetValue(machine, out Process? service)) return;
         await Opsync.SignalAsync(service, "-TERM");
