@@ -12,6 +12,7 @@ printf '%s\n' root:x:0:0::/root:/bin/sh app:x:1654:1654::/tmp:/bin/sh >"$root/et
 printf '%s\n' root:x:0: app:x:1654: >"$root/etc/group"
 cp -r "$dotnet"/{dotnet,host,shared} "$root/usr/share/dotnet"
 cp "$(command -v busybox)" "$root/usr/bin"
+ln -s busybox "$root/usr/bin/sh"
 
 # .NET loads OpenSSL at runtime, so ldd does not list it.
 openssl=$(ldconfig -p | awk '$1 == "libssl.so.3" && !found++ { print $NF }')

@@ -9,6 +9,8 @@ spec:
   serviceName: op-reth-headless
   # A replica that is catching up must not delay the start of the others.
   podManagementPolicy: Parallel
+  # A restarted replica that gets no blocks stays ready until its head is 30 s old. An update must stop at such a pod.
+  minReadySeconds: 60
   selector:
     matchLabels: { app.kubernetes.io/name: op-reth }
   template:

@@ -1,0 +1,3 @@
+# A read-only token for the sidecars.
+tokens:
+  reader: { secretName: opsync-reader }
