@@ -42,6 +42,9 @@ public readonly record struct OtherInstance(OwnershipState? State)
     /// <summary>True if it keeps a client that both instances claim with the same term.</summary>
     public bool WinsTies { get; init; }
 
+    /// <summary>True if it states that it drives, or is silent and may be doing so behind a partition.</summary>
+    public bool MayBeDriving => State?.IsDriving ?? !RefusesConnections;
+
     /// <summary>True if it has taken over and brought the client to its tip, so a call from before is pointless.</summary>
     public bool HasSuperseded(OwnershipState own) =>
         own.IsOwner && State is { IsDriving: true, ReachesClient: true, Supply: BlockSupply.None } owner && owner.Term > own.Term;

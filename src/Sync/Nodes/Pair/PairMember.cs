@@ -61,7 +61,7 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
 
     /// <summary>True while a write of the other instance may still arrive, after this one has begun to drive.</summary>
     public bool MayShareClient(Instant now) =>
-        !IsAcknowledged && now - (_drivingSince ?? now) < (_other.State is { IsDriving: true } ? LastCallTimeout : ReportDelay);
+        !IsAcknowledged && now - (_drivingSince ?? now) < (_other.MayBeDriving ? LastCallTimeout : ReportDelay);
 
     /// <summary>Decides who owns the client. It must precede each step.</summary>
     /// <param name="client">Null if the client is unreachable.</param>
