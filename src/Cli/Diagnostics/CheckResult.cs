@@ -18,6 +18,9 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
     /// <summary>True if operator action is required.</summary>
     public bool NeedsAction => Level > Severity.Notice;
 
+    /// <summary>True if a server's response proves the fault. A failed probe, for example, may be transient.</summary>
+    public bool IsProven { get; init; }
+
     /// <summary>True if the check could not be run.</summary>
     public bool IsSkipped { get; private init; }
 
@@ -48,7 +51,7 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
         About = About,
         Level = Level,
         Text = Redactor.Redact(Text),
-        Advice = Advice,
+        Advice = Advice is null ? null : Redactor.Redact(Advice),
         Skipped = IsSkipped,
         Subjects = [.. Subjects],
     };

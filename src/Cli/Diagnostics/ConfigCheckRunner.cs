@@ -36,7 +36,11 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
         {
             checks.AddRange(DeploymentAdvice.Evaluate(serviceConfig, ResourceLimits.Read()));
             if (serviceConfig.Postgres is { } postgres)
-                checks.AddRange(await DatabaseChecks.RunAsync(postgres, cancellationToken));
+            {
+                IEnumerable<CheckResult> ofDatabase = await DatabaseChecks.RunAsync(postgres, cancellationToken);
+                checks.AddRange(ofDatabase.Select(static c => c with { IsProven = true }));
+            }
+
             checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, cancellationToken));
             if (!IsInService) checks.AddRange(await new GossipChecks(serviceConfig, rpc, time).RunAsync(cancellationToken));
         }

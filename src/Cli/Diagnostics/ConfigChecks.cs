@@ -187,7 +187,10 @@ internal sealed class ConfigChecks(
         {
             return new CheckResult(
                 $"node {name}", Severity.Warning, "The op-node is an active sequencer, which OpSync must not drive.",
-                $"Remove it and its execution client from nodes, or set their driver to \"{NodeSetup.Observe}\".");
+                $"Remove it and its execution client from nodes, or set their driver to \"{NodeSetup.Observe}\".")
+            {
+                IsProven = true,
+            };
         }
 
         if (IsInService) return CheckResult.Skipped($"node {name}", "the status has the node's state.");
@@ -306,7 +309,10 @@ internal sealed class ConfigChecks(
             return await EvaluateAsync(about, found, [], FindL1ChainId(chain), isDriven: false, cancellationToken);
         return new CheckResult(
             about, Severity.Critical, $"Wrong chain ID {found.ChainId}: this is a node of the L2 chain itself.",
-            "Set chains[].l1 to an execution client of the chain's L1.");
+            "Set chains[].l1 to an execution client of the chain's L1.")
+        {
+            IsProven = true,
+        };
     }
 
     private static ulong? FindL1ChainId(ChainConfig chain)

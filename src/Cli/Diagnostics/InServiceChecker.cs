@@ -28,6 +28,7 @@ internal sealed class InServiceChecker(IServiceProvider services) : IServiceChec
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
             deadline.Token, services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
         ServiceConfig config = services.GetServices<IHostedService>().OfType<ConfigReloader>().Single().Running;
+        config = config with { Postgres = services.GetRequiredService<ServiceConfig>().Postgres };   // it needs a restart
         List<CheckResult> checks = [.. config.Warnings.Select(static w => new CheckResult("configuration", Severity.Notice, w))];
         List<CheckResult> skipped = [];
         try
@@ -42,8 +43,13 @@ internal sealed class InServiceChecker(IServiceProvider services) : IServiceChec
             skipped.Add(CheckResult.Skipped("some connections", "the checks timed out, or the service is stopping."));
         }
 
-        return [.. checks.Where(c => !IsCoveredByStatus(c, config)).Concat(skipped).Select(static c => c.ToReport())];
+        IEnumerable<CheckResult> results = checks.Where(c => !IsCoveredByStatus(c, config)).Select(LimitSeverity);
+        return [.. results.Concat(skipped).Select(static c => c.ToReport())];
     }
+
+    /// <summary>One probe must not fail a healthy service, which may use a proxy, or peers that its file does not list.</summary>
+    internal static CheckResult LimitSeverity(CheckResult check) =>
+        check is { NeedsAction: true, IsProven: false } ? check with { Level = Severity.Notice } : check;
 
     /// <summary>Only the status has the discovered peers, which supply the blocks of a chain without endpoints.</summary>
     private static bool IsCoveredByStatus(CheckResult check, ServiceConfig config) => check.IsSkipped

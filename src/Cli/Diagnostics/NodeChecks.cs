@@ -24,7 +24,10 @@ internal static class NodeChecks
         {
             return new CheckResult(
                 about, Severity.Critical, $"The node is on chain {node.ChainId}, expected {wanted}.",
-                "Correct its URL or its chain.");
+                "Correct its URL or its chain.")
+            {
+                IsProven = true,
+            };
         }
 
         if (isDriven && !node.AcceptsPayloads)

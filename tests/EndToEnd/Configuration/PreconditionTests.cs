@@ -64,6 +64,17 @@ public sealed class PreconditionTests : IDisposable
         CheckResult failure = Assert.Single(await CheckInServiceAsync(Parse()), static c => c.Level == Severity.Critical);
 
         Assert.Equal(("L1 of chain-901", 0), (failure.About, payloadCalls));
+        Assert.True(InServiceChecker.LimitSeverity(failure).NeedsAction);
+    }
+
+    [Fact]
+    public async Task Failed_probe_is_only_a_notice_in_a_running_service()
+    {
+        Write($", \"l1\": \"http://127.0.0.1:{FreePort.Find()}\"");
+
+        CheckResult failure = Assert.Single(await CheckInServiceAsync(Parse()), static c => c.About == "L1 of chain-901");
+
+        Assert.Equal((Severity.Critical, Severity.Notice), (failure.Level, InServiceChecker.LimitSeverity(failure).Level));
     }
 
     [Fact]
