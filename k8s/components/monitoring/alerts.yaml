@@ -433,6 +433,13 @@ spec:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A configuration change was not applied, or cannot be detected."
             description: "If the change is unintended, revert it. Otherwise restart OpSync."
             runbook_url: docs/runbooks/config-error.md
+        - alert: OpSyncDnsFailing
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="dnsFailing"}[1m]))
+          labels: { code: dnsFailing }
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}DNS lookups fail, so new and replaced pods get no blocks."
+            description: "Check the DNS servers, and that OpSync can reach them."
+            runbook_url: docs/runbooks/health-check-lost.md
         - alert: OpSyncStoreFull
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="storeFull"}[1m]))
           labels: { code: storeFull }

@@ -303,6 +303,10 @@ public static class Conditions
         "configurationNotApplied", Warning, "A configuration change was not applied, or cannot be detected.",
         "If the change is unintended, revert it. Otherwise restart OpSync."));
 
+    public static readonly Condition DnsFailing = Add(new(
+        "dnsFailing", Warning, "DNS lookups fail, so new and replaced pods get no blocks.",
+        "Check the DNS servers, and that OpSync can reach them."));
+
     public static readonly Condition RestartNeeded = Add(new(
         "restartNeeded", Notice, "Changed settings require a restart.",
         "Restart OpSync when convenient."));

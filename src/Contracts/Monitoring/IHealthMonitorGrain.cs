@@ -48,8 +48,11 @@ public sealed record ConfigReloadStatus(
     /// <summary>The chains that failed to load; null if there are none.</summary>
     [Id(5)] public ChainLoadProblem[]? Chains { get; init; }
 
+    /// <summary>Why a lookup of DNS discovery has just failed, or null. Discovery reports under a name of its own.</summary>
+    [Id(6)] public string? DnsProblem { get; init; }
+
     /// <summary>True if there is nothing to report.</summary>
-    public bool IsHealthy => this is { Error: null, Restart: [], Missing: [], NotApplied: null, Chains: null };
+    public bool IsHealthy => this is { Error: null, Restart: [], Missing: [], NotApplied: null, Chains: null, DnsProblem: null };
 }
 
 /// <summary>A chain whose settings or rollup file failed to load.</summary>

@@ -8,6 +8,12 @@ internal sealed class ConfigReloadRules
     /// <summary>Each process reports every minute. A process that stops reporting is assumed to have exited.</summary>
     private static readonly TimeSpan ReportTtl = TimeSpan.FromMinutes(3);
 
+    /// <summary>Discovery reports each failed lookup, which can take 30 s to time out.</summary>
+    private static readonly TimeSpan DnsReportTtl = TimeSpan.FromSeconds(45);
+
+    /// <summary>Longer than the TTL, so that a few failed lookups open no incident.</summary>
+    private static readonly TimeSpan DnsGracePeriod = TimeSpan.FromSeconds(80);
+
     private const int Max = 256;
 
     /// <summary>Maximum number of chains that one finding describes.</summary>
@@ -24,7 +30,9 @@ internal sealed class ConfigReloadRules
 
     public IEnumerable<HealthFinding> Evaluate(TimeSpan clock)
     {
-        foreach ((string process, _) in _reports.Where(t => clock - t.Value.At > ReportTtl).ToArray()) _reports.Remove(process);
+        foreach ((string process, _) in _reports.Where(t => clock - t.Value.At > TtlOf(t.Value.Status)).ToArray())
+            _reports.Remove(process);
+
         ConfigReloadStatus[] all = [.. _reports.Values.Select(static t => t.Status)];
         if (Join(all, static n => n.Error) is { } error)
         {
@@ -50,6 +58,15 @@ internal sealed class ConfigReloadRules
         if (Join(all, static n => n.NotApplied) is { } reason)
             yield return new HealthFinding(Conditions.ConfigurationNotApplied, reason) { GracePeriod = TimeSpan.Zero };
 
+        if (Join(all, static n => n.DnsProblem) is { } lookups)
+        {
+            yield return new HealthFinding(Conditions.DnsFailing, $"DNS lookups fail, so no new pod is found: {lookups}.")
+            {
+                GracePeriod = DnsGracePeriod,
+                IsPlanned = true,
+            };
+        }
+
         if (Join(all, static n => n.Missing is [] ? null : string.Join(' ', n.Missing)) is { } files)
         {
             yield return new HealthFinding(Conditions.ConfigurationFileMissing, files)
@@ -67,6 +84,8 @@ internal sealed class ConfigReloadRules
             };
         }
     }
+
+    private static TimeSpan TtlOf(ConfigReloadStatus status) => status.DnsProblem is null ? ReportTtl : DnsReportTtl;
 
     private static string? DescribeFailures(ConfigReloadStatus status, ulong? chainId)
     {

@@ -223,9 +223,19 @@ internal sealed class HealthMonitorGrain(
     private IEnumerable<HealthFinding> EvaluateServing(ChainSnapshot[] chains, HealthFinding[] findings) =>
         from chain in chains
         let others = findings.Where(f => f.ChainId == chain.Spec.ChainId)
-        let found = _serving.Evaluate(chain, _rollingRestart, others, _tracker.Summary.Troubles)
+        let observed = chain with { Nodes = [.. chain.Nodes.Select(WithPair)] }
+        let found = _serving.Evaluate(observed, _rollingRestart, others, _tracker.Summary.Troubles)
         where found is not null
         select found;
+
+    /// <summary>Returns the report from which the health check decides, which can come from the other instance.</summary>
+    private NodeReport WithPair(NodeReport node)
+    {
+        if (!PairObservation.IsNeeded(node, limits: default)) return node;
+
+        NodeReport? remote = pairView?.GetSnapshot().Nodes?.GetValueOrDefault(node.Name);
+        return remote?.ChainId == node.ChainId ? PairObservation.Combine(node, remote) ?? node : node;
+    }
 
     /// <summary>
     /// Evaluates nodes that belong to no served chain: their encryption keys are lost, their chain was removed, or their status

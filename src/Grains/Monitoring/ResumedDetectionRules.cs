@@ -69,7 +69,9 @@ internal sealed class ResumedDetectionRules(HealthMonitorDocument document)
             if (!isReported && (isFrozen || isStalled)) stopped.Add(source.Host);
         }
 
-        if (stopped is []) return null;
+        // While no blocks arrive and no source works, the chain's incident names the sources.
+        bool isChainSilent = heads is { State: FollowState.Behind or FollowState.CaughtUp, Source.Problem: not null };
+        if (stopped is [] || isChainSilent) return null;
         string text = string.Join(' ', stopped.Select(static h => ChainHealthRules.Describe(h, HeadSourceState.StoppedText)));
         HealthFinding finding = new(Conditions.SourceStopped, text) { ChainId = heads.ChainId, Advice = null };
         return hasFrozenSource ? finding with { GracePeriod = TimeSpan.Zero } : finding;

@@ -25,6 +25,7 @@ internal sealed class DnsNodeDiscovery(
     private readonly DnsMembershipTracker _membership = new();
     private readonly PodAddressTracker _addresses = new();
     private readonly NodeGroupResolver _resolver = new(group, resolve);
+    private readonly DnsFailureReporter _failures = new(group.Name, grains);
     private Dictionary<string, IPAddress> _applied = [];
     private bool _hadNodes;
     private bool _hasPlaceholder;
@@ -55,6 +56,10 @@ internal sealed class DnsNodeDiscovery(
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
             problem = $"{group.Host}: {e.Message}";
+
+            // A name without addresses is a valid response, and its nodes or its placeholder have the incident.
+            bool hasResponse = e is SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.NoData };
+            if (!hasResponse) _failures.Report(problem);
         }
 
         problem = await ReconcileAsync(resolved).ConfigureAwait(false) ?? problem;
@@ -94,12 +99,26 @@ internal sealed class DnsNodeDiscovery(
                 if (!nodes.Contains(node)) Log.NodeFound(log, node, group.Host);
             }
 
+            if (resolved is null) await UpdateKnownNodesAsync(nodes.Except(remove)).ConfigureAwait(false);
             _applied = resolved ?? _applied;
             return null;
         }
         catch (Exception e) when (TransientErrors.IsTransient(e) || e is JsonException)
         {
             return e.Message;
+        }
+    }
+
+    /// <summary>Applies the group's settings, such as a rotated secret, at the addresses that DNS returned earlier.</summary>
+    private async Task UpdateKnownNodesAsync(IEnumerable<string> nodes)
+    {
+        foreach (string node in nodes.Where(n => !_membership.IsDone(n)))
+        {
+            NodeReport? report = await grains.GetNode(node).GetReport().ConfigureAwait(false);
+            if (report is null || AddressOf(report) is not { } address) continue;
+
+            await SetUpAsync(node, group.SetupAt(node, address)).ConfigureAwait(false);
+            _membership.Done(node);
         }
     }
 
@@ -138,9 +157,12 @@ internal sealed class DnsNodeDiscovery(
 
     /// <summary>A deleted pod's address can pass to another pod, which must not get the deleted pod's driver.</summary>
     private static bool HasResolvedAddress(NodeReport report, Dictionary<string, IPAddress>? resolved) =>
-        Uri.TryCreate(report.Address, UriKind.Absolute, out Uri? url)
-        && IPAddress.TryParse(url.Host, out IPAddress? address)
-        && resolved?.ContainsValue(address) == true;
+        AddressOf(report) is { } address && resolved?.ContainsValue(address) == true;
+
+    private static IPAddress? AddressOf(NodeReport report) =>
+        Uri.TryCreate(report.Address, UriKind.Absolute, out Uri? url) && IPAddress.TryParse(url.Host, out IPAddress? address)
+            ? address
+            : null;
 
     /// <summary>Does not wait, because discovery must continue while the health monitor is busy.</summary>
     private void ReportRemoval(string node, Dictionary<string, IPAddress>? resolved)

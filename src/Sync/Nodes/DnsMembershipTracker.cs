@@ -66,6 +66,9 @@ public sealed class DnsMembershipTracker
     /// <summary>True if the grace period of a node is running, because a lookup has omitted it.</summary>
     public bool IsMissing(string node) => _missedSince.ContainsKey(node);
 
+    /// <summary>True once a node has been configured.</summary>
+    public bool IsDone(string node) => _done.Contains(node);
+
     /// <summary>Records that a node was configured. Until then, every lookup returns it again.</summary>
     public void Done(string node) => _done.Add(node);
 

@@ -1,9 +1,7 @@
-using OpSync.Contracts.Nodes;
-
-namespace OpSync.Gateway.Views;
+namespace OpSync.Contracts.Nodes;
 
 /// <summary>Decides whether a node serves from the other instance of an HA pair, if this one cannot read the node.</summary>
-internal static class PairObservation
+public static class PairObservation
 {
     /// <summary>True if a node fails its check, and the cause may be this instance's own access to it.</summary>
     public static bool IsNeeded(NodeReport local, ServingLimits limits) =>
