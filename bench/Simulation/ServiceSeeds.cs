@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using OpSync.GrainSimulationKit.WholeService;
+using OpSync.GrainSimulationKit.WholeService.Oracles;
 
 namespace OpSync.Bench.Simulation;
 
@@ -9,13 +10,14 @@ internal static class ServiceSeeds
 {
     private const int ProgressInterval = 100;
 
-    /// <summary>Prints each violation, the reduced run for the first of each rule, and the totals.</summary>
+    /// <summary>Prints each violation, the reduced run for the first of each rule, the coverage and the totals.</summary>
     /// <returns>The exit code.</returns>
     public static int Run(TimeSpan time, int threads, int first, Preset preset)
     {
         long began = Stopwatch.GetTimestamp();
         ConcurrentDictionary<string, int> rules = [];
         ConcurrentBag<(int Seed, TimeSpan Took, bool HasFailed)> results = [];
+        OracleCoverage coverage = new();
         int next = first;
         Parallel.For(0, threads, _ =>
         {
@@ -23,7 +25,9 @@ internal static class ServiceSeeds
             {
                 ServicePlan plan = PlanGenerator.FromSeed(Interlocked.Increment(ref next) - 1, preset);
                 long startedAt = Stopwatch.GetTimestamp();
-                IReadOnlyList<Violation> violations = new ServiceWorld(plan).Run();
+                ServiceWorld world = new(plan);
+                IReadOnlyList<Violation> violations = world.Run();
+                lock (coverage) coverage.Add(world.Coverage);
                 results.Add((plan.Seed, Stopwatch.GetElapsedTime(startedAt), violations.Count > 0));
                 if (results.Count % ProgressInterval == 0) Console.WriteLine($"{results.Count} seeds have run");
                 foreach (Violation violation in violations)
@@ -38,6 +42,7 @@ internal static class ServiceSeeds
         foreach ((string rule, int count) in rules.OrderBy(static r => r.Key, StringComparer.Ordinal))
             Console.WriteLine($"{count,5} x {rule}");
 
+        Console.WriteLine(coverage);
         int[] failed = [.. results.Where(static r => r.HasFailed).Select(static r => r.Seed).Order()];
         Console.WriteLine(
             $"{results.Count} seeds from {first}, {results.Average(static r => r.Took.TotalSeconds):0.00} s per seed and thread. "

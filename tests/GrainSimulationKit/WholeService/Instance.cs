@@ -102,10 +102,17 @@ internal sealed class Instance
     public bool CanFetch(TrueChain chain) =>
         !Has(ServiceEventKind.SourceLost, chain) && Array.Exists(SourcesOf(chain), static s => s.IsUp && s.FollowsSequencer);
 
+    public bool HasStoreOf(TrueChain chain) => HasWorkingStore && !_world.Has(ServiceEventKind.ChainDataLost, chain);
+
+    public bool FailsAllReplicasOf(TrueChain chain)
+    {
+        IEnumerable<ReplicaView> pool = Views.Where(v => v.Key.Chain == chain && v.Key.Plan.Head is null).Select(v => v.Value);
+        return !pool.Any(static v => v.PlainCheck is { Passes: true }) && pool.Any(static v => v.PlainCheck is not null);
+    }
+
     /// <summary>True while the chain's store works, a source responds, and none that responds is on a dead branch.</summary>
     public bool HasSourceAndStore(TrueChain chain) =>
-        HasWorkingStore && !_world.Has(ServiceEventKind.ChainDataLost, chain) && CanFetch(chain)
-        && Array.TrueForAll(SourcesOf(chain), static s => !s.IsUp || s.FollowsSequencer);
+        HasStoreOf(chain) && CanFetch(chain) && Array.TrueForAll(SourcesOf(chain), static s => !s.IsUp || s.FollowsSequencer);
 
     /// <summary>True while a fault of only this chain makes its stored blocks unavailable.</summary>
     public bool LacksDataOf(TrueChain chain) =>
@@ -125,6 +132,9 @@ internal sealed class Instance
     {
         Host.Silo.ThrowIfFailed();
         Host.IsDiskFull = !CanWrite;
+        foreach (TrueChain chain in _world.Chains)
+            Host.StoreOf(chain.Id).Problem = Has(ServiceEventKind.DiskFull) ? "The disk is full." : null;
+
         int clockError = Has(ServiceEventKind.ClockJump) ? (_world.Find(ServiceEventKind.ClockJump)!.Size % 21) - 10 : 0;
         Host.Time.Set = TimeSpan.FromSeconds(clockError);
         Host.UnwritableChains = [.. _world.Chains.Where(LacksDataOf).Select(static c => c.Id)];
@@ -173,7 +183,10 @@ internal sealed class Instance
         {
             IReadOnlyList<NodeReport> nodes = await process.Get<GrainReportReader>().OfNodesAsync(chainId: null);
             foreach ((Replica replica, ReplicaView view) in Views)
+            {
+                view.PreviousStatus = view.Status;
                 view.Status = nodes.FirstOrDefault(n => n.Name == replica.Name);
+            }
         });
     }
 

@@ -19,6 +19,9 @@ internal sealed class ReplicaView
     /// <summary>The replica's entry in the list of nodes.</summary>
     public NodeReport? Status { get; set; }
 
+    /// <summary>The entry in the list before that one.</summary>
+    public NodeReport? PreviousStatus { get; set; }
+
     /// <summary>True once the instance has called the replica at its current address.</summary>
     public bool IsKnown { get; private set; }
 

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
@@ -48,6 +49,7 @@ internal sealed class ServiceProcess
     private readonly ConfigFiles _files;
     private readonly ServiceProvider _services;
     private readonly Dictionary<TrueChain, ChainFeed> _feeds;
+    private readonly HashSet<BlockId> _gossiped = [];
     private readonly PairService? _pair;
     private int _fileVersion;
     private bool _isStopping;
@@ -108,7 +110,13 @@ internal sealed class ServiceProcess
         return (Task<IResult>)route.Method.Invoke(null, BindingFlags.DoNotWrapExceptions, null, values, null)!;
     }
 
-    public void OnGossip(TrueChain chain, L2BlockRef block) => Run(() => _feeds[chain].ImportAsync(block));
+    public void OnGossip(TrueChain chain, L2BlockRef block)
+    {
+        _gossiped.Add(block.Id);
+        Run(() => _feeds[chain].ImportAsync(block));
+    }
+
+    public bool HasReceivedByGossip(BlockId block) => _gossiped.Contains(block);
 
     /// <summary>Returns the heads that the status shows for a chain, or null.</summary>
     public HeadsReport? FindHeads(TrueChain chain) => Get<SyncTargetWatcher>().Latest(chain.Id);

@@ -24,6 +24,7 @@ internal sealed class ServiceWorld
     private readonly Replica[] _clients;
     private readonly TagOracle _tags;
     private readonly AlertOracle _alerts;
+    private readonly WarningOracle _warnings;
     private readonly IsolationOracle _isolation;
     private readonly PairOracle _pair;
 
@@ -48,6 +49,7 @@ internal sealed class ServiceWorld
         Control = new ControlOracle(this);
         _tags = new TagOracle(this);
         _alerts = new AlertOracle(this);
+        _warnings = new WarningOracle(this);
         _isolation = new IsolationOracle(this);
         _pair = new PairOracle(this);
         foreach (TrueChain chain in Chains) chain.Signed += block => Gossip(chain, block);
@@ -87,6 +89,8 @@ internal sealed class ServiceWorld
     public ControlOracle Control { get; }
 
     public ViolationLog Violations { get; }
+
+    public OracleCoverage Coverage { get; } = new();
 
     public Timeline Timeline { get; }
 
@@ -169,6 +173,12 @@ internal sealed class ServiceWorld
         RunUntil(second + 0.9);
         foreach (Sidecar sidecar in Sidecars.Values) sidecar.Poll();
         Timeline.OnSecond();
+        CheckGuarantees();
+        Coverage.EndSecond(hasFault: Array.Exists(Plan.Events, e => e.IsFault && e.IsActiveAt(Now)));
+    }
+
+    private void CheckGuarantees()
+    {
         Heads.OnSecond();
         _tags.OnSecond();
         Drivers.OnSecond();
@@ -177,6 +187,7 @@ internal sealed class ServiceWorld
         Traffic.OnSecond();
         Control.OnSecond();
         _alerts.OnSecond();
+        _warnings.OnSecond();
         _isolation.OnSecond();
         if (Plan.Deployment == Deployment.Pair) _pair.OnSecond();
     }

@@ -14,7 +14,10 @@ internal sealed class ViolationLog(ServiceWorld world)
     /// <summary>The load balancer and the operator poll once a second, so they see a change that much later.</summary>
     public const int PollDelay = 1;
 
-    private readonly Dictionary<(string Rule, object? Where, object? What), (int Since, int Last)> _wrong = [];
+    /// <summary>A state that is right for this long, or for as long as its deadline, has stopped flapping.</summary>
+    private const int StableSeconds = 30;
+
+    private readonly Dictionary<(string Rule, object? Where, object? What), Episode> _wrong = [];
     private readonly List<Violation> _all = [];
 
     public IReadOnlyList<Violation> All => _all;
@@ -23,15 +26,33 @@ internal sealed class ViolationLog(ServiceWorld world)
     /// <param name="where">The instance or the load balancer, if any.</param>
     public void FailAfter(int seconds, string guarantee, string rule, object? where, Replica? replica)
     {
-        bool isContinued = _wrong.TryGetValue((rule, where, replica), out (int Since, int Last) known)
-            && known.Last >= world.Now - 1;
-        int since = isContinued ? known.Since : world.Now;
-        _wrong[(rule, where, replica)] = (since, world.Now);
-        if (world.Now - since > seconds + PollDelay) Fail(guarantee, rule, $"{replica?.Name} since {since} s, {where}");
+        bool isContinued = _wrong.TryGetValue((rule, where, replica), out Episode known) && Continues(known, seconds, replica);
+        Episode episode = isContinued ? new(known.Since, world.Now, known.Seconds) : new(world.Now, world.Now, Seconds: 0);
+        if (isContinued && known.Last < world.Now) episode.Seconds++;
+        _wrong[(rule, where, replica)] = episode;
+        if (episode.Seconds > seconds + PollDelay) Fail(guarantee, rule, $"{replica?.Name} since {episode.Since} s, {where}");
     }
 
     public void Fail(string guarantee, string rule, string detail)
     {
         if (!_all.Exists(v => v.Rule == rule)) _all.Add(new Violation(guarantee, rule, world.Now, detail, world.Timeline.Count));
     }
+
+    /// <summary>A state that is briefly right keeps its deadline, unless an event has given it a new cause since.</summary>
+    private bool Continues(Episode episode, int deadline, Replica? replica)
+    {
+        int rightSeconds = world.Now - episode.Last - 1;
+        if (rightSeconds <= 0) return true;
+
+        bool hasNewCause = Array.Exists(world.Plan.Events, e => (IsRecent(e.At) || IsRecent(e.End)) && IsRelevant(e));
+        return rightSeconds < Math.Min(deadline, StableSeconds) && !hasNewCause;
+
+        bool IsRelevant(ServiceEvent e) =>
+            replica is null || !(e.TargetsChain || e.TargetsReplica) || e.Chain == replica.Plan.Chain;
+
+        bool IsRecent(int second) => episode.Last <= second && second <= world.Now;
+    }
+
+    /// <param name="Seconds">Number of wrong seconds after the first.</param>
+    private record struct Episode(int Since, int Last, int Seconds);
 }

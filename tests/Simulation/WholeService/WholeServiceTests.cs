@@ -196,6 +196,12 @@ public sealed class WholeServiceTests
         {
             HasPodNames = true,
         },
+        ["secret rotated during a DNS outage"] = Short(
+            [Pod, Pod], new ServiceEvent(40, DnsOutage, 250), new ServiceEvent(60, RotateSecret, 40, 0)),
+        ["observe mode reverted during a DNS outage"] = Short(
+            [DrivenPod, Driven], new ServiceEvent(30, ObserveNode, 60, 0), new ServiceEvent(60, DnsOutage, 200)),
+        ["lasting full disk"] = Short([Driven, Driven], new ServiceEvent(60, DiskFull, 200)),
+        ["lasting hung store"] = Short([Driven, Driven], new ServiceEvent(60, StoreHung, 200)),
         ["replaced pod behind DNS caches"] = Short([Pod, Pod], new ServiceEvent(60, ReplacePod, 50, 0, Size: 0)),
         ["deleted pod that a DNS cache returns at once"] = Short([Pod, Pod], new ServiceEvent(99, ReplacePod, 103, 0, Size: 0)),
         ["deleted pod that a DNS cache returns to a standby"] = Pair(

@@ -27,6 +27,7 @@ internal sealed class DriverOracle(ServiceWorld world)
 
     private readonly Dictionary<(Replica, Instance), int> _updatedAt = [];
     private readonly Dictionary<Replica, TimeSpan> _advancedAt = [];
+    private readonly Dictionary<Replica, ulong> _dueAtEnd = [];
 
     /// <summary>The longest time between two updates that advanced a client, after the first minute.</summary>
     public TimeSpan LongestStall { get; private set; }
@@ -62,6 +63,7 @@ internal sealed class DriverOracle(ServiceWorld world)
         {
             CheckClient(replica);
             CheckDrivers(replica);
+            if (world.Now == world.Plan.Seconds - FailoverSeconds) _dueAtEnd[replica] = replica.DueHeight;
         }
 
         if (world.Now == world.Plan.Seconds && world.Now >= world.QuietSince + SettleSeconds) CheckEnd();
@@ -142,9 +144,10 @@ internal sealed class DriverOracle(ServiceWorld world)
             Fail("an op-node does not end at the tip", $"{node.Name} has {node.Model.Executed}");
     }
 
-    /// <summary>Such a head can move by a whole L1 epoch at once.</summary>
+    /// <summary>Such a head can move by several L1 epochs in the last second of a run.</summary>
     private bool HasOwnHead(Replica client) =>
-        client.IsOnCanonicalChain && client.Lag <= (long)world.Plan.Timing.EpochSeconds && client.Model.Head != client.Chain.Tip;
+        client.IsOnCanonicalChain && client.Model.Head != client.Chain.Tip
+        && (client.Lag <= (long)world.Plan.Timing.EpochSeconds || client.Model.Head.Number >= _dueAtEnd[client]);
 
     /// <summary>The latest blocks may still be in flight.</summary>
     private static bool IsAtTip(TrueChain chain, BlockId head) =>

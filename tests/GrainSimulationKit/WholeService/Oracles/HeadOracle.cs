@@ -10,6 +10,12 @@ internal sealed class HeadOracle(ServiceWorld world)
     /// <summary>Seconds to reconnect, take over, backfill and execute the longest gap of a plan.</summary>
     private const int CatchUpSeconds = 90;
 
+    /// <summary>The longest documented takeover, from an instance that hangs, with time for the first block.</summary>
+    private const int StallSeconds = 40;
+
+    /// <summary>The documented number of gossiped blocks that an instance can send without its store.</summary>
+    private const ulong BufferedBlocks = 128;
+
     private const int TagSeconds = 30;
 
     /// <summary>The documented limit for a client that has pruned its safe block, and so cannot report it.</summary>
@@ -47,11 +53,13 @@ internal sealed class HeadOracle(ServiceWorld world)
         if (finalized is { } block && !chain.IsFinalized(block))
             world.Violations.Fail("G1", "a block was finalized too early", $"{client.Name} got {block}");
 
-        // The documented limit: the Engine API has no conditional update, so an op-node's change during the call is overwritten.
-        BlockId? safeBefore = client.IsOpNodeRunning ? safeAtCall : client.Model.Safe;
+        bool isConcurrent = client.IsOpNodeRunning && safeAtCall != client.Model.Safe;
+        BlockId? safeBefore =
+            world.Coverage.Exempts("G3", Exemption.ConcurrentUpdate, isConcurrent) ? safeAtCall : client.Model.Safe;
         BlockId? finalizedBefore = client.Model.Finalized;
         NodeRpcResponse response = apply();
-        if (world.Plan.Deployment == Deployment.Unpaired) return response;
+        if (world.Coverage.Exempts("G3", Exemption.UnpairedInstance, world.Plan.Deployment == Deployment.Unpaired))
+            return response;
 
         if (IsLowered(chain, finalizedBefore, client.Model.Finalized))
             world.Violations.Fail("G3", "a finalized head was lowered", $"{client.Name} had {finalizedBefore}, got {finalized}");
@@ -82,20 +90,48 @@ internal sealed class HeadOracle(ServiceWorld world)
             if (reorg.Seconds > ReorgSeconds) _reorgs.Remove((instance, chain));
         }
 
+        Exempts(Exemption.NoInstance, !world.Instances.Exists(static i => i.IsListening));
         foreach (Replica replica in world.Replicas)
         {
             Instance[] drivers = [.. world.Instances.Where(i => CanDrive(i, replica))];
-            bool isBehind = !replica.IsNearTip || !replica.IsOnCanonicalChain;
-            bool canFollow = !replica.Has(SlowClient) && !replica.MayNeedRepair;
-            IEnumerable<Instance> fastEnough = drivers.Where(i => !replica.Has(SlowUpload, i));
-            long? progress = MeasureProgress(replica, isDriven: canFollow && fastEnough.Any(i => HasBlocks(i, replica)));
-            if (isBehind && canFollow && fastEnough.Any(i => HasBlocks(i, replica) && !AwaitsHigherBranch(i, replica.Chain)))
-                world.Violations.FailAfter(CatchUpSeconds, "G2", "a driven client does not reach the tip", progress, replica);
-
+            CheckHead(replica, drivers);
             CheckTags(replica, drivers);
             CheckFinality(replica);
         }
     }
+
+    private void CheckHead(Replica replica, Instance[] drivers)
+    {
+        bool mustFollow = drivers is not [] && !IsHeadExempt(replica, drivers);
+        long? progress = MeasureProgress(replica, mustFollow);
+        if (!mustFollow) return;
+
+        if (!replica.IsNearTip || !replica.IsOnCanonicalChain)
+            world.Violations.FailAfter(CatchUpSeconds, "G2", "a driven client does not reach the tip", progress, replica);
+        if (replica.Lag > 0 && replica.IsOnCanonicalChain && !replica.Model.IsStaged)
+            world.Violations.FailAfter(StallSeconds, "G2", "a driven client stalls", replica.Model.Head, replica);
+    }
+
+    private bool IsHeadExempt(Replica replica, Instance[] drivers)
+    {
+        bool awaitsRepair =
+            replica.MayNeedRepair && Array.Exists(drivers, i => ClientRepairs.HasAdvice(i.Views[replica].Status?.Text ?? ""));
+        if (Exempts(Exemption.DamagedClient, awaitsRepair)) return true;
+
+        Instance[] fast = Array.FindAll(drivers, i => !replica.Has(SlowClient) && !replica.Has(SlowUpload, i));
+        if (Exempts(Exemption.SlowClient, fast is [])) return true;
+
+        Instance[] supplied = Array.FindAll(fast, i => i.HasSourceAndStore(replica.Chain) || HasGossipFor(i, replica));
+        return Exempts(LackOf(fast[0], replica.Chain), supplied is [])
+            || Exempts(Exemption.HaltAfterReorg, Array.TrueForAll(supplied, i => AwaitsHigherBranch(i, replica.Chain)));
+    }
+
+    private bool Exempts(Exemption exemption, bool applies) => world.Coverage.Exempts("G2", exemption, applies);
+
+    private bool ExemptsTags(Exemption exemption, bool applies) => world.Coverage.Exempts("G2 tags", exemption, applies);
+
+    private static Exemption LackOf(Instance instance, TrueChain chain) =>
+        instance.HasStoreOf(chain) ? Exemption.NoSource : Exemption.NoStore;
 
     /// <summary>A busy client or a slow link needs longer, so each 10 s by which its lag shrinks begin a new deadline.</summary>
     private long? MeasureProgress(Replica replica, bool isDriven)
@@ -106,11 +142,12 @@ internal sealed class HeadOracle(ServiceWorld world)
         return isCatchingUp ? _lowestLags[replica] / 10 : null;
     }
 
-    /// <summary>The documented limit: after execution-layer sync, a source reports no safe head until its next batch.</summary>
-    private static ulong FindSafeHeight(Instance instance, TrueChain chain)
+    /// <summary>After execution-layer sync, a source reports no safe head until its next batch.</summary>
+    private ulong FindSafeHeight(Instance instance, TrueChain chain)
     {
         int reporting = instance.SourcesOf(chain).Count(static s => s.Node.Safe.Ref.Id.Number != s.MarkHeight);
-        return 2 * reporting > instance.SourcesOf(chain).Length ? instance.Process!.FindHeads(chain)?.Safe?.Id.Number ?? 0 : 0;
+        if (ExemptsTags(Exemption.UnderivedSourceHeads, 2 * reporting <= instance.SourcesOf(chain).Length)) return 0;
+        return instance.Process!.FindHeads(chain)?.Safe?.Id.Number ?? 0;
     }
 
     private static bool IsLowered(TrueChain chain, BlockId? before, BlockId? after) =>
@@ -129,29 +166,40 @@ internal sealed class HeadOracle(ServiceWorld world)
         && definition.Secret == replica.Secret && world.Operator[replica].Pause.At(instance) == false;
 
     /// <summary>Without its source or its store, an instance has only gossip, which fills no gap.</summary>
-    private bool HasBlocks(Instance instance, Replica replica) =>
-        instance.HasSourceAndStore(replica.Chain)
-        || (world.Plan.HasGossip && replica.Plan.Head is null
-            && !world.Plan.Events.Any(e => e.At <= world.Now && MayCauseGap(e)));
+    private static bool HasGossipFor(Instance instance, Replica replica)
+    {
+        ulong head = replica.Model.Head.Number;
+        ulong tip = replica.Chain.Tip.Number;
+        if (replica.Plan.Head is not null || !replica.IsOnCanonicalChain || tip - head >= BufferedBlocks) return false;
 
-    private static bool MayCauseGap(ServiceEvent e) => e.Kind is not (SourceLost or StoreOutage or StoreHung or DiskFull
-        or HeadGrainDown or FlakyStore or PortClosed or PortFailing or PortHanging or WrongToken or Drain or Partition
-        or DnsOutage or ChainDataLost or BrokenRollup or SourceFrozen or SourceLosesL1 or SourceRestart or SourceResync);
+        // The tip itself may still be in flight.
+        for (ulong number = head; number == head || number < tip; number++)
+        {
+            if (!instance.Process!.HasReceivedByGossip(replica.Chain.Blocks.IdAt(number))) return false;
+        }
+
+        return true;
+    }
 
     /// <summary>A running op-node sets its client's tags itself.</summary>
     private void CheckTags(Replica replica, Instance[] drivers)
     {
         Queue<(ulong Safe, ulong Finalized)> due = _dueTags[replica];
 
-        // The documented limit: only a missing block shows that another driver has stopped.
-        bool mayBeOnStandby = world.IsHalted(replica.Chain) && (replica.Plan.HasOpNode || drivers.Length < world.Instances.Count);
-        bool isOnlyDriver = (!replica.Plan.HasOpNode || replica.Has(DeadOpNode)) && !mayBeOnStandby;
-
+        // A client that follows the safe or finalized head can already have every block of the remaining instance.
         Instance? sender = _lastSenders.GetValueOrDefault(replica);
+        bool hasAllBlocks = replica.Plan.Head is not null && replica.Lag <= 0 && !drivers.Contains(sender);
+        bool mayBeOnStandby = (world.IsHalted(replica.Chain) || hasAllBlocks)
+            && (replica.Plan.HasOpNode || drivers.Length < world.Instances.Count);
+        bool isOnlyDriver = drivers is not [] && (!replica.Plan.HasOpNode || replica.Has(DeadOpNode))
+            && !ExemptsTags(Exemption.FailoverWithoutBlock, mayBeOnStandby);
+
         bool lacksInputs = sender is { IsListening: true } && !sender.HasSourceAndStore(replica.Chain);
-        drivers = [.. drivers.Where(i => i.HasSourceAndStore(replica.Chain))];
-        if (isOnlyDriver && lacksInputs) CheckTakeover(replica, drivers);
-        if (!isOnlyDriver || lacksInputs || drivers is [] || !replica.IsOnCanonicalChain)
+        Instance[] working = Array.FindAll(drivers, i => i.HasSourceAndStore(replica.Chain));
+        if (isOnlyDriver && lacksInputs) CheckTakeover(replica, working);
+
+        bool areTagsDue = isOnlyDriver && !ExemptsTags(LackOf(drivers[0], replica.Chain), working is []);
+        if (!areTagsDue || lacksInputs || !replica.IsOnCanonicalChain)
         {
             due.Clear();
             return;
@@ -159,13 +207,13 @@ internal sealed class HeadOracle(ServiceWorld world)
 
         // The instances' heads differ with their sources. While blocks arrive, the one that sends them is the driver.
         // In a partition, that can be one whose knowledge of a pause is undefined.
-        bool isSending = sender is { IsListening: true } && (drivers.Contains(sender) || world.Has(Partition));
-        if (isSending && !world.IsHalted(replica.Chain)) drivers = [sender!];
+        bool isSending = sender is { IsListening: true } && (working.Contains(sender) || world.Has(Partition));
+        if (isSending && !world.IsHalted(replica.Chain)) working = [sender!];
 
         ulong head = Math.Min(replica.Model.Head.Number, replica.DueHeight);
         due.Enqueue((
-            Math.Min(head, drivers.Min(i => FindSafeHeight(i, replica.Chain))),
-            Math.Min(head, drivers.Min(i => i.Process!.FindHeads(replica.Chain)?.Finalized?.Id.Number ?? 0))));
+            Math.Min(head, working.Min(i => FindSafeHeight(i, replica.Chain))),
+            Math.Min(head, working.Min(i => i.Process!.FindHeads(replica.Chain)?.Finalized?.Id.Number ?? 0))));
         if (due.Count <= (replica.Model.Keeps is null ? TagSeconds : PrunedTagSeconds) + ViolationLog.PollDelay) return;
 
         ulong safe = replica.Model.Safe?.Number ?? 0;
@@ -182,8 +230,8 @@ internal sealed class HeadOracle(ServiceWorld world)
     /// <summary>Checks a client whose driver has lost its source or its store, while the other instance has both.</summary>
     private void CheckTakeover(Replica replica, Instance[] working)
     {
-        // The documented limit: silence alone causes no takeover.
-        if (!replica.IsOnCanonicalChain || world.Has(Partition) || world.Plan.Deployment != Deployment.Pair) return;
+        if (!replica.IsOnCanonicalChain || world.Plan.Deployment != Deployment.Pair) return;
+        if (ExemptsTags(Exemption.SafeHeadInPartition, world.Has(Partition))) return;
 
         ulong safe = replica.Model.Safe?.Number ?? 0;
         if (safe < replica.Model.Head.Number && working.Any(i => FindSafeHeight(i, replica.Chain) > safe))

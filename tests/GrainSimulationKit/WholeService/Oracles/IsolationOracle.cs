@@ -2,8 +2,8 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;
 
-/// <summary>Checks G13: a chain that no event has touched is unaffected by the events of another.</summary>
-/// <remarks>In all other runs, the other oracles check this, because only a chain's own faults exempt its replicas.</remarks>
+/// <summary>Checks G13: a chain without an event of its own is unaffected by the events of another.</summary>
+/// <remarks>During its own events and those of OpSync, the other oracles apply, which no other chain exempts.</remarks>
 internal sealed class IsolationOracle(ServiceWorld world)
 {
     private const int StallSeconds = 10;
@@ -11,15 +11,28 @@ internal sealed class IsolationOracle(ServiceWorld world)
     /// <summary>Seconds in which the chain's safe head normally advances several times.</summary>
     private const int SafeSeconds = 120;
 
+    /// <summary>Seconds after an event of the whole service until each chain has caught up.</summary>
+    private const int RecoverySeconds = 90;
+
     public void OnSecond()
     {
         if (world.Chains.Length < 2 || world.Now > world.QuietSince) return;
 
-        ServiceEvent[] begun = [.. world.Plan.Events.Where(e => e.At <= world.Now)];
-        if (begun is [] || !begun.All(static e => e.TargetsChain || e.TargetsReplica)) return;
-
-        foreach (Replica replica in world.Replicas.Where(r => begun.All(e => world.Chains[e.Chain] != r.Chain))) Check(replica);
+        foreach (Replica replica in world.Replicas.Where(r => !Array.Exists(world.Plan.Events, e => Disturbs(e, r.Chain))))
+            Check(replica);
     }
+
+    private bool Disturbs(ServiceEvent e, TrueChain chain)
+    {
+        if (e.At > world.Now || e.Kind is ServiceEventKind.Partition or ServiceEventKind.DnsOutage) return false;
+        return e.TargetsChain || e.TargetsReplica ? world.Chains[e.Chain] == chain : world.Now < e.End + RecoverySeconds;
+    }
+
+    /// <summary>True if a warning began during an event of the whole service, which it can outlast.</summary>
+    private bool IsFromServiceEvent(Incident warning) => Array.Exists(
+        world.Plan.Events,
+        e => e is { TargetsChain: false, TargetsReplica: false }
+            && e.At <= world.Now && warning.Began < ServiceWorld.TimeAt(e.End + RecoverySeconds));
 
     private void Check(Replica replica)
     {
@@ -33,7 +46,7 @@ internal sealed class IsolationOracle(ServiceWorld world)
             if (safe < TagOracle.FindDueSafe(instance, replica.Chain, world.Now).Number)
                 Fail(SafeSeconds, "another chain's fault stalls a safe head", (instance, safe));
 
-            foreach (Incident warning in instance.Warnings.Where(w => w.ChainId == replica.Chain.Id))
+            foreach (Incident warning in instance.Warnings.Where(w => w.ChainId == replica.Chain.Id && !IsFromServiceEvent(w)))
                 world.Violations.Fail("G13", $"another chain's fault opens {warning.Code}", warning.Text);
         }
 

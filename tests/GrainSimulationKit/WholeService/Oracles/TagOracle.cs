@@ -37,7 +37,8 @@ internal sealed class TagOracle(ServiceWorld world)
     {
         TrustedSource[] current = Array.FindAll(instance.SourcesOf(chain), static s => s.CurrentSince is not null);
         bool hasMajority = 2 * current.Length > instance.SourcesOf(chain).Length;
-        if (!hasMajority || IsDisturbed(instance, chain)) _disturbedAt[(instance, chain)] = world.Now;
+        if (IsDisturbed(instance, chain) || Exempts(Exemption.UnderivedSourceHeads, !hasMajority))
+            _disturbedAt[(instance, chain)] = world.Now;
         if (instance.Process?.FindHeads(chain) is not { } heads) return;
 
         if (heads.Finalized?.Id is { } finalized && !chain.IsFinalized(finalized))
@@ -50,7 +51,7 @@ internal sealed class TagOracle(ServiceWorld world)
 
         // A source never derives, or reports, the batches below its mark.
         bool isReported = 2 * current.Count(s => due.Number > s.MarkHeight) > instance.SourcesOf(chain).Length;
-        if (isReported && (heads.Safe?.Id.Number ?? 0) < due.Number)
+        if (!Exempts(Exemption.UnderivedSourceHeads, !isReported) && (heads.Safe?.Id.Number ?? 0) < due.Number)
             world.Violations.Fail("G2", "an instance's safe head trails L1", $"{instance} has {heads.Safe?.Id}, not {due}");
 
         CheckFinalized(instance, heads, current, Math.Max(steadySince, current.Max(static s => s.CurrentSince!.Value)));
@@ -58,9 +59,14 @@ internal sealed class TagOracle(ServiceWorld world)
 
     /// <summary>Fork choice that has lost its activation starts again without the history of the sources' reports.</summary>
     private bool IsDisturbed(Instance instance, TrueChain chain) =>
-        !instance.IsListening || !instance.HasSourceAndStore(chain) || world.IsHalted(chain)
+        !instance.IsListening
+        || Exempts(Exemption.NoStore, !instance.HasStoreOf(chain))
+        || Exempts(Exemption.NoSource, !instance.HasSourceAndStore(chain))
+        || Exempts(Exemption.FinalityInHalt, world.IsHalted(chain))
         || world.Heads.MayMissReorg(instance, chain)
         || Array.Exists(world.Plan.Events, e => e.Kind == LostActivation && e.At == world.Now);
+
+    private bool Exempts(Exemption exemption, bool applies) => world.Coverage.Exempts("G2 tags", exemption, applies);
 
     /// <param name="since">The second from which the instance has polled these sources without a fault.</param>
     private void CheckFinalized(Instance instance, HeadsReport heads, TrustedSource[] sources, int since)
@@ -73,7 +79,7 @@ internal sealed class TagOracle(ServiceWorld world)
         // The documented delays: a mark confirms nothing, and without a proof, a poll must have seen the batch as the safe head.
         bool hasProof = Array.TrueForAll(sources, static s => s.ServesProof);
         bool hasEvidence = hasProof ? world.Now - since >= CatchUpSeconds : due.Number > chain.SafeAt(since).Number;
-        if (!hasEvidence || Array.Exists(sources, s => due.Number <= s.MarkHeight)) return;
+        if (Exempts(Exemption.NoFinalityEvidence, !hasEvidence || Array.Exists(sources, s => due.Number <= s.MarkHeight))) return;
         if ((heads.Finalized?.Id.Number ?? 0) >= due.Number) return;
 
         world.Violations.Fail("G2", "an instance's finalized head trails L1", $"{instance} has {heads.Finalized?.Id}, not {due}");

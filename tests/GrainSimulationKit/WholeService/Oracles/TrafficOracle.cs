@@ -1,3 +1,4 @@
+using OpSync.Contracts.Nodes;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;
@@ -8,18 +9,22 @@ internal sealed class TrafficOracle(ServiceWorld world)
     /// <summary>The documented default of the health check, in seconds.</summary>
     private const int AllowedLag = 30;
 
+    /// <summary>The documented seconds for which a pool can be empty, and until a replica's recovery is noticed.</summary>
+    private const int FailOpenSeconds = 3, RecoverySeconds = 15;
+
     private const string Sidecars = "sidecars";
 
     private readonly Dictionary<Replica, int> _lastRespondedAt = [];
     private readonly Dictionary<(Instance, Replica), int> _lastAvailableAt = [];
     private readonly Dictionary<(Instance, Replica), int> _lastUnavailableAt = [];
+    private readonly Dictionary<(object Balancer, Replica), int> _lastUnfitAt = [];
 
     /// <summary>The heads of the replicas that were ready when a gateway last responded, and have not gone back since.</summary>
     private readonly Dictionary<Replica, ulong> _readyHeads = [];
 
     /// <summary>For each chain, the time of its replicas' best head in each second of the last 5 minutes.</summary>
-    private readonly Dictionary<TrueChain, Queue<ulong>> _bestHeadTimes =
-        world.Chains.ToDictionary(static c => c, static _ => new Queue<ulong>());
+    private readonly Dictionary<TrueChain, List<ulong>> _bestHeadTimes =
+        world.Chains.ToDictionary(static c => c, static _ => new List<ulong>());
 
     public static bool IsCurrent(Replica replica) => replica.Age <= AllowedLag && replica.IsOnCanonicalChain;
 
@@ -33,7 +38,7 @@ internal sealed class TrafficOracle(ServiceWorld world)
         bool passes = IsCurrent(replica) || (others == 0 && replica.IsOnCanonicalChain);
         bool wasServing = replica.Responds && passes && world.Operator[replica].Drain.At(via) == false
             && world.Now - _lastUnavailableAt.GetValueOrDefault((via, replica)) > 15;
-        if (wasServing && others < minAvailable && !world.Operator.MayListTwice(replica.Chain))
+        if (wasServing && others < minAvailable && !IsListedTwice("G6", replica.Chain))
             world.Violations.Fail("G6", "too few replicas were left", $"{others} of {minAvailable} beside {replica.Name}");
     }
 
@@ -46,11 +51,11 @@ internal sealed class TrafficOracle(ServiceWorld world)
         }
 
         Instance[] gateways = [.. world.Instances.Where(static i => i.IsListening)];
-        foreach ((TrueChain chain, Queue<ulong> best) in _bestHeadTimes)
+        foreach ((TrueChain chain, List<ulong> best) in _bestHeadTimes)
         {
             Replica[] pool = [.. world.Replicas.Where(r => r.Chain == chain && r.Plan.Head is null)];
-            best.Enqueue(pool.Max(r => chain.TimeOf(r.Model.Head)));
-            if (best.Count > 300) best.Dequeue();
+            best.Add(pool.Max(r => chain.TimeOf(r.Model.Head)));
+            if (best.Count > 300) best.RemoveAt(0);
 
             foreach (Instance instance in gateways) CheckGateway(instance, pool);
             if (world.Plan.HasSidecars) CheckSidecars(gateways, pool);
@@ -72,8 +77,6 @@ internal sealed class TrafficOracle(ServiceWorld world)
 
     private void CheckGateway(Instance instance, Replica[] pool)
     {
-        if (!pool.All(r => instance.Views[r].HasResponse)) return;
-
         Check(new Balancer(instance, [instance], pool, r => instance.Views[r].FailOpenCheck is { Passes: true }));
         foreach (Replica replica in pool) CheckAgreement(instance, replica);
     }
@@ -98,8 +101,12 @@ internal sealed class TrafficOracle(ServiceWorld world)
     {
         foreach (Replica replica in balancer.Pool)
         {
+            bool canServe = CanServe(balancer, replica);
             if (balancer.Passes(replica)) CheckPassing(balancer, replica);
-            else CheckFailing(balancer, replica);
+            else if (canServe) CheckFailing(balancer, replica);
+
+            if (canServe && IsAmongBest(replica)) CheckFailOpen(balancer, replica);
+            else _lastUnfitAt[(balancer.Name, replica)] = world.Now;
         }
     }
 
@@ -114,13 +121,15 @@ internal sealed class TrafficOracle(ServiceWorld world)
         if (failsOpenOnOldBranch && others.Length > 0) Fail(15, "G5", "an excluded branch passes beside a canonical one");
         if (!others.Any(IsCurrent)) return;
 
-        bool isPortDown = !replica.Responds && (balancer.IsSidecars || balancer.Gateways[0].Views[replica].HasPortResponded);
+        bool isPortKnown = balancer.IsSidecars || balancer.Gateways[0].Views[replica].HasPortResponded;
+        bool isPortDown = !replica.Responds && !Exempts("G4", Exemption.UnseenPort, !isPortKnown);
         if (isPortDown && IsPortRefusing(replica)) Fail(3, "G4", "a replica with a closed port passes");
         if (isPortDown || !replica.IsUp) Fail(60, "G4", "a replica that does not respond passes");
 
         // A sidecar needs OpSync's status of its node to tell a stall from a halted chain.
         bool isListed = !balancer.IsSidecars || balancer.Gateways.Any(g => g.Views[replica].IsKnown);
-        if (replica.Age > AllowedLag && isListed) Fail(60, "G4", "a stale replica passes beside a current one");
+        if (replica.Age > AllowedLag && !Exempts("G4", Exemption.SidecarWithoutStatus, !isListed))
+            Fail(60, "G4", "a stale replica passes beside a current one");
 
         void Fail(int seconds, string guarantee, string rule) =>
             world.Violations.FailAfter(seconds, guarantee, rule, balancer.Name, replica);
@@ -128,17 +137,30 @@ internal sealed class TrafficOracle(ServiceWorld world)
 
     private void CheckFailing(Balancer balancer, Replica replica)
     {
-        if (!CanServe(balancer, replica)) return;
-
-        if (IsCurrent(replica) && balancer.Gateways.All(g => ReachesEngine(g, replica)))
+        bool isReached = balancer.Gateways.All(g => ReachesEngine(g, replica));
+        if (IsCurrent(replica) && !Exempts("G4", Exemption.LostEngineApi, !isReached))
             world.Violations.FailAfter(30, "G4", "a current replica fails", balancer.Name, replica);
-
-        if (world.Operator.MayListTwice(replica.Chain)) return;
-
-        bool isAmongBest = _bestHeadTimes[replica.Chain].Max() - replica.Chain.TimeOf(replica.Model.Head) <= AllowedLag;
-        if (isAmongBest && !balancer.Pool.Any(r => balancer.Passes(r) || IsOnlySidecarFailing(balancer, r)))
-            world.Violations.FailAfter(15, "G5", "a replica can serve, but none passes", balancer.Name, replica);
     }
+
+    /// <param name="replica">A replica that can serve, and is near the best head.</param>
+    private void CheckFailOpen(Balancer balancer, Replica replica)
+    {
+        if (IsListedTwice("G5", replica.Chain) || balancer.Pool.Any(balancer.Passes)) return;
+        if (Exempts("G5", Exemption.SidecarFailure, balancer.Pool.Any(r => IsOnlySidecarFailing(balancer, r)))) return;
+
+        int fitFor = world.Now - _lastUnfitAt.GetValueOrDefault((balancer.Name, replica));
+        if (fitFor + FailOpenSeconds > RecoverySeconds)
+            world.Violations.FailAfter(FailOpenSeconds, "G5", "a replica can serve, but none passes", balancer.Name, replica);
+    }
+
+    private bool IsAmongBest(Replica replica) =>
+        _bestHeadTimes[replica.Chain].Max() - replica.Chain.TimeOf(replica.Model.Head) <= AllowedLag;
+
+    private bool IsListedTwice(string guarantee, TrueChain chain) =>
+        Exempts(guarantee, Exemption.ListedTwice, world.Operator.MayListTwice(chain));
+
+    private bool Exempts(string guarantee, Exemption exemption, bool applies) =>
+        world.Coverage.Exempts(guarantee, exemption, applies);
 
     /// <summary>The documented limit of fail-open: a gateway cannot know that only a sidecar fails its replica.</summary>
     private static bool IsOnlySidecarFailing(Balancer balancer, Replica replica) => balancer.IsSidecars && balancer.Gateways.Any(
@@ -149,9 +171,12 @@ internal sealed class TrafficOracle(ServiceWorld world)
     {
         if (instance.Views[replica] is not { Status: { } status, PlainCheck: { } check }) return;
 
-        if (status.Serving != check.Status)
+        // Health checks are cached for a second, so they can match the previous list.
+        NodeReport? previous = instance.Views[replica].PreviousStatus;
+        bool failsOpen = instance.Views[replica].FailOpenCheck?.Status == ServingStatus.FailOpen;
+        if (status.Serving != check.Status && previous?.Serving != check.Status)
             world.Violations.FailAfter(5, "G12", "the node list and the health check differ", instance, replica);
-        if (status.PassesByFailOpen != (instance.Views[replica].FailOpenCheck?.Status == ServingStatus.FailOpen))
+        if (status.PassesByFailOpen != failsOpen && previous?.PassesByFailOpen != failsOpen)
             world.Violations.FailAfter(5, "G12", "the node list and the fail-open check differ", instance, replica);
         if (status.State == NodeState.AtTip && check.Status == ServingStatus.Behind)
             world.Violations.FailAfter(5, "G12", "a replica at the tip fails as behind", instance, replica);
@@ -166,16 +191,20 @@ internal sealed class TrafficOracle(ServiceWorld world)
     /// <summary>Returns null while the outcome of a command is unknown, or the balancer cannot learn of it.</summary>
     private bool? IsDrained(Balancer balancer, Replica replica)
     {
-        if (balancer.IsSidecars && replica.Has(WrongToken)) return null;
+        if (Exempts("G4", Exemption.SidecarWithoutStatus, balancer.IsSidecars && replica.Has(WrongToken))) return null;
 
         Decision<bool> drain = world.Operator[replica].Drain;
-        return balancer.Gateways.All(g => drain.At(g) is not null) ? drain.Confirmed : null;
+        if (Exempts("G4", Exemption.UnknownOutcome, drain.Confirmed is null)) return null;
+        return Exempts("G4", Exemption.CutOffInstance, balancer.Gateways.Any(g => drain.At(g) is null)) ? null : drain.Confirmed;
     }
 
     /// <summary>True if a replica can serve, and OpSync has a port through which it can learn that.</summary>
     private bool CanServe(Balancer balancer, Replica replica) =>
         replica.Responds && IsDrained(balancer, replica) == false && !world.Operator.MayBeRestarting(replica)
-        && balancer.Gateways.All(g => g.Views[replica].HasPortResponded || ReachesEngine(g, replica));
+        && !Exempts("G5", Exemption.LostEngineApi, !balancer.Gateways.All(g => HasAnyPort(g, replica)));
+
+    private static bool HasAnyPort(Instance instance, Replica replica) =>
+        instance.Views[replica].HasPortResponded || ReachesEngine(instance, replica);
 
     /// <summary>A load balancer for the replicas of one chain.</summary>
     /// <param name="Gateways">The instances on which its checks depend.</param>

@@ -1,0 +1,167 @@
+using OpSync.Contracts.Monitoring;
+using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
+
+namespace OpSync.GrainSimulationKit.WholeService.Oracles;
+
+/// <summary>Checks G10 and G11: each warning has an injected cause that can explain it, and ends after the faults.</summary>
+internal sealed class WarningOracle(ServiceWorld world)
+{
+    /// <summary>Seconds after its end in which an event can still begin a problem, such as a client's catch-up.</summary>
+    private const int AftermathSeconds = 60;
+
+    /// <summary>The same for a reorg, which an op-node follows only with the next batch.</summary>
+    private const int ReorgSeconds = 300;
+
+    private static readonly ServiceEventKind[] Reorgs = [ServiceEventKind.Reorg, L1Reorg, DeepReorg, BranchReturn, InvalidBlock];
+    private static readonly ServiceEventKind[] PortFaults = [PortClosed, PortFailing, PortHanging];
+    private static readonly ServiceEventKind[] Slowness = [SlowClient, BusyClient, SlowLink, SlowUpload, LostUpload];
+    private static readonly ServiceEventKind[] SourceOutages = [SourceLost, SourceRestart, SourceResync];
+    private static readonly ServiceEventKind[] SourceStalls = [SourceFrozen, SourceLosesL1];
+
+    private static readonly ServiceEventKind[] StoreFaults =
+        [StoreOutage, StoreHung, DiskFull, HeadGrainDown, SiloIsolated, FlakyStore, ChainDataLost];
+
+    private static readonly ServiceEventKind[] ClientStops =
+        [Crash, Restore, UncleanCrash, Reindex, FalseRejection, MissedHardfork, RotateSecret, OpNodeRestart];
+
+    /// <summary>For each incident, the events that can cause it. Planned work causes none.</summary>
+    private static readonly Dictionary<string, ServiceEventKind[]> Causes = new()
+    {
+        ["chainSilent"] = [Halt, ClockJump, .. SourceOutages, .. Reorgs, .. StoreFaults],
+        ["chainBehind"] = [.. SourceOutages, .. Reorgs, .. StoreFaults],
+        ["tipUnknown"] = [.. SourceOutages, .. StoreFaults],
+        ["chainNotLoaded"] = [BrokenRollup],
+        ["unreadable"] = StoreFaults,
+        ["storeFull"] = [DiskFull],
+        ["databaseUnavailable"] = [StoreOutage, StoreHung, SiloIsolated],
+        ["configurationNotApplied"] = StoreFaults,
+        ["dnsFailing"] = [DnsOutage],
+        ["clockOff"] = [ClockJump],
+        ["noPeers"] = [.. SourceOutages, .. Reorgs],
+        ["peerUnreachable"] = [.. SourceOutages, .. Reorgs],
+        ["sourceSilent"] = SourceOutages,
+        ["sourceStopped"] = [.. SourceStalls, SourceRestart, SourceResync, .. Reorgs],
+        ["sourceLate"] = [.. SourceStalls, SourceRestart, SourceResync, .. Reorgs],
+        ["sourceElsewhere"] = Reorgs,
+        ["sourcesDiffer"] = Reorgs,
+        ["finalityHeld"] = [FalseRejection, MissedHardfork],
+        ["pairSilent"] = [Kill, Partition, .. StoreFaults],
+        ["pairMismatch"] = [ObserveService, DnsOutage, .. StoreFaults],
+        ["sidecarRejected"] = [WrongToken],
+        ["nodeNotInDns"] = [Unpublished],
+        ["nodeTwice"] = [ListedTwice],
+        ["nodeUnknown"] = StoreFaults,
+        ["nodeUnreachable"] = [.. ClientStops, EngineLost, LostUpload],
+        ["nodePausedUnreachable"] = [.. ClientStops, EngineLost],
+        ["nodeCrashLoop"] = ClientStops,
+        ["nodeRefusing"] = [RotateSecret],
+        ["nodeRpcClosed"] = PortFaults,
+        ["nodeRpcUnknown"] = PortFaults,
+        ["nodeStopped"] = [FalseRejection, MissedHardfork, UncleanCrash, DeadDatabase, .. Reorgs],
+        ["nodeDiverged"] = [DeadDatabase, .. Reorgs],
+        ["nodeFinalityConflict"] = [DeadDatabase],
+        ["nodeTooSlow"] = Slowness,
+        ["nodeSecondDriver"] = [DuplicateActivation],
+        ["nodeStalled"] = [DeadOpNode, SlowClient, ObserveNode, ObserveService, .. Reorgs],
+        ["nodeFailover"] = [DeadOpNode, SlowClient, Kill, EngineLost, Partition, FalseRejection, UncleanCrash, .. Reorgs],
+        ["nodeBehind"] =
+        [
+            DeadOpNode, DeadDatabase, ObserveNode, ObserveService, Reindex,
+            .. Slowness, .. SourceOutages, .. Reorgs, .. StoreFaults,
+        ],
+    };
+
+    private readonly Dictionary<string, Replica> _replicasByName = [];
+    private readonly HashSet<(Instance, long Id, string Code)> _explained = [];
+    private readonly Dictionary<ulong, int> _lastOutageAt = [];
+    private int? _caughtUpAt;
+
+    public void OnSecond()
+    {
+        foreach (Replica replica in world.Replicas)
+        {
+            if (_replicasByName.TryAdd(replica.Name, replica)) _replicasByName[world.Operator[replica].AliasName] = replica;
+        }
+
+        foreach (Instance instance in world.Instances.Where(static i => i.IsListening))
+        {
+            foreach (TrueChain chain in world.Chains.Where(instance.FailsAllReplicasOf)) _lastOutageAt[chain.Id] = world.Now;
+            foreach (Incident warning in instance.Warnings) Check(instance, warning);
+        }
+
+        CheckCatchUp();
+    }
+
+    private void Check(Instance instance, Incident warning)
+    {
+        if (world.Now - _caughtUpAt >= 900) Fail("G11", "stays open");
+        if (_explained.Add((instance, warning.Id, warning.Code)) && !HasCause(instance, warning)) Fail("G10", "has no cause");
+
+        void Fail(string guarantee, string rule) =>
+            world.Violations.Fail(guarantee, $"{warning.Code} {rule}", $"{warning.Node} at {instance}: {warning.Text}");
+    }
+
+    private bool HasCause(Instance instance, Incident warning)
+    {
+        int began = (int)(warning.Began - ServiceWorld.TimeAt(0)).TotalSeconds;
+
+        // Even planned work can leave a chain without a replica. G4 checks that each of them fails for a reason.
+        if (warning.Code == "noReplicaServing") return _lastOutageAt.GetValueOrDefault(warning.ChainId!.Value) >= began;
+
+        ServiceEvent[] recent = Array.FindAll(world.Plan.Events, e => e.At <= world.Now && e.End + AftermathOf(e) > began);
+
+        // An instance that is down itself misses the other's announcement of a stop.
+        ServiceEvent[] restarts = Array.FindAll(recent, static e => e.Kind == GracefulRestart);
+        if (warning.Code == "pairSilent" && restarts.Any(a => restarts.Any(b => a != b && Overlap(a, b)))) return true;
+
+        Replica? replica = _replicasByName.GetValueOrDefault(warning.Node ?? "");
+        if (warning.Code == "nodeSecondDriver" && replica is { Plan.HasOpNode: true }) return true;
+
+        ServiceEventKind[] causes = FindCauses(warning, replica);
+        bool canFollowStop = causes.Contains(Crash) || causes.Contains(DeadOpNode);
+        return recent.Where(e => CanAffect(e, instance, warning, replica))
+            .Any(e => causes.Contains(e.Kind) || (canFollowStop && IsUnannouncedStop(e)));
+    }
+
+    /// <summary>A planned stop is an outage to an instance that cannot learn of its drain or its new pod.</summary>
+    private bool IsUnannouncedStop(ServiceEvent work) => work.Kind is Maintenance or RollingRestart or ReplacePod
+        && Array.Exists(world.Plan.Events, fault => Overlap(fault, work) && fault.Kind switch
+        {
+            DnsOutage => work.Kind == ReplacePod,
+            Partition or Kill => true,
+            _ => fault.Kind != ChainDataLost && StoreFaults.Contains(fault.Kind),
+        });
+
+    private static bool Overlap(ServiceEvent a, ServiceEvent b) => a.At <= b.End && b.At <= a.End;
+
+    private static int AftermathOf(ServiceEvent e) => Reorgs.Contains(e.Kind) ? ReorgSeconds : AftermathSeconds;
+
+    private static ServiceEventKind[] FindCauses(Incident warning, Replica? replica)
+    {
+        ServiceEventKind[] causes = Causes.GetValueOrDefault(warning.Code, []);
+        if (!causes.Intersect(ClientStops).Any()) return causes;
+
+        // A listed source stops with its client, and a client without an Engine API has only its RPC port.
+        if (warning.Node is "source" or "source-client") return [SourceLost];
+        return replica is { Plan.HasOnlyRpc: true } ? [.. causes, .. PortFaults] : causes;
+    }
+
+    private bool CanAffect(ServiceEvent e, Instance instance, Incident warning, Replica? replica)
+    {
+        bool hasChain = e.TargetsChain || e.TargetsReplica;
+        if (hasChain && warning.ChainId is { } chain && world.Chains[e.Chain].Id != chain) return false;
+        if (e.TargetsReplica && replica is not null && !replica.Events.Contains(e)) return false;
+        if (e.Source is { } source && !world.Plan.Sources[source].IsUsedBy(instance.Index)) return false;
+
+        bool canBeRemote = warning.Code is "pairSilent" or "pairMismatch" or "nodeFailover" or "nodeBehind";
+        return canBeRemote || e.AffectsInstance(instance.Index);
+    }
+
+    private void CheckCatchUp()
+    {
+        if (world.Now < world.QuietSince || _caughtUpAt is not null) return;
+
+        if (world.Replicas.All(static r => r.IsUp && r.IsNearTip && TrafficOracle.IsCurrent(r))) _caughtUpAt = world.Now;
+        else if (world.Now >= world.QuietSince + 290) world.Violations.Fail("G11", "the clients do not catch up", "");
+    }
+}

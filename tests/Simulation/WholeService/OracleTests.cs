@@ -1,0 +1,64 @@
+using System.ComponentModel;
+using System.Reflection;
+using OpSync.Contracts.Nodes;
+using OpSync.GrainSimulationKit.WholeService;
+using OpSync.GrainSimulationKit.WholeService.Oracles;
+using OpSync.TestKit;
+using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
+
+namespace OpSync.Simulation.WholeService;
+
+/// <summary>What the oracles of the whole service skip, and how they count deadlines.</summary>
+public sealed class OracleTests
+{
+    private static readonly ReplicaPlan Driven = new(NodeSetup.SoleDriver);
+
+    [Fact]
+    public void Guarantees_page_names_each_exemption()
+    {
+        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "guarantees.md"));
+
+        IEnumerable<string> quotes = typeof(Exemption).GetFields(BindingFlags.Public | BindingFlags.Static)
+            .Select(static value => value.GetCustomAttribute<DescriptionAttribute>()!.Description);
+
+        Assert.All(quotes, quote => Assert.Contains(quote, page, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Coverage_is_the_share_of_the_time_under_faults_without_an_exemption()
+    {
+        ServiceEvent[] events = [new(20, SlowClient, 10, Replica: 0), new(40, PortFailing, 30, Replica: 1)];
+        ServiceWorld world = new(new ServicePlan([Driven, Driven], events) { Seconds = 90 });
+
+        Assert.Empty(world.Run());
+        Assert.Equal((1, 0.75), (world.Coverage.CheckedShare("G1"), world.Coverage.CheckedShare("G2")));
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(20, false)]
+    public void State_that_is_only_briefly_right_keeps_its_deadline(int rightSeconds, bool fails)
+    {
+        const int WrongSeconds = 10;
+        ServiceWorld world = new(new ServicePlan([Driven], []) { Seconds = 70 });
+        foreach (int second in Enumerable.Range(5, 60).Where(s => s % (WrongSeconds + rightSeconds) < WrongSeconds))
+        {
+            world.Scheduler.AfterAnyway(
+                TimeSpan.FromSeconds(second + 0.5), () => world.Violations.FailAfter(15, "G4", "it flaps", null, null));
+        }
+
+        Assert.Equal(fails, world.Run() is [{ Rule: "it flaps" }]);
+    }
+
+    [Fact]
+    public void Warning_is_not_explained_by_the_fault_of_another_replica()
+    {
+        ServiceWorld world = new(new ServicePlan([Driven, Driven], [new(20, Crash, 60, Replica: 0)]) { Seconds = 70 });
+        world.Scheduler.AfterAnyway(TimeSpan.FromSeconds(25), () => world.Replicas[1].Stop(lostBlocks: 0));
+
+        Violation violation = Assert.Single(world.Run());
+
+        Assert.Equal("nodeUnreachable has no cause", violation.Rule);
+        Assert.StartsWith("replica-1", violation.Detail, StringComparison.Ordinal);
+    }
+}
