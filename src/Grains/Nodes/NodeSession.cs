@@ -246,7 +246,10 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private void AbandonSupersededCall()
     {
         if (!HasSlowCall || Driver is not EngineDriver { Ownership: { } own }) return;
-        if (FindOtherInstance(own).HasSuperseded(own)) _abandonCall?.Invoke();
+
+        OtherInstance other = FindOtherInstance(own);
+        bool hasLostSuccessor = other.State is not { IsOwner: true } && silo.Heartbeats.WasClaimedDuringCall(name);
+        if (hasLostSuccessor || other.HasSuperseded(own)) _abandonCall?.Invoke();
     }
 
     private void PublishOwnership(bool isCalling)

@@ -21,6 +21,7 @@ public sealed class PairHeartbeats(TimeProvider time, BackgroundScheduler schedu
     private readonly AsyncSignal _ownChanged = new(scheduler.NewSignal);
     private readonly AsyncSignal _otherChanged = new(scheduler.NewSignal);
     private readonly Dictionary<string, (PairClientState State, TimeSpan? CallStartedAt)> _own = [];
+    private readonly HashSet<string> _claimedDuringCall = [];
     private Dictionary<string, PairClientState> _others = [];
     private PairHeartbeat? _received;
     private TimeSpan _receivedAt;
@@ -58,6 +59,7 @@ public sealed class PairHeartbeats(TimeProvider time, BackgroundScheduler schedu
         {
             bool hasChanged = !HaveSameRole(state, _own.GetValueOrDefault(state.Name).State);
             _own[state.Name] = (state, isCalling ? Uptime : null);
+            _claimedDuringCall.Remove(state.Name);
             if (hasChanged) _ownChanged.Pulse();
         }
     }
@@ -67,8 +69,15 @@ public sealed class PairHeartbeats(TimeProvider time, BackgroundScheduler schedu
     {
         lock (_lock)
         {
+            _claimedDuringCall.Remove(name);
             if (_own.Remove(name)) _ownChanged.Pulse();
         }
+    }
+
+    /// <summary>True if the other instance has claimed a client since this one began its pending call.</summary>
+    public bool WasClaimedDuringCall(string name)
+    {
+        lock (_lock) return _claimedDuringCall.Contains(name);
     }
 
     public PairHeartbeat Build()
@@ -161,6 +170,8 @@ public sealed class PairHeartbeats(TimeProvider time, BackgroundScheduler schedu
         {
             clients[client.Name] = client;
             hasChanged |= !HaveSameRole(client, _others.GetValueOrDefault(client.Name));
+            if (_own.GetValueOrDefault(client.Name) is ({ Owns: true } own, not null) && client.Owns && client.Term > own.Term)
+                _claimedDuringCall.Add(client.Name);
         }
 
         _others = clients;

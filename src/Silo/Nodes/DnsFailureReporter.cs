@@ -1,4 +1,3 @@
-using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Silo.Nodes;

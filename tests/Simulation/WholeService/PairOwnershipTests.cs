@@ -73,6 +73,18 @@ public sealed class PairOwnershipTests
         Assert.Equal(world.Chains[0].Tip, world.Replicas[0].Model.Head);
     }
 
+    [Theory]
+    [InlineData(nameof(Kill))]
+    [InlineData(nameof(GracefulRestart))]
+    public void Instance_whose_call_was_lost_takes_over_from_a_successor_that_stops_during_the_catch_up(string stop)
+    {
+        ServiceWorld world = Run(Plan(
+            Driven, new ServiceEvent(40, BusyClient, 40, Size: 999), new ServiceEvent(50, LostUpload, 2) { Instance = 0 },
+            new ServiceEvent(59, Enum.Parse<ServiceEventKind>(stop), 200) { Instance = 1 }));
+
+        Assert.Equal(world.Chains[0].Tip, world.Replicas[0].Model.Head);
+    }
+
     [Fact]
     public void Lagging_client_gets_as_many_calls_from_its_owner_as_from_a_single_instance()
     {
