@@ -239,7 +239,8 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         _otherInstanceChanged = silo.Heartbeats.OtherChanged;
         PairSnapshot snapshot = silo.PairView.GetSnapshot();
         _nodeList ??= new NodeListAdapter(name, Clock);
-        return silo.Heartbeats.Find(name, snapshot.IsStopped, Clock) ?? _nodeList.Translate(snapshot, own);
+        return silo.Heartbeats.Find(name, snapshot.IsStopped, Clock)
+            ?? _nodeList.Translate(snapshot, own) with { RefusesConnections = silo.Heartbeats.IsRefused };
     }
 
     /// <summary>Ownership changes between calls, and a write whose response was lost times out only after minutes.</summary>

@@ -41,6 +41,9 @@ public sealed class PairHeartbeats(TimeProvider time, BackgroundScheduler schedu
     /// <summary>True if the other instance is known to support heartbeats.</summary>
     public bool HasReceived => Volatile.Read(ref _received) is not null;
 
+    /// <summary>True if the other instance's host has refused the last heartbeat.</summary>
+    public bool IsRefused => Volatile.Read(ref _isRefused);
+
     /// <summary>True if a new run of the other instance has followed its last graceful stop.</summary>
     public bool HasOtherRestarted
     {

@@ -104,6 +104,10 @@ internal sealed class Instance
 
     public bool HasStoreOf(TrueChain chain) => HasWorkingStore && !_world.Has(ServiceEventKind.ChainDataLost, chain);
 
+    /// <summary>True for a client that follows the finalized head, until this instance has evidence of one.</summary>
+    public bool AwaitsFinalityFor(Replica replica) =>
+        replica.Plan.Head == "finalized" && Process?.FindHeads(replica.Chain)?.Finalized is null;
+
     public bool FailsAllReplicasOf(TrueChain chain)
     {
         IEnumerable<ReplicaView> pool = Views.Where(v => v.Key.Chain == chain && v.Key.Plan.Head is null).Select(v => v.Value);

@@ -73,7 +73,7 @@ internal sealed class AlertOracle(ServiceWorld world)
         observers = Array.FindAll(observers, static i => i.IsListening);
         if (observers is []) return;
 
-        (int seconds, string[] codes) = FindExpected(fault);
+        (int seconds, string[] codes) = FindExpected(fault, replica);
         ulong? chain = fault.TargetsChain || fault.TargetsReplica ? world.Chains[fault.Chain].Id : null;
         string? node = fault.Kind == ListedTwice ? world.Operator[replica!].AliasName : replica?.Name;
         Incident[] related =
@@ -93,13 +93,15 @@ internal sealed class AlertOracle(ServiceWorld world)
             world.Violations.FailAfter(RestartSeconds, "G9", $"{fault.Kind} lacks its own incident", fault, replica);
     }
 
-    private (int Seconds, string[] Codes) FindExpected(ServiceEvent fault)
+    private (int Seconds, string[] Codes) FindExpected(ServiceEvent fault, Replica? replica)
     {
         bool hasHalted = Array.Exists(
             world.Plan.Events,
             e => e.Kind is Halt or InvalidBlock && e.Chain == fault.Chain && e.At <= world.Now && e.End > fault.At);
         return fault.Kind switch
         {
+            DeadOpNode when replica!.Plan.Driver == NodeSetup.Supernode => (Deadline, ["nodeBehind"]),
+
             // If no new blocks arrive either, the chain's incident names the source.
             SourceLost when !world.Plan.HasGossip => (Deadline, ["chainSilent", "chainBehind"]),
             SourceLost when hasHalted => (Deadline, ["sourceSilent", "chainSilent"]),

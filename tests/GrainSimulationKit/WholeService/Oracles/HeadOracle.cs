@@ -123,6 +123,7 @@ internal sealed class HeadOracle(ServiceWorld world)
 
         Instance[] supplied = Array.FindAll(fast, i => i.HasSourceAndStore(replica.Chain) || HasGossipFor(i, replica));
         return Exempts(LackOf(fast[0], replica.Chain), supplied is [])
+            || Exempts(Exemption.NoFinalityEvidence, Array.TrueForAll(supplied, i => i.AwaitsFinalityFor(replica)))
             || Exempts(Exemption.HaltAfterReorg, Array.TrueForAll(supplied, i => AwaitsHigherBranch(i, replica.Chain)));
     }
 

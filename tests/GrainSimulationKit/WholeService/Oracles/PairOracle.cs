@@ -42,7 +42,7 @@ internal sealed class PairOracle(ServiceWorld world)
         world.Heads.CanDrive(instance, replica) && instance.HasSourceAndStore(replica.Chain)
         && !world.Heads.MayMissReorg(instance, replica.Chain) && !world.Has(LostGossip, replica.Chain)
         && !replica.Has(SlowClient) && !replica.Has(SlowUpload, instance) && !replica.Has(SlowLink, instance)
-        && !instance.Has(ClockJump);
+        && !instance.Has(ClockJump) && !instance.AwaitsFinalityFor(replica);
 
     private void CheckStall(Replica replica, Progress progress)
     {
