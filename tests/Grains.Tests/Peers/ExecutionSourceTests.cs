@@ -92,6 +92,10 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
             new RangePost(1, Last, TestChain.Right.IdAt(Last), TrustRank.Finalized, null, 0));
         await Task.WhenAll([.. maliciousPeers.Select(static c => c.Asked), .. unlucky.Select(static c => c.Asked)])
             .WaitAsync(Token);
+
+        // The honest client could complete the range before an invalid response has arrived.
+        foreach (ExecutionClient malicious in maliciousPeers)
+            await SiloWorld.UntilAsync(async () => await LiesOfAsync(malicious) > 0, $"{malicious.Id} has no penalty.");
         await AddAsync(honest);
 
         ISyncRangeGrain range = grains.GetRange(TestChain.Id, posted.RangeId!);
@@ -100,8 +104,6 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
             async () => (report = await range.GetReport()).State == RangeState.Complete,
             () => $"{report.State}, {report.Stored} stored, {report.StallText}");
         Assert.Equal(Last, (ulong)await _filled.Blocks.CountAsync(Token));
-        foreach (ExecutionClient malicious in maliciousPeers)
-            await SiloWorld.UntilAsync(async () => await LiesOfAsync(malicious) > 0, "A lie was not charged.");
         foreach (ExecutionClient client in (ExecutionClient[])[.. unlucky, honest]) Assert.Equal(0, await LiesOfAsync(client));
         await host.StopAsync(Token);
 
