@@ -72,6 +72,7 @@ public sealed class NodeStepExecutor(INodeStore store)
         catch (IOException)
         {
             // The node's status and the tip path need its heads, also while the store is unavailable.
+            return new NodeStepResult.HeadsReported(heads, HeadRelation.Unknown) { HasStoreFault = true };
         }
 
         return new NodeStepResult.HeadsReported(heads, HeadRelation.Unknown);

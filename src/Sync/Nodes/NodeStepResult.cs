@@ -27,6 +27,9 @@ public abstract record NodeStepResult
 
         /// <summary>The canonical block above the node's head; null if none is stored, or the store was not read.</summary>
         public BlockId? NextStored { get; init; }
+
+        /// <summary>True if reading the store has failed.</summary>
+        public bool HasStoreFault { get; init; }
     }
 
     /// <summary>The client's latest block, or the error.</summary>

@@ -68,7 +68,7 @@ internal sealed class ClientSurvey(TipFollower tip)
         bool isReorgedOut = relation is HeadRelation.Replaced or HeadRelation.Left;
         bool isBelow = head.Number < target.Top.Number;
         if (!isBelow && !isReorgedOut) return BlockSupply.None;
-        if (target.UnconfirmedHeight is not null) return BlockSupply.Unconfirmed;
+        if (target.UnconfirmedHeight is not null || polled is { HasStoreFault: true }) return BlockSupply.Unconfirmed;
         if (!isBelow) return BlockSupply.OtherBranch;
         if (isReorgedOut || polled is null) return BlockSupply.NextBlock;
         if (polled.NextStored is not { } next) return BlockSupply.AfterBackfill;
