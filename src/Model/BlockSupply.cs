@@ -6,7 +6,7 @@ public enum BlockSupply : byte
     /// <summary>It has no block that the client lacks and would accept.</summary>
     None = 0,
 
-    /// <summary>Neither a source nor gossip confirms its blocks, so it may have missed a reorg.</summary>
+    /// <summary>It cannot read its store, or no source or gossip confirms its blocks, so it may have missed a reorg.</summary>
     Unconfirmed = 1,
 
     /// <summary>Its chain replaces the client's head, but is no longer than the client's.</summary>
