@@ -15,6 +15,18 @@ public sealed class DerivationProgress
     private const int LoopFalls = 3;
 
     /// <summary>
+    /// Number of new highest positions in a suspected loop that may only be better samples of its peak. Such samples soon become
+    /// rare, whereas a source that advances has about 20 new positions within <see cref="StallThreshold"/>.
+    /// </summary>
+    private const int RevisionsMax = 10;
+
+    /// <summary>
+    /// A loop has ended if the position changes for this long without a fall. A source that was restored from a snapshot can stay
+    /// below its highest position for hours. Twice the longest backoff of a crash loop in Kubernetes.
+    /// </summary>
+    private static readonly TimeSpan LoopTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>
     /// Leaves a restarted node time to find its position, and the upstream of a light node time to apply a long batch. With the
     /// incident's grace period, it is less than 5 minutes.
     /// </summary>
@@ -25,6 +37,8 @@ public sealed class DerivationProgress
     private Observation _highest;
     private Observation _changed;   // the first report of the current position
     private int _falls;
+    private Instant _fellAt;
+    private int _revisionsLeft;   // zero once the source has certainly progressed
     private Instant _reportedAt;
     private ulong _l1HeadTime;
     private bool _hasProgressed;
@@ -38,6 +52,8 @@ public sealed class DerivationProgress
     /// </summary>
     public bool MayBeStalled { get; private set; }
 
+    private bool HasFallenRecently => _reportedAt - _fellAt < LoopTimeout;
+
     /// <summary>Continues from a saved state. The time in between does not count.</summary>
     public static DerivationProgress Restore(DerivationState state, Instant now)
     {
@@ -46,6 +62,8 @@ public sealed class DerivationProgress
             _highest = Read(state.Highest),
             _changed = Read(state.Changed ?? state.Highest with { L1Time = 0, Height = 0, Age = TimeSpan.Zero }),
             _falls = state.Falls,
+            _fellAt = now,
+            _revisionsLeft = state.RevisionsLeft,
             _reportedAt = now,
         };
 
@@ -56,14 +74,20 @@ public sealed class DerivationProgress
     /// <param name="resolution">Durations are rounded down to a multiple of this, so that the state rarely changes.</param>
     public DerivationState? Save(TimeSpan resolution)
     {
-        if (_l1HeadTime <= _highest.L1HeadTime || Write(_highest) is not { } highest) return null;
-        return new DerivationState(highest, _falls == LoopFalls ? null : Write(_changed), _falls);
+        DerivationMark highest = Write(_highest);
+        DerivationMark changed = Write(_changed);
+        bool isChanging = changed.Age == TimeSpan.Zero;
+        if (_l1HeadTime <= _highest.L1HeadTime || highest.Age == TimeSpan.Zero || (_falls == 0 && isChanging)) return null;
 
-        DerivationMark? Write(Observation seen)
+        // While falls are being counted, the current position reveals one that happens during a restart.
+        bool needsPosition = _falls < LoopFalls && (!isChanging || HasFallenRecently);
+        return new DerivationState(highest, needsPosition ? changed : null, _falls, _revisionsLeft);
+
+        DerivationMark Write(Observation seen)
         {
             long ticks = Math.Min((_reportedAt - seen.At).Ticks, StallThreshold.Ticks);
             TimeSpan age = resolution * (ticks / resolution.Ticks);
-            return age == TimeSpan.Zero ? null : new(seen.Position.L1Time, seen.Position.Height, seen.L1HeadTime, age);
+            return new(seen.Position.L1Time, seen.Position.Height, seen.L1HeadTime, age);
         }
     }
 
@@ -80,19 +104,51 @@ public sealed class DerivationProgress
         bool wasDown = now - _reportedAt >= Timeouts.ReportLifetime;
         _reportedAt = now;
         _l1HeadTime = heads.L1Time;
-        if (position.L1Time < _changed.Position.L1Time && _falls < LoopFalls) _falls++;
-        if (position.IsAbove(_highest.Position))
-        {
-            _highest = current;
-            _falls = 0;
-        }
+        bool isFarBehind = heads.L1Time >= heads.L1DerivedTime + StallThreshold.TotalSeconds;
+        if (isFirst) Start(current, isFarBehind);
+        else if (hasChanged) OnChanged(current);
 
         if (hasChanged || (wasDown && !IsStalled)) _changed = current;
         if (hasChanged) _hasProgressed = !isFirst;
 
         Observation progress = _falls == LoopFalls ? _highest : _changed;
         IsStalled = heads.L1Time > progress.L1HeadTime && now - progress.At >= StallThreshold;
-        MayBeStalled = !_hasProgressed && heads.L1Time >= heads.L1DerivedTime + StallThreshold.TotalSeconds;
+        MayBeStalled = !_hasProgressed && isFarBehind;
+    }
+
+    /// <summary>A loop may have begun before the first report, so its first fall and its peak may have been missed.</summary>
+    private void Start(Observation first, bool isFarBehind)
+    {
+        _highest = first;
+        _falls = isFarBehind ? 1 : 0;
+        _fellAt = first.At;
+        _revisionsLeft = RevisionsMax;
+    }
+
+    private void OnChanged(Observation current)
+    {
+        if (current.Position.L1Time < _changed.Position.L1Time)
+        {
+            _falls = Math.Min(_falls + 1, LoopFalls);
+            _fellAt = current.At;
+        }
+
+        // The next fall resumes the loop, so that one with longer rounds is reported too.
+        if (_falls == LoopFalls && !HasFallenRecently) _falls--;
+        if (!current.Position.IsAbove(_highest.Position)) return;
+
+        // Before the first report, the source cannot have passed the L1 head of that report.
+        bool mayBeRepeated = _revisionsLeft > 0 && HasFallenRecently && current.Position.L1Time <= _highest.L1HeadTime;
+        if (mayBeRepeated)
+        {
+            _highest = _highest with { Position = current.Position };
+            if (_falls > 1) _revisionsLeft--;   // in the first round, every position is a new highest one
+            return;
+        }
+
+        _highest = current;
+        _falls = 0;
+        _revisionsLeft = 0;
     }
 
     private readonly record struct Observation(Position Position, ulong L1HeadTime, Instant At);

@@ -2,9 +2,10 @@ namespace OpSync.Sync.Heads;
 
 /// <summary>The state of a <see cref="DerivationProgress"/>. It has no instants, because a restart changes the clock.</summary>
 /// <param name="Highest">The highest position.</param>
-/// <param name="Changed">The current position; null if it keeps changing.</param>
+/// <param name="Changed">The current position; null in a loop or a long catch-up, where it keeps changing.</param>
 /// <param name="Falls">How often the position has fallen since the highest one.</param>
-public sealed record DerivationState(DerivationMark Highest, DerivationMark? Changed, int Falls);
+/// <param name="RevisionsLeft">How often the highest position may still rise without counting as progress.</param>
+public sealed record DerivationState(DerivationMark Highest, DerivationMark? Changed, int Falls, int RevisionsLeft = 0);
 
 /// <summary>A position of a source's derivation pipeline.</summary>
 /// <param name="L1HeadTime">Unix time of the source's L1 head when it first reported the position.</param>

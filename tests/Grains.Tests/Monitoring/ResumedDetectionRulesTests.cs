@@ -40,15 +40,50 @@ public sealed class ResumedDetectionRulesTests
         int usual = Assert.NotNull(new Instance(fault, new(), 0) { HasRules = false }.Run(Limit));
         Assert.Equal(usual, new Instance(fault, new(), 0).Run(Limit));
 
-        // Nothing is stored in a fault's first 15 s. A loop's highest position must then be sampled again, which takes longer.
-        int firstStop = FaultAt + (fault == Fault.ResetLoop ? 19 : 4);
-        for (int stopAt = firstStop; stopAt < usual; stopAt += 5)
+        for (int stopAt = FaultAt + 4; stopAt < usual; stopAt += 5)
         {
             int? uptime = stopAt + new Instance(fault, StoredAt(fault, stopAt), stopAt + Downtime).Run(Limit);
 
             // A source that is far behind L1 at the start gets no grace period after its detection.
             Assert.True(uptime >= usual - 35 && uptime <= usual + 30, $"Stop at {stopAt}: opened at {uptime}, usually {usual}.");
         }
+    }
+
+    /// <summary>The polls see other positions in each round, and a restart can hide a reset or the start of the loop.</summary>
+    [Theory]
+    [InlineData(23UL, 23UL)]
+    [InlineData(90UL, 47UL)]
+    [InlineData(300UL, 71UL)]
+    [InlineData(100UL, 200UL)]
+    public void Restart_delays_a_reset_loop_by_at_most_its_length_plus_30_s(ulong l1Blocks, ulong roundSeconds)
+    {
+        int usual = Assert.NotNull(new Instance(Fault.ResetLoop, new(), 0) { Behind = Behind }.Run(2 * Limit));
+        for (int stopAt = FaultAt - 1; stopAt < usual; stopAt += 5)
+        {
+            foreach (int downtime in (int[])[2, 13, 41, Downtime])
+            {
+                HealthMonitorDocument document = new();
+                new Instance(Fault.ResetLoop, document, 0) { Behind = Behind }.Run(stopAt);
+                Instance restarted = new(Fault.ResetLoop, document, stopAt + downtime) { Behind = Behind };
+
+                Assert.True(restarted.Run(usual + 30 - stopAt) is not null, $"Stop at {stopAt} for {downtime}; usually {usual}.");
+            }
+        }
+
+        ulong Behind(ulong now) => l1Blocks - ((now - FaultAt - 1) % roundSeconds * l1Blocks / roundSeconds);
+    }
+
+    [Fact]
+    public void Stored_reset_loop_expires_while_the_repaired_source_catches_up_and_stays_expired()
+    {
+        HealthMonitorDocument document = StoredAt(Fault.ResetLoop, Limit);
+        Instance instance = new(Fault.ResetLoop, document, Limit) { Behind = Behind };
+
+        Assert.NotNull(instance.Run(12 * 60));
+        Assert.Null(instance.Run(Limit));
+        Assert.Null(new Instance(Fault.ResetLoop, document, 2_000) { Behind = Behind }.Run(Limit));
+
+        static ulong Behind(ulong now) => 900 - (now / 4);
     }
 
     [Theory]
@@ -111,6 +146,9 @@ public sealed class ResumedDetectionRulesTests
 
         public bool HasRules { get; init; } = true;
 
+        /// <summary>Returns how many L1 blocks a looping source is below its highest position at a given time.</summary>
+        public Func<ulong, ulong> Behind { get; init; } = static now => 23 - (now % 23);
+
         /// <returns>The time after which the incident opened, or null.</returns>
         public int? Run(int seconds)
         {
@@ -140,7 +178,7 @@ public sealed class ResumedDetectionRulesTests
             ulong derived = fault switch
             {
                 Fault.StoppedPipeline => atFault,
-                Fault.ResetLoop => atFault - 23 + (_now % 23),
+                Fault.ResetLoop => atFault - Behind(_now),
                 _ => l1,
             };
             _sources.Apply(

@@ -131,6 +131,22 @@ public sealed class DerivationProgressTests
         Assert.False(_progress.MayBeStalled);
     }
 
+    [Theory]
+    [InlineData(48UL)]
+    [InlineData(7_200UL)]
+    public void Advancing_nodes_behind_one_URL_are_no_loop(ulong lag) =>
+        Assert.Null(Run(1_800, () => Report(L1Head - lag - (_now % 8 * 150))));
+
+    [Fact]
+    public void Loop_ends_10_minutes_after_its_last_fall_and_resumes_with_the_next()
+    {
+        Run(60, () => Report(L1Head));
+        Assert.NotNull(Run(300, () => Report(StartTime - (_now % 16 * 3))));
+        Assert.NotNull(Run(600, () => Report(_now - 7_200)));
+        Assert.Null(Run(600, () => Report(_now - 7_200)));
+        Assert.NotNull(Run(PollSeconds, () => Report(0)));
+    }
+
     [Fact]
     public void Confirmed_stall_outlasts_a_gap_in_the_reports()
     {
