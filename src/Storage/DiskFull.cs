@@ -64,7 +64,8 @@ public static class DiskFull
     public static StoreFullException At(string file, string reason, Exception? inner = null) => new(
         $"No space is left for {file} ({reason}). "
         + $"Free space on the disk of {Path.GetDirectoryName(Path.GetFullPath(file))}, or delete "
-        + "old blocks with 'opsync blocks prune --below N'; pending blocks are written as soon as space is available.",
+        + "old blocks with 'opsync blocks prune --below N' (add --gateway URL if OpSync is running); "
+        + "pending blocks are written as soon as space is available.",
         inner);
 
     /// <summary>Returns the drive's free and total bytes, or null if unknown.</summary>

@@ -445,7 +445,7 @@ spec:
           labels: { code: storeFull }
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The block store cannot accept blocks."
-            description: "Free space with 'opsync blocks prune', or enlarge the disk. OpSync resumes automatically."
+            description: "Free space with 'opsync blocks prune --gateway URL --below N', or enlarge the disk. OpSync resumes automatically."
             runbook_url: docs/runbooks/store-failing.md
         - alert: OpSyncDatabaseUnavailable
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="databaseUnavailable"}[1m]))
@@ -480,14 +480,14 @@ spec:
           labels: { code: diskFills }
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The disk will be full within 7 days."
-            description: "Set a retention limit with --keep, free space with 'opsync blocks prune', or enlarge the disk."
+            description: "Set a retention limit with --keep, free space with 'opsync blocks prune --gateway URL --below N', or enlarge the disk."
             runbook_url: docs/runbooks/store-failing.md
         - alert: OpSyncPruningPending
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="pruningPending"}[1m]))
           labels: { code: pruningPending }
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A reloaded retention policy will delete many blocks or receipts within 10 minutes."
-            description: "If that is unintended, correct the setting now. To delete blocks immediately, run 'opsync blocks prune'."
+            description: "If that is unintended, correct the setting now. To delete blocks immediately, run 'opsync blocks prune --gateway URL --below N'."
             runbook_url: docs/runbooks/store-failing.md
         - alert: OpSyncCertificateEnds
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="certificateEnds"}[1m]))

@@ -315,7 +315,7 @@ public static class Conditions
 
     public static readonly Condition StoreFull = Add(new(
         "storeFull", Critical, "The block store cannot accept blocks.",
-        "Free space with 'opsync blocks prune', or enlarge the disk. OpSync resumes automatically."));
+        "Free space with 'opsync blocks prune --gateway URL --below N', or enlarge the disk. OpSync resumes automatically."));
 
     public static readonly Condition DatabaseUnavailable = Add(new(
         "databaseUnavailable", Warning, "OpSync or one of its silos cannot reach PostgreSQL.",
@@ -336,12 +336,13 @@ public static class Conditions
 
     public static readonly Condition DiskFills = Add(new(
         "diskFills", Warning, "The disk will be full within 7 days.",
-        "Set a retention limit with --keep, free space with 'opsync blocks prune', or enlarge the disk.")
+        "Set a retention limit with --keep, free space with 'opsync blocks prune --gateway URL --below N', or enlarge the disk.")
     { CriticalWhen = "less than a day is left" });
 
     public static readonly Condition PruningPending = Add(new(
         "pruningPending", Warning, "A reloaded retention policy will delete many blocks or receipts within 10 minutes.",
-        "If that is unintended, correct the setting now. To delete blocks immediately, run 'opsync blocks prune'."));
+        "If that is unintended, correct the setting now. To delete blocks immediately, run "
+            + "'opsync blocks prune --gateway URL --below N'."));
 
     public static readonly Condition CertificateEnds = Add(new(
         "certificateEnds", Warning, "A TLS certificate has expired or expires soon.",

@@ -136,7 +136,7 @@ internal sealed class PrunerGrain(
             _ => "several days",
         };
         return $"The disk of {disk} is full. Reserved space holds new blocks for {length}; other writes wait. Free space there, "
-            + "or delete old blocks with 'opsync blocks prune --below N'.";
+            + "or delete old blocks with 'opsync blocks prune --gateway URL --below N'.";
     }
 
     public async Task<PrunePostResult> Prune(ulong below, bool force)

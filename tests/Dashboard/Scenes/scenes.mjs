@@ -269,7 +269,7 @@ function full(now) {
     ranges: [range(now, { first: mainnet + 1, last: mainnet + 470, stored: 0, quarantined: 470, stall })],
     incidents: [
       incident(now, { level: 'critical', code: 'storeFull', text: 'The disk is full: nothing can be stored.',
-        advice: 'Free space on it, or delete old blocks: opsync blocks prune --below N.', began: 940 }),
+        advice: 'Free space on it, or delete old blocks: opsync blocks prune --gateway URL --below N.', began: 940 }),
       incident(now, { code: 'rangeStalled', range: 'x', text: stall.text, began: 930 }),
     ],
     histories: [history(now, { nodes: ['reth-1', 'reth-2'], bumps: [{ from: 940, to: 0, lag: p => 940 * p, speed: 0 }] })],
