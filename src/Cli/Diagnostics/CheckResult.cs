@@ -24,6 +24,9 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
     /// <summary>True if the check could not be run.</summary>
     public bool IsSkipped { get; private init; }
 
+    /// <summary>True for a skipped check that should have had a result.</summary>
+    public bool IsUnknown { get; private init; }
+
     /// <summary>True for a notice about the configuration itself, which <c>--strict</c> treats as a failure.</summary>
     public bool IsConfigWarning { get; init; }
 
@@ -38,6 +41,9 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
 
     public static CheckResult Skipped(string about, string reason) =>
         new(about, Severity.Notice, $"Not checked: {reason}") { IsSkipped = true };
+
+    public static CheckResult Unknown(string about, string reason) =>
+        new(about, Severity.Notice, $"Unknown: {reason}") { IsSkipped = true, IsUnknown = true };
 
     public static CheckResult From(CheckReport report) => new(report.About, report.Level, report.Text, report.Advice)
     {

@@ -20,7 +20,11 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
     /// <inheritdoc cref="ConfigChecks.IsServiceRunning"/>
     public bool IsServiceRunning { get; private set; }
 
-    /// <param name="checks">Receives the results of each step, so that a cancellation does not lose them.</param>
+    /// <summary>The service's peer ID, or null if it is unknown.</summary>
+    public string? Identity { get; init; }
+
+    /// <param name="checks">Receives the results.</param>
+    /// <param name="cancellationToken">Inside the service, it does not throw, and unfinished checks become unknown.</param>
     public async Task RunAsync(List<CheckResult> checks, CancellationToken cancellationToken)
     {
         CertificateExpiryTracker certificates = new(time);
@@ -29,19 +33,29 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
 
         // A node of the running service may be paused, so it must not even receive an empty payload call.
         NodeProber prober = new(rpc, time, url => IsInService || !MayDrive(serviceConfig, url));
-        ConfigChecks configChecks = new(serviceConfig, prober, time, RecheckDelay, SendsAlert) { IsInService = IsInService };
+        CheckDeadline deadline = new(IsInService, cancellationToken);
+        ConfigChecks configChecks =
+            new(serviceConfig, prober, time, RecheckDelay, SendsAlert, deadline) { IsInService = IsInService };
         checks.AddRange(await configChecks.RunAsync(cancellationToken));
         IsServiceRunning = configChecks.IsServiceRunning;
+        checks.AddRange(DeploymentAdvice.Evaluate(serviceConfig, ResourceLimits.Read()));
         if (serviceConfig.Role != Role.Gateway)
         {
-            checks.AddRange(DeploymentAdvice.Evaluate(serviceConfig, ResourceLimits.Read()));
             if (serviceConfig.Postgres is { } postgres)
             {
-                IEnumerable<CheckResult> ofDatabase = await DatabaseChecks.RunAsync(postgres, cancellationToken);
+                IEnumerable<CheckResult> ofDatabase = await deadline.RunManyAsync(
+                    DatabaseChecks.About, async () => await DatabaseChecks.RunAsync(postgres, cancellationToken));
                 checks.AddRange(ofDatabase.Select(static c => c with { IsProven = true }));
             }
 
-            checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, cancellationToken));
+            if (serviceConfig.Silo.Pair is not null && (IsInService || IsServiceRunning))
+            {
+                PairChecks pair = new(serviceConfig, Identity);
+                checks.AddRange(await deadline.RunManyAsync("HA pair", () => pair.RunAsync(time)));
+            }
+
+            checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, deadline, cancellationToken));
+            checks.AddRange(await new MethodAdvice(serviceConfig, prober).RunAsync(deadline, cancellationToken));
             if (!IsInService) checks.AddRange(await new GossipChecks(serviceConfig, rpc, time).RunAsync(cancellationToken));
         }
 
@@ -53,8 +67,14 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
     }
 
     /// <summary>Checks each chain's backfill and gossip. <c>init</c> runs this on the file that it wrote.</summary>
-    public static async Task<IReadOnlyList<CheckResult>> CheckBlockSupplyAsync(
-        ServiceConfig config, IReadOnlyDictionary<Uri, ProbedNode> probed, TimeProvider time, CancellationToken cancellationToken)
+    public static Task<IReadOnlyList<CheckResult>> CheckBlockSupplyAsync(
+        ServiceConfig config, IReadOnlyDictionary<Uri, ProbedNode> probed, TimeProvider time,
+        CancellationToken cancellationToken) =>
+        CheckBlockSupplyAsync(config, probed, time, new CheckDeadline(isEnabled: false, cancellationToken), cancellationToken);
+
+    private static async Task<IReadOnlyList<CheckResult>> CheckBlockSupplyAsync(
+        ServiceConfig config, IReadOnlyDictionary<Uri, ProbedNode> probed, TimeProvider time, CheckDeadline deadline,
+        CancellationToken cancellationToken)
     {
         using OutboundHttpHandler http = new(time);
         using JsonRpcClient rpc = new(time, Keys(config), http);
@@ -62,7 +82,8 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
         foreach (ChainConfig chain in config.Chains)
         {
             BlockSourceChecks backfill = new(config, chain, new BlockProbe(chain.Spec, rpc, time), probed, time);
-            checks.AddRange(await backfill.RunAsync(cancellationToken));
+            checks.AddRange(await deadline.RunManyAsync(
+                BackfillRule.AboutOf(chain.Name), async () => await backfill.RunAsync(cancellationToken)));
             checks.AddRange(SetupAdvice.FindMissingGossip(config, chain, probed));
             checks.AddRange(SetupAdvice.FindSinglePointsOfFailure(config, chain, probed));
             checks.AddRange(SetupAdvice.FindSourceClients(config, chain));

@@ -19,7 +19,7 @@ namespace OpSync.Cli.Diagnostics;
 /// <param name="recheckDelay">Delay before a node with a stale head is probed again.</param>
 /// <param name="sendsAlert">True to send a test notification to alert receivers.</param>
 internal sealed class ConfigChecks(
-    ServiceConfig config, NodeProber prober, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert)
+    ServiceConfig config, NodeProber prober, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert, CheckDeadline deadline)
 {
     private const long FreeMin = 1_000_000_000;
     private const long FreeLow = 10_000_000_000;
@@ -62,11 +62,13 @@ internal sealed class ConfigChecks(
             }
         }
 
-        foreach ((string name, NodeSetup node) in nodes) checks.Add(CheckNodeAsync(name, node, cancellationToken));
+        checks.AddRange(
+            from node in nodes
+            select deadline.RunAsync($"settings of {node.Key}", () => CheckNodeAsync(node.Key, node.Value, cancellationToken)));
         checks.AddRange(
             from node in nodes
             where node.Value is { Rpc: not null, HasOnlyRpc: false }
-            select CheckRpcAsync(node.Key, node.Value, cancellationToken));
+            select deadline.RunAsync($"rpc of {node.Key}", () => CheckRpcAsync(node.Key, node.Value, cancellationToken)));
         foreach (ChainConfig chain in config.Chains) checks.AddRange(CheckChain(chain, cancellationToken));
         if (!IsInService) checks.AddRange(CheckMachine(cancellationToken));
         Task<IReadOnlyList<CheckResult>> alerts = sendsAlert
@@ -84,10 +86,13 @@ internal sealed class ConfigChecks(
                 "Correct alerts.heartbeat, or the heartbeat service raises false alerts.", cancellationToken));
         }
 
+        FleetAdvice fleet = new(config, nodes, prober);
         CheckResult[] results =
         [
-            .. await Task.WhenAll(checks), .. await alerts, .. await FindSupernodesAsync(cancellationToken),
-            .. await new FleetAdvice(config, nodes, prober).RunAsync(cancellationToken),
+            .. await Task.WhenAll(checks), .. await alerts,
+            .. await deadline.RunManyAsync("clients of op-supernodes", () => FindSupernodesAsync(cancellationToken)),
+            .. fleet.Evaluate(),
+            .. await deadline.RunManyAsync("methods of op-nodes", () => fleet.CheckMethodsAsync(cancellationToken)),
         ];
         if (IsInService) return results;
         return
@@ -216,7 +221,8 @@ internal sealed class ConfigChecks(
         {
             string about = chain.Gateway.Sources.Count == 1
                 ? $"source of {chain.Name}" : $"source {source.Url.Authority} of {chain.Name}";
-            sources.Add(CheckSourceAsync(about, source.Url, source.Kind, chain.Spec, cancellationToken));
+            sources.Add(
+                deadline.RunAsync(about, () => CheckSourceAsync(about, source.Url, source.Kind, chain.Spec, cancellationToken)));
             yield return sources[^1];
         }
 
@@ -235,15 +241,28 @@ internal sealed class ConfigChecks(
 
         if (SetupAdvice.FindMissingL1(chain.Name, id, chain.Following.L1 is not null) is { } notice)
             yield return Task.FromResult(notice);
-        if (chain.Following.L1 is { } l1) yield return CheckL1Async(chain, l1, cancellationToken);
+        if (chain.Following.L1 is { } l1)
+        {
+            string about = $"L1 of {chain.Name}";
+            yield return deadline.RunAsync(about, () => CheckL1Async(about, chain, l1, cancellationToken));
+        }
+
         foreach (BlockEndpoint endpoint in chain.Endpoints)
-            yield return CheckEndpointAsync(endpoint, id, Task.WhenAll(sources), cancellationToken);
-        foreach (NamedPeer peer in chain.Peers) yield return CheckPeerAsync(peer, cancellationToken);
+        {
+            string about = $"endpoint {endpoint.Address}";
+            yield return deadline.RunAsync(
+                about, () => CheckEndpointAsync(about, endpoint, id, Task.WhenAll(sources), cancellationToken));
+        }
+
+        foreach (NamedPeer peer in chain.Peers)
+        {
+            string about = $"peer {ShortId.Within([peer.Id])(peer.Id)}";
+            yield return deadline.RunAsync(about, () => CheckPeerAsync(about, peer, cancellationToken));
+        }
     }
 
-    private static async Task<CheckResult> CheckPeerAsync(NamedPeer peer, CancellationToken cancellationToken)
+    private static async Task<CheckResult> CheckPeerAsync(string about, NamedPeer peer, CancellationToken cancellationToken)
     {
-        string about = $"peer {ShortId.Within([peer.Id])(peer.Id)}";
         if (await PeerReachability.FindTargetAsync(peer.Address, cancellationToken) is not { } target)
             return CheckResult.Skipped(about, "only a running service dials public execution clients and /dnsaddr peers.");
         return await PeerReachability.ConnectAsync(target.Host, target.Port, cancellationToken) is { } problem
@@ -293,17 +312,16 @@ internal sealed class ConfigChecks(
 
     /// <param name="sources">The checks of the trusted sources, whose heads can explain an old head of the endpoint.</param>
     private async Task<CheckResult> CheckEndpointAsync(
-        BlockEndpoint endpoint, ulong chain, Task sources, CancellationToken cancellationToken)
+        string about, BlockEndpoint endpoint, ulong chain, Task sources, CancellationToken cancellationToken)
     {
         ProbedNode found = await prober.ProbeAsync(endpoint.Url, [], cancellationToken);
         await sources;
         found = found.CompareWithSources(prober.Results.Values);
-        return await EvaluateAsync($"endpoint {endpoint.Address}", found, [], chain, isDriven: false, cancellationToken);
+        return await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);
     }
 
-    private async Task<CheckResult> CheckL1Async(ChainConfig chain, Uri url, CancellationToken cancellationToken)
+    private async Task<CheckResult> CheckL1Async(string about, ChainConfig chain, Uri url, CancellationToken cancellationToken)
     {
-        string about = $"L1 of {chain.Name}";
         ProbedNode found = await prober.ProbeAsync(url, [], cancellationToken);
         if (found.ChainId != chain.Spec.ChainId)
             return await EvaluateAsync(about, found, [], FindL1ChainId(chain), isDriven: false, cancellationToken);
@@ -383,14 +401,16 @@ internal sealed class ConfigChecks(
     /// <summary>
     /// Checks that a receiver accepts connections. Sends nothing, because a request would be taken as an incident or a heartbeat.
     /// </summary>
-    private static async Task<CheckResult> CheckReceiverAsync(
-        string what, Uri url, string advice, CancellationToken cancellationToken)
+    private Task<CheckResult> CheckReceiverAsync(string what, Uri url, string advice, CancellationToken cancellationToken)
     {
         string about = $"{what} {url.Host}";   // the rest of the URL may be secret
-        if (await PeerReachability.ConnectAsync(url.IdnHost, url.Port, cancellationToken) is { } problem)
-            return new CheckResult(about, Severity.Warning, $"Failed to connect to port {url.Port}: {problem}.", advice);
-        return new CheckResult(
-            about, null, what == "webhook" ? "Reachable. Use --send-alert to send a test notification." : "Reachable.");
+        return deadline.RunAsync(about, async () =>
+        {
+            if (await PeerReachability.ConnectAsync(url.IdnHost, url.Port, cancellationToken) is { } problem)
+                return new CheckResult(about, Severity.Warning, $"Failed to connect to port {url.Port}: {problem}.", advice);
+            return new CheckResult(
+                about, null, what == "webhook" ? "Reachable. Use --send-alert to send a test notification." : "Reachable.");
+        });
     }
 
     /// <summary>Checks a directory's free space and whether the current user can write to it.</summary>

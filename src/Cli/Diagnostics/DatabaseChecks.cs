@@ -5,7 +5,7 @@ namespace OpSync.Cli.Diagnostics;
 /// <summary>Checks the configured PostgreSQL database, without modifying it.</summary>
 internal static class DatabaseChecks
 {
-    private const string About = "PostgreSQL";
+    public const string About = "PostgreSQL";
 
     public static async Task<IReadOnlyList<CheckResult>> RunAsync(PostgresOptions options, CancellationToken cancellationToken)
     {

@@ -6,21 +6,28 @@ namespace OpSync.Cli.Diagnostics;
 /// <summary>Notices about resources and settings that need no connection. None of them proves a fault.</summary>
 internal static class DeploymentAdvice
 {
-    /// <summary>The heap that a silo needs in addition to its memory budget.</summary>
+    /// <summary>The heap that a process needs in addition to its memory budget.</summary>
     private const long BaseHeapBytes = 200_000_000;
 
+    /// <summary>The sum of a gateway's budgets other than that for blocks.</summary>
+    private const long GatewayBufferBytes = 184L << 20;
+
     public static IEnumerable<CheckResult> Evaluate(ServiceConfig config, ResourceLimits limits) =>
-        CheckResources(config, limits).Concat(CheckSettings(config));
+        CheckResources(config, limits).Concat(config.Role == Role.Gateway ? [] : CheckSettings(config));
 
     private static IEnumerable<CheckResult> CheckResources(ServiceConfig config, ResourceLimits limits)
     {
-        long needed = config.Silo.MemoryBudget + BaseHeapBytes;
+        bool isGateway = config.Role == Role.Gateway;
+        long budget = isGateway ? config.Gateway!.Limits.BlockBytesMax + GatewayBufferBytes : config.Silo.MemoryBudget;
+        long needed = budget + BaseHeapBytes;
         if (limits.HeapBytes < needed)
         {
+            string load = isGateway ? "many large requests" : "a catch-up";
+            string setting = isGateway ? "http.limits.blockBytesMib" : "memoryBudgetMib";
             yield return new CheckResult(
-                "memory", Severity.Notice,
-                $"The heap is limited to {DisplayFormat.Bytes(limits.HeapBytes)}, which a catch-up can exceed.",
-                $"Allow {DisplayFormat.Bytes(needed / 3 * 4)} of memory, or lower memoryBudgetMib.");
+                isGateway ? "memory of the gateway" : "memory", Severity.Notice,
+                $"The heap is limited to {DisplayFormat.Bytes(limits.HeapBytes)}, which {load} can exceed.",
+                $"Allow {DisplayFormat.Bytes(needed / 3 * 4)} of memory, or lower {setting}.");
         }
 
         if (config.Role == Role.Silo && limits.HasCpuLimit)
@@ -69,6 +76,13 @@ internal static class DeploymentAdvice
             yield return new CheckResult(
                 "cluster ports", Severity.Notice, "Without mTLS, access to a cluster port gives full control.",
                 "Set cluster.tls, unless a firewall or NetworkPolicy restricts these ports.");
+        }
+
+        if (config is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
+        {
+            yield return new CheckResult(
+                "stored secrets", Severity.Notice, "The secrets of nodes that are added by command are stored unencrypted.",
+                "Set the same cluster.secret on all silos.");
         }
     }
 

@@ -102,7 +102,12 @@ internal static class DoctorCommand
         ];
         if (serviceConfig is null) return checks;
         if (checks.Count == 0) checks.Add(new CheckResult(about, null, "The configuration is valid."));
-        ConfigCheckRunner runner = new(serviceConfig, time) { RecheckDelay = recheckDelay, SendsAlert = sendsAlert };
+        ConfigCheckRunner runner = new(serviceConfig, time)
+        {
+            RecheckDelay = recheckDelay,
+            SendsAlert = sendsAlert,
+            Identity = serviceConfig.Silo.Pair is null ? null : LocalService.Of(values).Identity,
+        };
         await runner.RunAsync(checks, cancellationToken);
         if (runner.IsServiceRunning && connect is not null)
         {

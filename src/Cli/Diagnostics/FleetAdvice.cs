@@ -12,12 +12,22 @@ namespace OpSync.Cli.Diagnostics;
 /// <param name="prober">The prober that has probed the nodes and sources.</param>
 internal sealed class FleetAdvice(ServiceConfig config, IReadOnlyList<KeyValuePair<string, NodeSetup>> nodes, NodeProber prober)
 {
-    public async Task<IEnumerable<CheckResult>> RunAsync(CancellationToken cancellationToken)
+    /// <summary>Returns the notices that follow from the finished probes.</summary>
+    public IEnumerable<CheckResult> Evaluate()
     {
         CheckResult?[] results =
         [
             .. config.NodeGroups.Select(CheckPodNames), .. config.Chains.Select(CheckClients),
-            .. config.Chains.Select(CheckFinalityMode), await CheckOutputMethodAsync(cancellationToken),
+            .. config.Chains.Select(CheckVersions), .. config.Chains.Select(CheckFinalityMode),
+        ];
+        return results.OfType<CheckResult>();
+    }
+
+    public async Task<IEnumerable<CheckResult>> CheckMethodsAsync(CancellationToken cancellationToken)
+    {
+        CheckResult?[] results =
+        [
+            await CheckOutputMethodAsync(cancellationToken),
             .. await Task.WhenAll(config.Chains.Select(chain => CheckDependencySetAsync(chain, cancellationToken))),
         ];
         return results.OfType<CheckResult>();
@@ -37,6 +47,23 @@ internal sealed class FleetAdvice(ServiceConfig config, IReadOnlyList<KeyValuePa
         where ResultOf(node.Value)?.Software == ClientName.Geth
         select node.Key,
         "These nodes run op-geth, which cannot follow a chain past the Karst hardfork", "Replace it with op-reth.");
+
+    /// <summary>Only a notice, because a derived client has its own version numbers.</summary>
+    private CheckResult? CheckVersions(ChainConfig chain)
+    {
+        if (chain.Spec.Forks[Fork.Lagoon] is null || ValueParser.NetworkOf(chain.Spec.ChainId) is null) return null;
+        IEnumerable<(string Name, ProbedNode? Found)> servers =
+        [
+            .. nodes.Where(n => n.Value.ChainId == chain.Spec.ChainId).Select(n => (n.Key, ResultOf(n.Value))),
+            .. chain.Gateway.Sources.Where(static s => s.Kind != SourceKind.Supernode)
+                .Select(s => (s.Url.Authority, SetupAdvice.FindSource(s.Url, chain, prober.Results))),
+        ];
+        return Notice(
+            $"versions of {chain.Name}",
+            servers.Where(static s => MinimumVersions.IsOutdated(s.Found)).Select(static s => $"{s.Name} ({s.Found!.Version})"),
+            "These nodes or sources report a version below the minimum for the Lagoon hardfork",
+            $"Use at least op-reth v{MinimumVersions.OpReth} and op-node v{MinimumVersions.OpNode}.");
+    }
 
     /// <summary>Without a signed block or an L1 head, the service cannot distinguish a live chain from a mock.</summary>
     private CheckResult? CheckFinalityMode(ChainConfig chain)

@@ -3,8 +3,10 @@ using Microsoft.Extensions.Hosting;
 using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
+using OpSync.Gateway;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
+using OpSync.Silo.Heads;
 
 namespace OpSync.Cli.Diagnostics;
 
@@ -19,32 +21,42 @@ internal sealed class InServiceChecker(IServiceProvider services) : IServiceChec
     private readonly TimeProvider _time = services.GetRequiredService<TimeProvider>();
     private readonly IGrainFactory _grains = services.GetRequiredService<IGrainFactory>();
 
+    private ServiceConfig Running => services.GetServices<IHostedService>().OfType<ConfigReloader>().Single().Running;
+
+    private string? Identity => services.GetService<ReloadableOptions<GatewaySettings>>()?.CurrentValue.Identity;
+
     /// <summary>Leaves the calling grain's scheduler, which would run the checks on one thread.</summary>
     public Task<CheckReport[]> RunAsync() => Task.Run(CheckAsync);
+
+    public CheckReport[] CheckGateway() => Running is { Role: Role.Gateway } config
+        ? [.. DeploymentAdvice.Evaluate(config, ResourceLimits.Read()).Select(static c => c.ToReport())]
+        : [];
+
+    public PairFingerprints GetFingerprints() => new PairChecks(Running, Identity).GetFingerprints();
 
     private async Task<CheckReport[]> CheckAsync()
     {
         using CancellationTokenSource deadline = new(RunTimeout, _time);
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
             deadline.Token, services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
-        ServiceConfig config = services.GetServices<IHostedService>().OfType<ConfigReloader>().Single().Running;
-        config = config with { Postgres = services.GetRequiredService<ServiceConfig>().Postgres };   // it needs a restart
+        ServiceConfig config = Running with { Postgres = services.GetRequiredService<ServiceConfig>().Postgres };   // no reload
         List<CheckResult> checks = [.. config.Warnings.Select(static w => new CheckResult("configuration", Severity.Notice, w))];
-        List<CheckResult> skipped = [];
-        try
-        {
-            Dictionary<string, NodeSetup>? nodes = await TryListNodesAsync(stop.Token);
-            if (nodes is null) skipped.Add(CheckResult.Skipped("nodes' settings", "the status of some nodes is unavailable."));
-            ConfigCheckRunner runner = new(config with { Nodes = nodes ?? [] }, _time) { IsInService = true };
-            await runner.RunAsync(checks, stop.Token);
-        }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
-        {
-            skipped.Add(CheckResult.Skipped("some connections", "the checks timed out, or the service is stopping."));
-        }
+        Dictionary<string, NodeSetup>? nodes = await TryListNodesAsync(stop.Token);
+        if (nodes is null) checks.Add(CheckResult.Unknown("nodes' settings", "the status of some nodes is unavailable."));
+        ConfigCheckRunner runner = new(config with { Nodes = nodes ?? [] }, _time) { IsInService = true, Identity = Identity };
+        await runner.RunAsync(checks, stop.Token);
+        if (CheckSiloConnections(config) is { } notice) checks.Add(notice);
+        return [.. checks.Where(c => !IsCoveredByStatus(c, config)).Select(LimitSeverity).Select(static c => c.ToReport())];
+    }
 
-        IEnumerable<CheckResult> results = checks.Where(c => !IsCoveredByStatus(c, config)).Select(LimitSeverity);
-        return [.. results.Concat(skipped).Select(static c => c.ToReport())];
+    /// <summary>Only a notice, because a silo that has just joined is not connected yet.</summary>
+    private CheckResult? CheckSiloConnections(ServiceConfig config)
+    {
+        IEnumerable<string> silos =
+            services.GetServices<IHostedService>().OfType<GossipConnections>().SelectMany(static c => c.FindUnconnectedSilos());
+        return Incidents.FormatNames(silos) is not { } names ? null : new CheckResult(
+            "P2P between silos", Severity.Notice, $"The silo {config.ProcessName} exchanges no gossip with these silos: {names}.",
+            "Allow the p2p.listen port between silos, and put the peer IDs of all silos in any allowlist.");
     }
 
     /// <summary>One probe must not fail a healthy service, which may use a proxy, or peers that its file does not list.</summary>
@@ -52,7 +64,8 @@ internal sealed class InServiceChecker(IServiceProvider services) : IServiceChec
         check is { NeedsAction: true, IsProven: false } ? check with { Level = Severity.Notice } : check;
 
     /// <summary>Only the status has the discovered peers, which supply the blocks of a chain without endpoints.</summary>
-    private static bool IsCoveredByStatus(CheckResult check, ServiceConfig config) => check.IsSkipped
+    internal static bool IsCoveredByStatus(CheckResult check, ServiceConfig config) =>
+        check is { IsSkipped: true, IsUnknown: false }
         || config.Chains.Any(c => c.Endpoints.Count == 0 && check.Subjects.Contains(BackfillRule.AboutOf(c.Name)));
 
     /// <summary>Returns the responding nodes, including those from commands and DNS; null if a grain does not respond.</summary>
@@ -65,7 +78,7 @@ internal sealed class InServiceChecker(IServiceProvider services) : IServiceChec
             return names.Zip(setups).Where(static n => n.Second is not null)
                 .ToDictionary(static n => n.First, static n => n.Second!);
         }
-        catch (Exception e) when (TransientErrors.IsTransient(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e) || e is OperationCanceledException)
         {
             return null;
         }

@@ -102,7 +102,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
     private NodeRpc Connect(Uri url, JwtSecret? secret, CancellationToken cancellationToken) =>
         new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret) { IsReadOnly = isReadOnly(url) }, time, cancellationToken);
 
-    /// <summary>Connects without the allowlist of observe mode, so the server must be a source or a driven node.</summary>
+    /// <summary>Connects without the allowlist of observe mode, so the server must not be an observed node.</summary>
     private NodeRpc ConnectForQuery(Uri url, CancellationToken cancellationToken) =>
         new(rpc, new NodeAddress(0, NodeKind.OpNode, url, JwtSecret: null), time, cancellationToken);
 
@@ -206,6 +206,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
         return new ProbedNode(url, ProbedNodeKind.OpNode)
         {
             Software = software.TrimEnd(),
+            Version = VersionOf(version),
             ChainId = id,
             Chain = chain,
             Rollup = isRead ? RollupWarnings.NameUnplanned(rollup, chain!) : null,
@@ -225,7 +226,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
     private async Task<ProbedNode> ProbeClientAsync(
         Uri url, NodeRpc node, ulong chain, SecretFile? secret, CancellationToken cancellationToken)
     {
-        string name = await NodeSoftwareDetector.NameAsync(node);
+        NodeSoftwareInfo software = await NodeSoftwareDetector.DetectClientAsync(node);
         (JsonElement block, NodeRpcResponse? problem) = await node.CallAsync("eth_getBlockByNumber", "[\"latest\",false]");
         (JsonElement info, _) = await node.CallAsync("admin_nodeInfo", "[]");
         string? enode = EnodeUrl.TryParse(info.Member("enode").Text(), out EnodeUrl? own) && own.TcpPort > 0
@@ -237,7 +238,8 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
         bool isReached = enode is not null && await PeerReachability.TryAsync(enode, cancellationToken) is null;
         return new ProbedNode(url, isEngine ? ProbedNodeKind.Engine : ProbedNodeKind.Execution)
         {
-            Software = name.Length > 0 ? name : "client",
+            Software = software.Client.Length > 0 ? software.Client : "client",
+            Version = software.Version,
             ChainId = chain,
             Head = problem is null && block.Member("number").Number() is { } number
                 && block.Member("timestamp").Number() is { } seconds ? HeadOf(number, seconds) : null,

@@ -28,6 +28,9 @@ internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
     /// <summary>Client name and version, if reported.</summary>
     public string Software { get; init; } = "";
 
+    /// <summary>The reported version, such as <c>v1.10.2-8e3b5e6</c>; empty if there is none.</summary>
+    public string Version { get; init; } = "";
+
     public ulong ChainId { get; init; }
 
     /// <summary>The chain spec, which only an op-node reports.</summary>

@@ -1,3 +1,4 @@
+using OpSync.Contracts.Nodes;
 using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.Monitoring;
@@ -16,4 +17,10 @@ public interface IServiceChecker
 {
     /// <summary>Runs the checks. It ends within the timeout of <see cref="IDoctorGrain.Check"/>, and on shutdown.</summary>
     Task<CheckReport[]> RunAsync();
+
+    /// <summary>Checks the resources of a cluster's gateway, which no silo can observe. Empty for other roles.</summary>
+    CheckReport[] CheckGateway();
+
+    /// <summary>Returns what the other instance of an HA pair needs for its checks.</summary>
+    PairFingerprints GetFingerprints();
 }

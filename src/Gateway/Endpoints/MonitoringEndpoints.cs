@@ -2,6 +2,7 @@ using System.ComponentModel.DataAnnotations;
 using System.Globalization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Http.Timeouts;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
@@ -39,13 +40,22 @@ internal static class MonitoringEndpoints
         routes.MapPost("/checks", CheckAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<CheckReport>>()
             .WithMetadata(new DisableRequestTimeoutAttribute()).WithProblems(409).WithTags("status").WithName("runChecks")
             .WithSummary("Checks the configuration and connections of one silo, within a minute. Changes nothing.");
+
+        // A separate route, because version 0.5.0 rejects unknown members in the pair's messages.
+        routes.MapGet("/fleet/pair/fingerprints", ShowFingerprints).RequireAuthorization(Policies.Admin)
+            .Produces<PairFingerprints>().WithTags("nodes").WithName("showFingerprints")
+            .WithSummary("Returns short hashes of the settings that the other instance of an HA pair compares with its own.");
     }
+
+    private static Ok<PairFingerprints> ShowFingerprints(HttpContext context) => TypedResults.Ok(
+        context.RequestServices.GetService<IServiceChecker>()?.GetFingerprints() ?? new PairFingerprints(null, null, null));
 
     private static async Task<IResult> CheckAsync(IGrainFactory grains, FailOpenTracker failOpenUse, HttpContext context)
     {
         if (context.RequestServices.GetService<ClusterInterfaces>()?.IsOnAllSilos<IDoctorGrain>() == false)
             return Problem.Conflict("upgrade-incomplete", "The checks are available once all silos are upgraded.");
         CheckReport[] checks = await grains.GetGrain<IDoctorGrain>(0).Check().WaitAsync(context.RequestAborted);
+        if (context.RequestServices.GetService<IServiceChecker>() is { } local) checks = [.. checks, .. local.CheckGateway()];
         if (failOpenUse.Evaluate() is { } notice) checks = [.. checks, notice];
         return TypedResults.Ok(new PageJson<CheckReport>(checks, Next: null));
     }

@@ -29,6 +29,7 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(PageJson<BlockedJson>), TypeInfoPropertyName = "BlockedPage")]
 [JsonSerializable(typeof(PageJson<Incident>), TypeInfoPropertyName = "IncidentPage")]
 [JsonSerializable(typeof(PageJson<CheckReport>), TypeInfoPropertyName = "CheckPage")]
+[JsonSerializable(typeof(PairFingerprints))]
 [JsonSerializable(typeof(HealthSummary))]
 [JsonSerializable(typeof(HistoryReport))]
 [JsonSerializable(typeof(BlockPostJson))]

@@ -25,6 +25,15 @@ internal sealed class GossipConnections(
 
     private readonly Dictionary<PeerId, DialState> _peers = [];
 
+    /// <summary>Returns the cluster addresses of the available silos that listen for gossip, but are not connected.</summary>
+    public IEnumerable<string> FindUnconnectedSilos()
+    {
+        if (!swarm.IsReady || !chains.Chains.Any(static c => c.Options.Following.IsOn)) return [];
+        return from silo in cluster.Current.Others
+               where silo.IsAvailable && Parse(silo.Report?.GossipAddresses ?? []).Any(a => !swarm.Value.IsConnected(a.PeerId!))
+               select silo.Address.Endpoint.ToString();
+    }
+
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         Loop.RunPeriodicAsync(Period, time, Maintain, e => Log.Failed(log, nameof(GossipConnections), e), stoppingToken);
 

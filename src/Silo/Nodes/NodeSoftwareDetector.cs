@@ -43,13 +43,10 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
     /// <summary>Invalidates the entry after a failure, because different software may run there next.</summary>
     public void Invalidate(NodeAddress node) => _known.TryRemove((node.Url, node.Rpc, node.ChainId), out _);
 
-    /// <summary>Returns the name of the client implementation, or an empty string if it is not reported.</summary>
-    public static async Task<string> NameAsync(NodeRpc rpc) => (await DetectClientAsync(rpc).ConfigureAwait(false)).Client;
-
     /// <summary>
     /// Detects the client implementation. On the Engine API port, many clients report it only through an Engine API method.
     /// </summary>
-    private static async Task<NodeSoftwareInfo> DetectClientAsync(NodeRpc rpc)
+    public static async Task<NodeSoftwareInfo> DetectClientAsync(NodeRpc rpc)
     {
         (JsonElement version, _) = await rpc.CallAsync("web3_clientVersion", "[]", JsonValueKind.String).ConfigureAwait(false);
         string text = version.Text() ?? "";

@@ -47,6 +47,13 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
     public async Task<string?> HandOverAsync() =>
         (await CallAsync<object>("/v1/fleet/pair/handover", [], null, HandoverTimeout).ConfigureAwait(false)).Problem;
 
+    public async Task<(PairFingerprints? Answer, string? Problem)> GetFingerprintsAsync()
+    {
+        CallResult<PairFingerprints> result = await CallAsync(
+            "/v1/fleet/pair/fingerprints", content: null, PairJson.Default.PairFingerprints).ConfigureAwait(false);
+        return (result.Answer, result.Problem);
+    }
+
     public async Task<NodeReport[]?> GetNodesAsync()
     {
         if (pair() is null) return null;
@@ -132,5 +139,6 @@ internal sealed record PairNodePage(NodeReport?[]? Items, string? Next);
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(PairSyncMessage))]
 [JsonSerializable(typeof(PairHeartbeat))]
+[JsonSerializable(typeof(PairFingerprints))]
 [JsonSerializable(typeof(PairNodePage))]
 internal sealed partial class PairJson : JsonSerializerContext;

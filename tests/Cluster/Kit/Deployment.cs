@@ -305,10 +305,11 @@ internal sealed class Deployment : IAsyncDisposable
         string seen = networks is null
             ? connection
             : connection.Replace(postgres.Directory, networks.HostAddress, StringComparison.Ordinal);
+        string[] listen = _more.Contains("--p2p-listen") ? [] : ["--p2p-listen", "none"];
         string[] common =
         [
             "--rollup", _temp["rollup.json"], "--postgres", seen,
-            "--p2p-peer-rate", "1000", "--p2p-listen", "none", "--log-level", "error",
+            "--p2p-peer-rate", "1000", .. listen, "--log-level", "error",
             .. _peers.SelectMany(p => new[] { "--peer", p.Address }), .. _more,
         ];
         AddMembers(common, silos, networks);

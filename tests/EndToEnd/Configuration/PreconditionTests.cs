@@ -145,10 +145,94 @@ public sealed class PreconditionTests : IDisposable
         ServiceConfig config = Parse();
 
         Assert.Equal(["memory", "CPU"], Advise(config, new(300_000_000, 1, false)));
-        Assert.Equal(["CPU", "cluster ports"], Advise(config with { Role = Role.Silo }, new(750_000_000, 2, true)));
+        Assert.Equal(
+            ["CPU", "cluster ports", "stored secrets"], Advise(config with { Role = Role.Silo }, new(750_000_000, 2, true)));
+        Assert.Equal(["memory of the gateway"], Advise(config with { Role = Role.Gateway }, new(400_000_000, 1, true)));
+        Assert.Empty(Advise(config with { Role = Role.Gateway }, new(576L << 20, 1, true)));
 
         static IEnumerable<string> Advise(ServiceConfig config, ResourceLimits limits) =>
             DeploymentAdvice.Evaluate(config, limits).Where(static c => !c.NeedsAction).Select(static c => c.About);
+    }
+
+    [Fact]
+    public async Task Timeout_keeps_the_finished_results_and_names_the_unfinished_checks()
+    {
+        using CancellationTokenSource timeout = new();
+        await using RpcEndpoint source = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Delay = timeout.CancelAsync };
+        await File.WriteAllTextAsync(
+            Config, $$"""{ "dataDir": "data", "chains": [ { "network": "op-mainnet", "source": "{{source.Url}}" } ] }""", Token);
+        ServiceConfig config = Parse();
+        List<CheckResult> checks = [];
+
+        await new ConfigCheckRunner(config, PatientTime.Instance) { IsInService = true }.RunAsync(checks, timeout.Token);
+
+        checks.RemoveAll(c => InServiceChecker.IsCoveredByStatus(c, config));
+        Assert.Contains(checks, static c => c is { About: "signer of op-mainnet", IsSkipped: false });
+        Assert.Contains(checks, static c => c is { About: "source of op-mainnet", IsUnknown: true });
+        Assert.Contains(checks, static c => c.About == BackfillRule.AboutOf("op-mainnet") && c.IsUnknown);
+        Assert.DoesNotContain(checks, static c => c.NeedsAction);
+    }
+
+    [Theory]
+    [InlineData("reth/v2.9.1-8e3b5e6/x86_64", true)]
+    [InlineData("reth/v2.10.0-8e3b5e6/x86_64", false)]
+    [InlineData("Nethermind/v1.36.0", false)]
+    public async Task Client_below_the_minimum_version_is_a_notice(string version, bool isAdvised)
+    {
+        await using RpcEndpoint client = new(10, static _ => null)
+        {
+            Method = m => m == "web3_clientVersion" ? $"\"result\":\"{version}\"" : null,
+            Listed = ["eth_chainId", "web3_clientVersion"],
+        };
+        await File.WriteAllTextAsync(Config, $$"""
+            { "dataDir": "data", "chains": [ { "network": "op-mainnet" } ], "nodes": [ { "engine": "{{client.Url}}" } ] }
+            """, Token);
+
+        List<CheckResult> checks = await CheckInServiceAsync(Parse());
+
+        Assert.Equal(isAdvised, checks.Exists(static c => c is { About: "versions of op-mainnet", Level: Severity.Notice }));
+    }
+
+    [Theory]
+    [InlineData("v1.19.0-8e3b5e6", true)]
+    [InlineData("v1.21.0", false)]
+    [InlineData("v0.0.0-dev", false)]
+    [InlineData("1.0.0", false)]
+    public void Only_an_old_release_of_op_node_is_outdated(string version, bool isOutdated)
+    {
+        ProbedNode node = new(new Uri("http://a"), ProbedNodeKind.OpNode) { Software = $"op-node {version}", Version = version };
+
+        Assert.Equal(isOutdated, MinimumVersions.IsOutdated(node));
+    }
+
+    [Fact]
+    public async Task Methods_that_an_endpoint_or_L1_rejects_are_notices_unless_another_method_replaces_them()
+    {
+        await using RpcEndpoint server = new(DevnetBlocks.ChainId, static _ => null)
+        {
+            Method = static m => m == "eth_chainId" ? null : "\"error\":{\"code\":-32602,\"message\":\"missing value\"}",
+            Listed = ["eth_chainId", "eth_getTransactionReceipt", "eth_getProof"],
+        };
+        Write($", \"endpoints\": [\"{server.Url}\"], \"l1\": \"{server.Url}\"");
+
+        List<CheckResult> checks = await CheckInServiceAsync(Parse());
+
+        Assert.Equal(
+            [
+                "The server rejects eth_getTransactionByHash (for transactions by hash).",
+                "The server rejects eth_getStorageAt (for the signer).",
+            ],
+            from check in checks
+            where check.Level == Severity.Notice && check.About.StartsWith("methods", StringComparison.Ordinal)
+            select check.Text);
+    }
+
+    [Fact]
+    public async Task Pair_whose_other_instance_returns_no_fingerprints_is_unknown()
+    {
+        Write(settings: $$""", "pair": { "url": "http://127.0.0.1:{{FreePort.Find()}}" }""");
+
+        Assert.Contains(await CheckInServiceAsync(Parse()), static c => c is { About: "HA pair", IsUnknown: true });
     }
 
     private static async Task<List<CheckResult>> CheckInServiceAsync(ServiceConfig config)

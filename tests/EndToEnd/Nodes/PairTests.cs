@@ -163,6 +163,45 @@ public sealed class PairTests : IDisposable
             .ExpectExit(0);
     }
 
+    [Long]
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Doctor_reports_a_shared_identity_or_heartbeat_and_different_read_tokens(bool isWrong)
+    {
+        await using RpcEndpoint receiver = new(901, static _ => null) { Refusal = static _ => (200, "ok", null) };
+        await File.WriteAllTextAsync(_temp["token"], "good", Token);
+        await using Service one = await StartAsync(0), other = await StartAsync(1);
+        string[] expected = isWrong ? ["identity of the pair", "heartbeat of the pair", "tokens of the pair"] : [];
+
+        foreach (string[] target in (string[][])[Remote(one), ["--config", _temp["1.json"], "--token-file", _temp["token"]]])
+        {
+            Opsync.Result doctor = await TestTime.UntilAsync(
+                () => Opsync.RunAsync(["doctor", "--json", .. target]),
+                static r => !r.Output.Contains("HA pair", StringComparison.Ordinal), static r => r.Output);
+
+            IEnumerable<string> names = JsonNode.Parse(doctor.Output)!["trials"]!.AsArray().Select(static t => $"{t!["about"]}");
+            Assert.Equal(expected, names.Where(static n => n.EndsWith("of the pair", StringComparison.Ordinal)));
+            Assert.DoesNotContain("SECRET", doctor.Output, StringComparison.Ordinal);
+        }
+
+        await UntilAnswerAsync([other], "/v1/fleet/pair/fingerprints", static f => $"{f["heartbeat"]}".Length == 8);
+
+        async Task<Service> StartAsync(int number)
+        {
+            int own = isWrong ? 0 : number;
+            int shared = isWrong ? number : 0;
+            await File.WriteAllTextAsync(_temp[$"{number}.json"], $$"""
+                { "dataDir": "data-{{number}}", "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}" } ],
+                  "p2p": { "listen": "none", "key": "{{own}}.key" }, "alerts": { "heartbeat": "{{receiver.Url}}SECRET{{own}}" },
+                  "http": { "listen": "{{_listen[number]}}", "tokens": [
+                    { "hash": "{{Hash}}", "scopes": "read,admin" }, { "hash": "{{shared + 1:x64}}", "scopes": "read" } ] },
+                  "pair": { "url": "http://{{_listen[1 - number]}}", "token": "token" } }
+                """, Token);
+            return await Service.StartAsAsync("up", "--config", _temp[$"{number}.json"]);
+        }
+    }
+
     private void Connect(bool isOn) => File.WriteAllText(_temp["pair-token"], isOn ? "good" : "bad");
 
     private string[] Remote(Service service) => ["--gateway", service.Address, "--token-file", _temp["token"]];
