@@ -107,11 +107,13 @@ public sealed class NodeCatalog(IGrainFactory grains)
 
     private async Task<NodeChangeResult> StoreAsync(string name, NodeSetup setup, NodeOverrides? current)
     {
-        if (!await grains.GetNodeRegistry().Add(name)) return new NodeChangeResult(NodeChangeOutcome.Full, current);
+        // An edit of the file must reach its node even if the registry cannot be written.
+        bool isEdit = current is not null && setup.IsConfigured && await IsRegisteredAsync(name);
+        if (!isEdit && !await grains.GetNodeRegistry().Add(name)) return new NodeChangeResult(NodeChangeOutcome.Full, current);
         NodeReport report = await grains.GetNode(name).Configure(setup with { Expected = current?.Setup ?? Undefined });
 
-        // A concurrent removal may have unregistered the name while it had no settings.
-        if (current is null) await grains.GetNodeRegistry().Add(name);
+        // A concurrent removal may have unregistered the name while it had no settings, and so may a failed write.
+        if (current is null || isEdit) await grains.GetNodeRegistry().Add(name);
         return new NodeChangeResult(NodeChangeOutcome.Done, current, report);
     }
 

@@ -14,7 +14,7 @@ internal static class ClusterHealthRules
         if (cluster.IsDatabaseDown)
         {
             const string text = "The database is not responding. Safe and finalized heads, reorgs, catch-up and commands wait. "
-                + "New nodes, including a replica with a new address, receive no blocks.";
+                + "New nodes, including a replaced pod without a name, receive no blocks.";
             yield return new HealthFinding(Conditions.DatabaseUnavailable, text) { IsUrgent = true, GracePeriod = TimeSpan.Zero };
         }
         else if (Name(static s => s.State == SiloState.NoDatabase) is { } disconnected)

@@ -126,9 +126,26 @@ internal sealed class NodeGrain
         bool wasDriven = Document.Exists && (Document.OverriddenDriver is not null || !Document.ToSetup().IsReadOnly);
         if (IsServiceObserving && !wasDriven && !setup.IsReplicated) setup = setup.AsReadOnly();
 
+        // The file itself preserves an edit, such as a rotated secret, so it applies even if its caller must retry the write.
+        bool isFileEdit = setup.IsConfigured && Document.IsConfigured && (_isInDoubt || Change(Document) != Document);
+        if (isFileEdit && _placement.IsDatabaseDown)
+        {
+            await ApplyEditAsync(Change);
+            throw new IOException($"The settings of node {_session.Name} apply, but the database is unavailable.");
+        }
+
         // During a database outage, a duplicate activation may be waiting to store other settings.
         bool needsWrite = _isInDoubt || _placement.IsDatabaseDown;
-        if (needsWrite || !_session.IsRunning || Change(Document) != Document) await ChangeAsync(Change);
+        try
+        {
+            if (needsWrite || !_session.IsRunning || Change(Document) != Document) await ChangeAsync(Change);
+        }
+        catch when (isFileEdit && !Epoch.IsLost)
+        {
+            await ApplyEditAsync(Change);
+            throw;
+        }
+
         return _reports.Build();
 
         NodeDocument Change(NodeDocument document) => ApplyObserveMode(document.WithSetup(setup));
@@ -311,8 +328,20 @@ internal sealed class NodeGrain
         if (_individualPause.HasExpired) pause = pause.ExpireIndividual(_time.GetUtcNow());
         if (pause == Document.Pause && ApplyObserveMode(Document) == Document) return;
 
+        await ApplyUnstoredAsync(d => d with { Pause = pause });
+    }
+
+    private Task ApplyEditAsync(Func<NodeDocument, NodeDocument> edit)
+    {
+        _isInDoubt = true;
+        return edit(Document) == Document ? Task.CompletedTask : ApplyUnstoredAsync(edit);
+    }
+
+    /// <summary>Restarts the session with a change, and stores it in the background.</summary>
+    private async Task ApplyUnstoredAsync(Func<NodeDocument, NodeDocument> change)
+    {
         await StopAsync();
-        Document = _session.AddProgress(Document) with { Pause = pause };
+        Document = change(_session.AddProgress(Document));
         Start(wasActive: false);
         _writer.RequestWrite();
     }

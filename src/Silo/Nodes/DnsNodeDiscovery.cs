@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -26,6 +27,7 @@ internal sealed class DnsNodeDiscovery(
     private readonly PodAddressTracker _addresses = new();
     private readonly NodeGroupResolver _resolver = new(group, resolve);
     private readonly DnsFailureReporter _failures = new(group.Name, grains);
+    private readonly ConcurrentDictionary<string, bool> _hadGroupSecret = [];   // nodes whose update is being retried
     private Dictionary<string, IPAddress> _applied = [];
     private bool _hadNodes;
     private bool _hasPlaceholder;
@@ -77,30 +79,22 @@ internal sealed class DnsNodeDiscovery(
             string[] all = await grains.GetNodeRegistry().List().ConfigureAwait(false);
             HashSet<string> nodes = [.. all.Where(n => n != group.Name && group.Has(n))];
             (string[] add, string[] remove) = await CompareAsync(nodes, resolved).ConfigureAwait(false);
-            foreach (string node in remove)
+            IEnumerable<string> outdated = resolved is null ? nodes.Where(n => !_membership.IsDone(n)) : add.Intersect(nodes);
+            try
             {
-                await RemoveAsync(node).ConfigureAwait(false);
-                Log.NodeRemoved(log, node, group.Host);
-                ReportRemoval(node, resolved);
+                await UpdateAsync([.. outdated.Except(remove)], resolved).ConfigureAwait(false);
+            }
+            finally
+            {
+                // A node that cannot be updated must not keep others from being removed or added.
+                await RemoveAsync(remove, resolved).ConfigureAwait(false);
+                _hadNodes |= nodes.Count > 0;
+                bool hasNoNodes = add.Length == 0 && nodes.Count == remove.Length;
+                await SetPlaceholderAsync(hasNoNodes, isListed: all.Contains(group.Name)).ConfigureAwait(false);
+                foreach (string node in add.Except(nodes)) await AddAsync(node, resolved![node]).ConfigureAwait(false);
             }
 
-            // While there are no nodes, list the group itself as a placeholder, so that operators see that no node is driven, and
-            // why. The first clients may start after OpSync, but the loss of the last one is reported without that delay.
-            _hadNodes |= nodes.Count > 0;
-            bool hasNoNodes = add.Length == 0 && nodes.Count == remove.Length;
-            NodeSetup placeholder = group.Setup with { HasStartupGrace = !_hadNodes };
-            if (hasNoNodes && !_hasPlaceholder) await SetUpAsync(group.Name, placeholder).ConfigureAwait(false);
-            else if (!hasNoNodes && all.Contains(group.Name)) await RemoveAsync(group.Name).ConfigureAwait(false);
-            _hasPlaceholder = hasNoNodes;
-            foreach (string node in add)
-            {
-                await SetUpAsync(node, group.SetupAt(node, resolved![node])).ConfigureAwait(false);
-                _membership.Done(node);
-                if (!nodes.Contains(node)) Log.NodeFound(log, node, group.Host);
-            }
-
-            if (resolved is null) await UpdateKnownNodesAsync(nodes.Except(remove)).ConfigureAwait(false);
-            _applied = resolved ?? _applied;
+            if (resolved is not null) _applied = new(resolved);
             return null;
         }
         catch (Exception e) when (TransientErrors.IsTransient(e) || e is JsonException)
@@ -109,16 +103,52 @@ internal sealed class DnsNodeDiscovery(
         }
     }
 
-    /// <summary>Applies the group's settings, such as a rotated secret, at the addresses that DNS returned earlier.</summary>
-    private async Task UpdateKnownNodesAsync(IEnumerable<string> nodes)
+    /// <summary>Lists the group itself while it has no nodes, so that operators see that no node is driven, and why.</summary>
+    private async Task SetPlaceholderAsync(bool isNeeded, bool isListed)
     {
-        foreach (string node in nodes.Where(n => !_membership.IsDone(n)))
-        {
-            NodeReport? report = await grains.GetNode(node).GetReport().ConfigureAwait(false);
-            if (report is null || AddressOf(report) is not { } address) continue;
+        // The first clients may start after OpSync, but the loss of the last one is reported without that delay.
+        NodeSetup placeholder = group.Setup with { HasStartupGrace = !_hadNodes };
+        if (isNeeded && !_hasPlaceholder) await SetUpAsync(group.Name, placeholder).ConfigureAwait(false);
+        else if (!isNeeded && isListed) await RemoveAsync(group.Name).ConfigureAwait(false);
+        _hasPlaceholder = isNeeded;
+    }
 
-            await SetUpAsync(node, group.SetupAt(node, address)).ConfigureAwait(false);
-            _membership.Done(node);
+    private async Task AddAsync(string node, IPAddress address)
+    {
+        await SetUpAsync(node, group.SetupAt(node, address)).ConfigureAwait(false);
+        _membership.Done(node);
+        Log.NodeFound(log, node, group.Host);
+    }
+
+    /// <summary>Applies new addresses and settings. Each node gets them, even if its or another node's write fails.</summary>
+    private async Task UpdateAsync(string[] nodes, Dictionary<string, IPAddress>? resolved)
+    {
+        foreach (string node in nodes) _applied.Remove(node);
+        await Task.WhenAll(nodes.Select(node => _catalog.PutAsync(node, NodeOrigin.Dns, current => Define(node, current))))
+            .ConfigureAwait(false);
+        foreach (string node in nodes) _membership.Done(node);
+        _hadGroupSecret.Clear();
+
+        NodeSetup? Define(string node, NodeSetup? current)
+        {
+            // Without DNS, a node keeps its current address, which another silo may just have changed.
+            if ((resolved?[node] ?? AddressOf(current?.Url)) is not { } address) return null;
+
+            // A retry must not undo a secret that was renewed since.
+            NodeSetup setup = group.SetupAt(node, address);
+            if (current?.JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret) == true) _hadGroupSecret[node] = true;
+            bool isRetry = _membership.IsDone(node) || _hadGroupSecret.ContainsKey(node);
+            return isRetry && current?.Url == setup.Url ? setup with { JwtSecret = current.JwtSecret } : setup;
+        }
+    }
+
+    private async Task RemoveAsync(string[] nodes, Dictionary<string, IPAddress>? resolved)
+    {
+        foreach (string node in nodes)
+        {
+            await RemoveAsync(node).ConfigureAwait(false);
+            Log.NodeRemoved(log, node, group.Host);
+            ReportRemoval(node, resolved);
         }
     }
 
@@ -157,10 +187,10 @@ internal sealed class DnsNodeDiscovery(
 
     /// <summary>A deleted pod's address can pass to another pod, which must not get the deleted pod's driver.</summary>
     private static bool HasResolvedAddress(NodeReport report, Dictionary<string, IPAddress>? resolved) =>
-        AddressOf(report) is { } address && resolved?.ContainsValue(address) == true;
+        AddressOf(report.Address) is { } address && resolved?.ContainsValue(address) == true;
 
-    private static IPAddress? AddressOf(NodeReport report) =>
-        Uri.TryCreate(report.Address, UriKind.Absolute, out Uri? url) && IPAddress.TryParse(url.Host, out IPAddress? address)
+    private static IPAddress? AddressOf(string? text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && IPAddress.TryParse(url.Host, out IPAddress? address)
             ? address
             : null;
 
