@@ -18,6 +18,9 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Poll interval of a standby whose next poll can cause a claim.</summary>
     private static readonly TimeSpan ClaimPollInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Age up to which polled tags count as current while no other driver is known.</summary>
+    private static readonly TimeSpan TagAgeMax = TimeSpan.FromSeconds(1);
+
     private readonly ClientHeads _heads = new();
     private readonly SyncProgress _progress = new();
     private readonly RejectedBlockRetry _rejection = new();
@@ -483,7 +486,7 @@ public sealed class EngineDriver : NodeDriver
         switch (reply)
         {
             case NodeStepResult.Pushed pushed: OnPushed(blocks, pushed, now); break;
-            case NodeStepResult.Confirmed confirmed: OnConfirmed(confirmed.Tags); break;
+            case NodeStepResult.Confirmed confirmed: OnConfirmed(confirmed.Tags, now); break;
             case NodeStepResult.ForkchoiceUpdated updated: OnForkchoiceUpdated(blocks, updated.Response, now); break;
             case NodeStepResult.Compared compared: OnRejectionRechecked(compared.Ours); break;
             case NodeStepResult.BlockUnavailable unavailable: OnRejectionRechecked(unavailable.Ours); break;
@@ -494,10 +497,16 @@ public sealed class EngineDriver : NodeDriver
         }
     }
 
-    private void OnConfirmed(HeadTags tags)
+    private void OnConfirmed(HeadTags tags, Instant now)
     {
         _planner.OnConfirmed(tags);
         if (tags != default && MayHaveOutdatedTags) _polls.Require();
+
+        // An op-node that OpSync has not seen yet can have passed the chain's tags during a slow call.
+        bool hasNewTag = (tags.Safe == _target.Safe && tags.Safe != _heads.Known?.Safe)
+            || (tags.Finalized == _target.Finalized && tags.Finalized != _heads.Known?.Finalized);
+        bool isAlone = _options.IsSoleDriver || _failover.IsAlone;
+        if (tags != default && hasNewTag && !isAlone && _polls.HasElapsed(TagAgeMax, now)) _polls.Require();
     }
 
     private void OnPushed(PayloadDeliveryCursor blocks, NodeStepResult.Pushed pushed, Instant now)
