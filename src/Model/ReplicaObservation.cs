@@ -50,7 +50,9 @@ public sealed record ReplicaObservation
 /// <param name="LagSeconds">Wall-clock age of the block.</param>
 /// <param name="LateSeconds">Seconds by which the block is older than the one that the replica should have.</param>
 /// <param name="Behind">Number of blocks up to the chain's latest known block.</param>
-public sealed record ReplicaHead(ulong Number, double? LagSeconds, double? LateSeconds, ulong? Behind);
+/// <param name="Time">The block's timestamp, for a replica that follows the tip.</param>
+public sealed record ReplicaHead(
+    ulong Number, double? LagSeconds, double? LateSeconds, ulong? Behind, DateTimeOffset? Time = null);
 
 /// <summary>Status of a replica's regular JSON-RPC port.</summary>
 public enum RpcPortStatus : byte

@@ -193,10 +193,13 @@ public static class ServingPolicy
     /// <summary>Returns whether a head is within the limits of a better one; null if a required value is unknown.</summary>
     private static bool? IsWithin(ReplicaHead head, ReplicaHead best, ServingLimits limits)
     {
-        if (limits == default) return head.LateSeconds is { } late ? late - best.LateSeconds <= LateSecondsMax : null;
+        // The ages of two heads are from different moments, so their difference would flap at a limit.
+        double? distance = (best.Time - head.Time)?.TotalSeconds;
+        if (limits == default)
+            return head.LateSeconds is { } late ? (distance ?? late - best.LateSeconds) <= LateSecondsMax : null;
         if (limits.MaxLag is not null && head.LagSeconds is null) return null;
         if (limits.MaxBehind is not null && head.Behind is null) return null;
-        bool isTooOld = head.LagSeconds - best.LagSeconds > limits.MaxLag;
+        bool isTooOld = (distance ?? head.LagSeconds - best.LagSeconds) > limits.MaxLag;
         bool isTooFar = head.Behind > best.Behind && head.Behind - best.Behind > limits.MaxBehind;
         return !isTooOld && !isTooFar;
     }

@@ -15,12 +15,16 @@ public static class NodeServing
         IsUnauthorized = node.IsUnauthorized,
         IsOnExcludedBranch = node.IsOnExcludedBranch,
         IsReorgedOut = node.IsReorgedOut,
-        Head = node.Head is { } head ? new ReplicaHead(head.Number, node.LagSeconds, node.LateSeconds, node.Behind) : null,
+        Head = node.Head is { } head
+            ? new ReplicaHead(head.Number, node.LagSeconds, node.LateSeconds, node.Behind, TimeOf(node, node.LagSeconds))
+            : null,
         Rpc = node.RpcPort,
         IsRpcFailing = node.IsRpcFailing,
         IsRpcRateLimited = node.IsRpcRateLimited,
         RpcHead = node.RpcHead is { } rpc
-            ? new ReplicaHead(rpc.Block.Number, rpc.LagSeconds, rpc.LateSeconds, (node with { Head = rpc.Block }).Behind)
+            ? new ReplicaHead(
+                rpc.Block.Number, rpc.LagSeconds, rpc.LateSeconds, (node with { Head = rpc.Block }).Behind,
+                TimeOf(node, rpc.LagSeconds))
             : null,
     };
 
@@ -50,4 +54,8 @@ public static class NodeServing
         if (fleet?.IsOut(name) == true) return ServingPolicy.Verdict(ServingStatus.Restarting);
         return ServingPolicy.Verdict(fleet?.IsDrained(name) == true ? ServingStatus.Drained : ServingStatus.Unknown);
     }
+
+    /// <summary>Returns the timestamp of a block from its age in a report; null if the node is held behind the tip.</summary>
+    private static DateTimeOffset? TimeOf(NodeReport node, double? age) =>
+        node.KeptAt is null && node.LagSeconds - age is { } lead ? node.HeadAt?.AddMilliseconds(Math.Round(1_000 * lead)) : null;
 }

@@ -27,6 +27,7 @@ public static class PairObservation
             RpcPort = isRpcClosed ? RpcPortStatus.Closed : remote.RpcPort,
             IsRpcFailing = local.IsRpcFailing && remote.RpcPort != RpcPortStatus.Responding,
             Head = remote.Head,
+            HeadAt = remote.HeadAt,
             LagSeconds = remote.LagSeconds,
             LateSeconds = remote.LagSeconds - intendedLag,
         };

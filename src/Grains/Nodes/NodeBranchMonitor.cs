@@ -42,7 +42,7 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
 
         bool? hasExcluded = await HasExcludedBlockAsync(port, block, heads, stop);
         bool? hasDiverged = hasExcluded == false ? await DiffersFromStoreAsync(port, chain, block, heads, stop) : hasExcluded;
-        if (hasDiverged == false || (hasDiverged is null && await HasLeftWrongBlockAsync(port, stop))) Clear();
+        if (hasDiverged == false || (hasDiverged is null && await HasLeftWrongBlockAsync(port, block, stop))) Clear();
         if (hasDiverged != true) return;   // a failed call changes nothing
 
         // The stored branch disproves another one only if it is still growing.
@@ -105,8 +105,14 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
     }
 
     /// <summary>While the store is unavailable, only this shows that the evidence against the node is out of date.</summary>
-    private async Task<bool> HasLeftWrongBlockAsync(NodeAddress port, CancellationToken stop) => _wrongBlock is { } wrong
-        && await ReadBlockAsync(port, wrong.Number, stop) is NodeStepResult.Compared { Theirs: { } theirs } && theirs != wrong;
+    private async Task<bool> HasLeftWrongBlockAsync(NodeAddress port, BlockId head, CancellationToken stop)
+    {
+        if (_wrongBlock is not { } wrong) return false;
+        if (head.Number < wrong.Number) return true;
+
+        NodeStepResult result = await ReadBlockAsync(port, wrong.Number, stop);
+        return result is NodeStepResult.Compared { Theirs: { } theirs } && theirs != wrong;
+    }
 
     private Task<NodeStepResult> ReadBlockAsync(NodeAddress port, ulong number, CancellationToken stop) =>
         silo.Links.DoAsync(port, new NodeStep.Compare(number) { Store = StoreAccess.None }, stop);
