@@ -212,7 +212,7 @@ groups:
           description: "Check the client's disk and CPU."
           runbook_url: docs/runbooks/replica-behind.md
       - alert: OpSyncNodeTwice
-        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeTwice"}[1m]))
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeTwice",severity!="notice"}[1m]))
         labels: { code: nodeTwice }
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Two configured nodes are the same execution client."
@@ -448,6 +448,13 @@ groups:
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}OpSync or one of its silos cannot reach PostgreSQL."
           description: "Check PostgreSQL and the network path to it. Do not restart OpSync, which cannot start without the database."
+          runbook_url: docs/runbooks/store-failing.md
+      - alert: OpSyncStoreUnstable
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="storeUnstable"}[1m]))
+        labels: { code: storeUnstable }
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Writes failed on 3 separate occasions in 10 minutes."
+          description: "OpSync's log has the errors. Check the disk, or PostgreSQL and the network path to it."
           runbook_url: docs/runbooks/store-failing.md
       - alert: OpSyncSiloLost
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="siloLost"}[1m]))

@@ -104,7 +104,8 @@ public static class Conditions
 
     public static readonly Condition NodeTwice = Add(new(
         "nodeTwice", Warning, "Two configured nodes are the same execution client.",
-        "Correct the URL of one node, or remove it."));
+        "Correct the URL of one node, or remove it.")
+    { NoticeWhen = "both are observed" });
 
     public static readonly Condition NodeSlow = Add(new(
         "nodeSlow", Notice, "An execution client is much slower than the others on its chain.",
@@ -321,6 +322,10 @@ public static class Conditions
         "databaseUnavailable", Warning, "OpSync or one of its silos cannot reach PostgreSQL.",
         "Check PostgreSQL and the network path to it. Do not restart OpSync, which cannot start without the database.")
     { CriticalWhen = "no silo can reach it" });
+
+    public static readonly Condition StoreUnstable = Add(new(
+        "storeUnstable", Warning, "Writes failed on 3 separate occasions in 10 minutes.",
+        "OpSync's log has the errors. Check the disk, or PostgreSQL and the network path to it."));
 
     public static readonly Condition SiloLost = Add(new(
         "siloLost", Warning, "A silo is not responding, or was declared dead and has not been replaced.",

@@ -51,8 +51,12 @@ public sealed record ConfigReloadStatus(
     /// <summary>Why a lookup of DNS discovery has just failed, or null. Discovery reports under a name of its own.</summary>
     [Id(6)] public string? DnsProblem { get; init; }
 
+    /// <summary>True if writes of grain state fail intermittently.</summary>
+    [Id(7)] public bool HasFailingWrites { get; init; }
+
     /// <summary>True if there is nothing to report.</summary>
-    public bool IsHealthy => this is { Error: null, Restart: [], Missing: [], NotApplied: null, Chains: null, DnsProblem: null };
+    public bool IsHealthy =>
+        this is { Error: null, Restart: [], Missing: [], NotApplied: null, Chains: null, DnsProblem: null } && !HasFailingWrites;
 }
 
 /// <summary>A chain whose settings or rollup file failed to load.</summary>

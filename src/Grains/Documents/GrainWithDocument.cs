@@ -1,7 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts;
 using OpSync.Contracts.Storing;
+using OpSync.Sync.Storing;
 using Orleans.Storage;
 
 namespace OpSync.Grains.Documents;
@@ -40,6 +42,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     private Task _writing = Task.CompletedTask;
     private Task _updatingReminder = Task.CompletedTask;
     private StateBlob _stored = new();   // as last read or written
+    private WriteFailureTracker? _failures;
     private bool _isClosed;
     private bool? _hasReminder;   // null if unknown: a previous activation may have left a reminder
 
@@ -109,7 +112,13 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
                 DeactivateOnIdle();
                 throw;
             }
+            catch (Exception e) when (e is not InconsistentStateException)
+            {
+                _failures?.OnFailure();
+                throw;
+            }
 
+            _failures?.OnSuccess();
             _stored = next;
             IsLocked = false;
             epoch.OnWritten(Document.Epoch);
@@ -206,6 +215,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
     private Task ReadAsync(CancellationToken cancellationToken)
     {
+        _failures = GrainContext.ActivationServices.GetService<WriteFailureTracker>();
         _stored = state.State;
         if (!state.RecordExists || state.State is { Version: 0, Json: [] }) return Task.CompletedTask;
         if (state.State.Version > T.CurrentVersion + (Box is null ? 0 : 1))

@@ -41,7 +41,7 @@ internal static class ChainHealthRules
         bool hasClockSkew = heads.ClockProblem is not null;
         HealthFinding? tip = hasClockSkew ? null : CheckTip(snapshot, chain, heads, now);
         bool needsPeers = snapshot.Ranges.Any(r => NeedsPeers(r, chain));
-        HealthFinding? peers = needsPeers && chain.UsablePeerIds.Length == 0 && tip?.Condition != Conditions.ChainSilent
+        HealthFinding? peers = needsPeers && LacksUsablePeers(chain) && tip?.Condition != Conditions.ChainSilent
             ? new HealthFinding(
                 Conditions.NoPeers, $"Blocks are needed, but no peer is usable. {ExplainNoPeers(chain)}")
             : null;
@@ -65,7 +65,7 @@ internal static class ChainHealthRules
             CheckStalledRanges(userRanges, isExplained: peers is not null),
             .. userRanges.Select(r => CheckFailedRange(r, now)),
             .. snapshot.States.Select(s => CheckStateSync(s, now)),
-            .. CheckPeers(chain, isReported: peers is not null || tip?.Condition == Conditions.ChainSilent),
+            .. tip?.Condition == Conditions.ChainSilent ? [] : CheckPeers(chain, isReported: peers is not null),
         ];
         return all.OfType<HealthFinding>();
     }
@@ -253,15 +253,20 @@ internal static class ChainHealthRules
     /// Reports unusable peers that the operator configured. Public peers are expected to come and go, and a rate-limited endpoint
     /// is still usable. A client that OpSync itself disconnects has no fault to repair.
     /// </summary>
-    private static IEnumerable<HealthFinding> CheckPeers(ChainReport chain, bool isReported) => isReported ? []
-        : (chain.PeerProblems ?? [])
+    private static IEnumerable<HealthFinding> CheckPeers(ChainReport chain, bool isReported) =>
+        (chain.PeerProblems ?? [])
             .Where(t => t is { IsOperators: true, NeedsUnstoredBlocks: false } && !chain.UsablePeerIds.Contains(t.PeerId))
-            .Select(static t => new HealthFinding(Conditions.PeerUnreachable, $"Peer {t.PeerId} {t.Problem}.")
+            .Select(t => new HealthFinding(Conditions.PeerUnreachable, $"Peer {t.PeerId} {t.Problem}.")
             {
                 Peer = t.PeerId,
-                GracePeriod = StallGracePeriod,
+                GracePeriod = isReported ? HealthFinding.KeepOpenOnly : StallGracePeriod,
+                IsPlanned = isReported,
                 Advice = $"Run 'opsync peers show {t.PeerId}' for details.",
             });
+
+    /// <summary>A chain's new activation knows nothing about its peers until they report.</summary>
+    private static bool LacksUsablePeers(ChainReport chain) =>
+        chain is { UsablePeerIds: [] } and not { PeerIds: [_, ..], PeerProblems: [], GossipOnlyPeerIds: [] };
 
     /// <summary>True for a running range, unless the fleet's own nodes are serving it.</summary>
     private static bool NeedsPeers(RangeReport range, ChainReport chain) => range.State == RangeState.Running

@@ -13,6 +13,9 @@ internal sealed class ChainServingRules(List<ulong> served)
     /// </summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(1);
 
+    /// <summary>Time for a replica to catch up after the critical incident that explained the outage has ended.</summary>
+    private static readonly TimeSpan RecoveryTime = TimeSpan.FromSeconds(20);
+
     /// <summary>Faults that stall every replica of a chain, such as a sequencer halt.</summary>
     private static readonly Condition[] Causes =
     [
@@ -21,6 +24,8 @@ internal sealed class ChainServingRules(List<ulong> served)
 
     /// <summary>Findings that follow a normal start.</summary>
     private static readonly Condition[] Startup = [Conditions.TipUnknown, Conditions.ChainCatchingUp, Conditions.NodeCatchingUp];
+
+    private readonly HashSet<ulong> _explained = [];   // chains whose current outage has had another critical incident
 
     /// <param name="findings">The other findings of this chain and its nodes.</param>
     /// <param name="open">The open incidents.</param>
@@ -39,6 +44,7 @@ internal sealed class ChainServingRules(List<ulong> served)
             if (verdict.Passes)
             {
                 if (!served.Contains(id)) served.Add(id);
+                _explained.Remove(id);
                 return null;
             }
 
@@ -50,7 +56,12 @@ internal sealed class ChainServingRules(List<ulong> served)
         bool isFirstSync = isStarting && !hasServed;
         Incident[] critical = [.. open.Where(i => i.Level == Severity.Critical && (i.ChainId ?? id) == id)];
         bool isOpen = critical.Any(static i => i.Code == Conditions.NoReplicaServing.Code);
-        if (!isOpen && (isFirstSync || IsReported(replicas, critical))) return null;
+        if (!isOpen && isFirstSync) return null;
+        if (!isOpen && IsReported(replicas, critical))
+        {
+            _explained.Add(id);
+            return null;
+        }
 
         IEnumerable<string> reasons = failing.GroupBy(static f => f.Status)
             .Select(static g => $"{Describe(g.Key)}: {Incidents.FormatNames(g.Select(static f => f.Name))}.");
@@ -58,7 +69,7 @@ internal sealed class ChainServingRules(List<ulong> served)
         return new HealthFinding(Conditions.NoReplicaServing, text)
         {
             ChainId = id,
-            GracePeriod = GracePeriod,
+            GracePeriod = _explained.Contains(id) ? RecoveryTime : GracePeriod,
             IsDelay = isStarting || !hasServed,
         };
     }

@@ -2,7 +2,7 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Reports configuration changes that did not take effect, and why.</summary>
+/// <summary>Reports what the processes could not apply: configuration changes, DNS lookups and writes.</summary>
 internal sealed class ConfigReloadRules
 {
     /// <summary>Each process reports every minute. A process that stops reporting is assumed to have exited.</summary>
@@ -66,6 +66,10 @@ internal sealed class ConfigReloadRules
                 IsPlanned = true,
             };
         }
+
+        const string Unstable = "Writes to the store fail intermittently, which fails commands and delays finality.";
+        if (Join(all, static n => n.HasFailingWrites ? Unstable : null) is { } writes)
+            yield return new HealthFinding(Conditions.StoreUnstable, writes) { GracePeriod = TimeSpan.Zero };
 
         if (Join(all, static n => n.Missing is [] ? null : string.Join(' ', n.Missing)) is { } files)
         {

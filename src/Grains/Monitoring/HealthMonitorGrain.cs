@@ -19,11 +19,15 @@ namespace OpSync.Grains.Monitoring;
 internal sealed class HealthMonitorGrain(
     [PersistentState("watch", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log,
-    IClusterStatus? clusterStatus = null, PairView? pairView = null, IHeadSourcePoller? sources = null)
+    IClusterStatus? clusterStatus = null, PairView? pairView = null, IHeadSourcePoller? sources = null,
+    WriteFailureTracker? writeFailures = null)
     : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain, IProbeMonitorGrain
 {
     /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
     private const int EndedShown = 4;
+
+    /// <summary>Writes per evaluation that test the store after a failure. Regular ones can be too rare for that.</summary>
+    private const int ProbeWrites = 4;
 
     /// <summary>How long an evaluation result is cached for all callers.</summary>
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(1);
@@ -284,11 +288,17 @@ internal sealed class HealthMonitorGrain(
     {
         if (_cluster.IsDatabaseDown || !_writing.IsCompleted) return;
         bool isRetryDue = HasFailedWrite && time.GetElapsedTime(_writeStartedAt) >= WriteRetryInterval;
-        if (!_hasUnwrittenChanges && !isRetryDue) return;
+        bool needsProbes = writeFailures?.NeedsProbes() == true;
+        if (!_hasUnwrittenChanges && !isRetryDue && !needsProbes) return;
         _hasUnwrittenChanges = false;
         _writeStartedAt = time.GetTimestamp();
-        _writing = TryAsync(WriteAsync());
+        _writing = TryAsync(needsProbes ? ProbeStoreAsync() : WriteAsync());
         await TryAsync(_writing.WaitAsync(CallTimeout, time));
+    }
+
+    private async Task ProbeStoreAsync()
+    {
+        for (int i = 0; i < ProbeWrites; i++) await WriteAsync();
     }
 
     /// <summary>Returns all nodes with their reports; null if the node registry is unavailable.</summary>

@@ -39,10 +39,11 @@ internal static class NodeServingRules
         }
 
         // A stopped node already has an incident with the cause, and a syncing one is being reorged.
-        if (verdict.Status == ServingStatus.ExcludedBranch && node.State is not (NodeState.Stopped or NodeState.Syncing)
+        if (node is { IsOnExcludedBranch: true, IsSilent: false } && node.State is not (NodeState.Stopped or NodeState.Syncing)
             && node.Finality is not { IsConflict: true })
         {
-            yield return Finding(Conditions.NodeDiverged, verdict.Reason) with { Advice = AdviseOnBranch(node) };
+            string reason = ServingPolicy.Verdict(ServingStatus.ExcludedBranch).Reason;
+            yield return Finding(Conditions.NodeDiverged, reason) with { Advice = AdviseOnBranch(node) };
         }
 
         if (node.RpcPort == RpcPortStatus.Mismatch)

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Nodes;
 
@@ -15,5 +16,6 @@ public static class NodeServiceRegistration
         services.AddSingleton(static s => s.GetRequiredService<NodeServices>().Heartbeats);
         services.AddSingleton<PairHeartbeatSender>();
         services.AddSingleton<NodeSnapshotCache>();
+        services.AddSingleton<WriteFailureTracker>();
     }
 }

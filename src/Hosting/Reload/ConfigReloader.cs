@@ -15,6 +15,7 @@ using OpSync.Silo.Hosting;
 using OpSync.Silo.Monitoring;
 using OpSync.Silo.Nodes;
 using OpSync.Sync.Peers;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Hosting.Reload;
 
@@ -318,9 +319,10 @@ internal sealed class ConfigReloader(
         await _rollupWrites[directory].WaitAsync(DiskTimeout, time);
     }
 
-    /// <summary>Reports settings that are not in effect to the health monitor, and reports once when they are resolved.</summary>
+    /// <summary>Reports unapplied settings and failing writes to the health monitor, and once when they are resolved.</summary>
     internal async Task ReportStatusAsync(CancellationToken stop)
     {
+        _status = _status with { HasFailingWrites = services.GetService<WriteFailureTracker>()?.IsUnstable() == true };
         if (_status.IsHealthy
             ? _lastReported is null
             : _lastReported == _status && time.GetElapsedTime(_reportedAt) < ReportInterval)

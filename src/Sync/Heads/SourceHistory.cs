@@ -60,6 +60,9 @@ internal sealed class SourceHistory(Instant start, InferenceState? inference = n
             || last.Safe?.Id.Number > last.Finalized?.Id.Number;
         if (mayBeElSynced) heads = heads with { EarlierFinalized = (heads.EarlierFinalized.Last, null) };
         if (heads.Safe is not null) LastSafeAt = now;
+
+        // Fork choice, which tracks the lag, does not run while the store is unavailable.
+        _missed.RemoveAll(m => m.Height <= heads.Safe?.Id.Number);
         _reports.RemoveAll(r => now - r.At >= Timeouts.ReportLifetime || Supersedes(heads, r.Heads));
         if (_reports.Count == ReportsMax) _reports.RemoveAt(0);
         _reports.Add((heads, now));

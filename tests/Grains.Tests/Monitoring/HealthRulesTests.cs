@@ -163,7 +163,8 @@ public sealed class HealthRulesTests
             Well with { Chain = Alone, Heads = Live with { State = FollowState.Behind, Text = "It is old." } }, Now));
         Assert.Equal("It is old. The only peer is unusable: a is unreachable.", silent.Text);
         HealthFinding wanted = Assert.Single(
-            ChainHealthRules.Evaluate(Well with { Chain = Alone, Ranges = [Stalled] }, Now));
+            ChainHealthRules.Evaluate(Well with { Chain = Alone, Ranges = [Stalled] }, Now),
+            static f => f.GracePeriod != HealthFinding.KeepOpenOnly);
         Assert.Equal(("noPeers", Severity.Critical), (wanted.Code, wanted.Level));
         Assert.EndsWith("a is unreachable.", wanted.Text, StringComparison.Ordinal);
     }

@@ -73,7 +73,9 @@ public sealed class DuplicateNodeTests
         NodeReport[] nodes = [ReportOf("a", observed, observed, NodeSetup.Observe), ReportOf("b", engine, rpc, driver: null)];
 
         Assert.Equal(expected, ObservedDuplicateRules.Evaluate(nodes).Any());
-        Assert.Empty(ObservedDuplicateRules.Evaluate([nodes[0], nodes[1] with { Driver = NodeSetup.Observe }]));
+        NodeReport[] bothObserved = [nodes[0], nodes[1] with { Driver = NodeSetup.Observe }];
+        Severity[] levels = expected ? [Severity.Notice] : [];
+        Assert.Equal(levels, ObservedDuplicateRules.Evaluate(bothObserved).Select(static f => f.Level));
 
         static NodeReport ReportOf(string name, string url, string? rpc, string? driver) => new()
         {
