@@ -37,7 +37,7 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
 
     public object? GetService(Type serviceType) => serviceType == typeof(IGrainRuntime) ? _runtime
         : serviceType == typeof(IReminderRegistry) ? StubProxy.Of<IReminderRegistry>((m, arguments) => Do(m.Name, arguments))
-        : null;
+        : _silo.Services?.GetService(serviceType);
 
     public IGrainTimer RegisterGrainTimer<TState>(
         IGrainContext grainContext, Func<TState, CancellationToken, Task> callback, TState state,

@@ -18,6 +18,9 @@ public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
     /// <summary>Share of state writes that fail, half of them after they were stored.</summary>
     public double FailureShare { get; set; }
 
+    /// <summary>When <see cref="FailureShare"/> last failed a write; or null.</summary>
+    public TimeSpan? FailedAt { get; private set; }
+
     /// <summary>Writes so far, by the type of the grain.</summary>
     public Dictionary<string, int> Writes { get; } = [];
 
@@ -60,6 +63,7 @@ public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
     {
         if (Unwritable.Contains(grainType)) return Fate.Refused;
         if (!chance.Roll(FailureShare)) return chance.OfWrite();
+        FailedAt = scheduler.Now;
         return chance.Roll(0.5) ? Fate.Refused : Fate.Unanswered;
     }
 

@@ -15,6 +15,9 @@ internal sealed class Decision<T>(ServiceWorld world, string subject, T? initial
     /// <summary>The acknowledged value; null while a command is in flight or after it has failed.</summary>
     public T? Confirmed { get; private set; } = initial;
 
+    /// <summary>The instance to which the operator is repeating the command; otherwise null.</summary>
+    public Instance? RepeatedAt { get; private set; }
+
     /// <summary>Returns the acknowledged value once an instance can have learned of it; otherwise null.</summary>
     public T? At(Instance instance) => _isShared || instance == _via ? Confirmed : null;
 
@@ -24,7 +27,9 @@ internal sealed class Decision<T>(ServiceWorld world, string subject, T? initial
     /// <param name="send">Sends the command, and returns true if it was acknowledged. Null while it cannot be sent.</param>
     public void OnSecond(T wanted, Instance? via, Func<ServiceProcess, Task<bool>>? send)
     {
-        _isShared |= world.ConnectedFor >= ReconnectSeconds && world.Now - _confirmedAt >= ReplicationSeconds;
+        bool isReceiverConnected = world.Instances.TrueForAll(i => i == _via || i.ConnectedFor >= ReconnectSeconds);
+        _isShared |= isReceiverConnected && world.Now - _confirmedAt >= ReplicationSeconds;
+        RepeatedAt = Confirmed is null && send is not null ? via : null;
         bool isPending = _pendingIn is not null && _pendingIn == _via?.Process;
         if (isPending || Confirmed.Equals(wanted) || send is null || via?.Gateway is not { } process) return;
 

@@ -5,7 +5,7 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>Runs the plan's commands. In a pair, the operator calls the same instance for as long as it is up.</summary>
 internal sealed class FleetOperator(ServiceWorld world)
 {
-    private const int ScriptSeconds = 20, RepairSeconds = 30;
+    private const int DrainSeconds = 10, ScriptSeconds = 20, RepairSeconds = 30;
 
     private readonly Dictionary<Replica, NodeCommands> _commands =
         world.Replicas.ToDictionary(static r => r, r => new NodeCommands(world, r));
@@ -14,19 +14,23 @@ internal sealed class FleetOperator(ServiceWorld world)
     private Instance? _via;
     private (ServiceEvent Event, Instance Via)? _restart;
     private RollingRestartReport? _report;
-    private int _reportedAt;
 
-    public int ScriptsRun { get; private set; }
+    public int ScriptsRun => Stops.Count;
+
+    /// <summary>The stops by rolling restarts, each from its drain.</summary>
+    public List<ServiceEvent> Stops { get; } = [];
 
     public NodeCommands this[Replica replica] => _commands[replica];
 
-    /// <summary>True if a rolling restart has drained the replica, or may have since its last report.</summary>
-    public bool MayBeRestarting(Replica replica) =>
-        _restart is not null && (world.Now - _reportedAt > 2 || _report?.Restarts(replica.Name) == true);
+    /// <summary>True if the running rolling restart has drained the replica, by its last report or a health check.</summary>
+    public bool IsRestarting(Replica replica)
+    {
+        if (_restart is null) return false;
+        if (_report?.Restarts(replica.Name) == true) return true;
 
-    /// <summary>True while an instance may list a client of the chain under two names, and so count it twice.</summary>
-    public bool MayListTwice(TrueChain chain) =>
-        _commands.Any(c => c.Key.Chain == chain && world.Instances.Exists(i => c.Value.Alias.At(i) != false));
+        return _report is not { IsOver: true }
+            && world.Instances.Exists(i => i.Views[replica].PlainCheck?.Status == ServingStatus.Restarting);
+    }
 
     public void OnSecond()
     {
@@ -65,7 +69,6 @@ internal sealed class FleetOperator(ServiceWorld world)
                 new RollingRestartStepPost { Command = command, Scripts = new(_scripts), Ends = ends });
         if (restart != _restart?.Event) return;
 
-        _reportedAt = world.Now;
         _report = report.Refusal is null ? report : null;
         if (ends && world.Now >= restart.End)
         {
@@ -89,7 +92,8 @@ internal sealed class FleetOperator(ServiceWorld world)
             return;
         }
 
-        ScriptsRun++;
+        Stops.Add(new ServiceEvent(
+            world.Now - DrainSeconds, ServiceEventKind.RollingRestart, DrainSeconds + ScriptSeconds, replica.Index));
         world.Timeline.Add($"the rolling restart stops {name}");
         world.Traffic.OnScript(replica, minAvailable, via);
         replica.Stop(lostBlocks: 0);

@@ -14,6 +14,9 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>An instance of OpSync with its stores and its supervisor, across the lives of its process.</summary>
 internal sealed class Instance
 {
+    /// <summary>Seconds in which polls show that an op-node advances a client.</summary>
+    private const int OpNodeSeconds = 30;
+
     private static readonly string[] GrainTypes =
     [
         .. typeof(NodeServices).Assembly.GetTypes().SelectMany(static type => type.CustomAttributes)
@@ -67,21 +70,31 @@ internal sealed class Instance
 
     public Dictionary<Replica, ReplicaView> Views { get; }
 
+    /// <summary>For each request whose latest attempts have failed or hang, the second of the first one.</summary>
+    public Dictionary<(string Route, Replica? Replica), int> UnansweredSince { get; } = [];
+
+    /// <summary>Seconds for which this instance has had its store, and has been connected to any other one.</summary>
+    public int ConnectedFor { get; set; }
+
+    /// <summary>The second in which each chain's fork choice last lost its activation.</summary>
+    public Dictionary<TrueChain, int> ForkChoiceLostAt { get; } = [];
+
     public bool IsStoreHung => Has(ServiceEventKind.StoreHung) || Has(ServiceEventKind.SiloIsolated);
 
     public bool IsStoreDown => Has(ServiceEventKind.StoreOutage) || IsStoreHung;
 
     public bool CanWrite => !IsStoreDown && !Has(ServiceEventKind.DiskFull);
 
-    /// <summary>True while the store and fork choice work without faults.</summary>
-    public bool HasWorkingStore => CanWrite && !Has(ServiceEventKind.FlakyStore) && !Has(ServiceEventKind.HeadGrainDown);
+    public bool HasWorkingStore => CanWrite && !Has(ServiceEventKind.FlakyStore);
 
     /// <summary>True while the file has <c>"observe": true</c>, and until its removal has been reloaded.</summary>
     public bool MayObserve => _world.Plan.Events.Any(e => e.Kind == ServiceEventKind.ObserveService && e.AffectsInstance(Index)
         && e.At <= _world.Now && _world.Now <= e.End + ConfigFiles.ReloadSeconds);
 
+    public IEnumerable<Incident> Incidents => Gateway?.Health?.Troubles ?? [];
+
     /// <summary>The open incidents that send an alert.</summary>
-    public IEnumerable<Incident> Warnings => (Gateway?.Health?.Troubles ?? []).Where(static i => i.Level > Severity.Notice);
+    public IEnumerable<Incident> Warnings => Incidents.Where(static i => i.Level > Severity.Notice);
 
     public bool Has(ServiceEventKind kind, TrueChain? chain = null)
     {
@@ -102,7 +115,9 @@ internal sealed class Instance
     public bool CanFetch(TrueChain chain) =>
         !Has(ServiceEventKind.SourceLost, chain) && Array.Exists(SourcesOf(chain), static s => s.IsUp && s.FollowsSequencer);
 
-    public bool HasStoreOf(TrueChain chain) => HasWorkingStore && !_world.Has(ServiceEventKind.ChainDataLost, chain);
+    /// <summary>True while a chain's stored blocks and its fork choice are available.</summary>
+    public bool HasStoreOf(TrueChain chain) =>
+        HasWorkingStore && !Has(ServiceEventKind.HeadGrainDown) && !_world.Has(ServiceEventKind.ChainDataLost, chain);
 
     /// <summary>True for a client that follows the finalized head, until this instance has evidence of one.</summary>
     public bool AwaitsFinalityFor(Replica replica) =>
@@ -114,9 +129,14 @@ internal sealed class Instance
         return !pool.Any(static v => v.PlainCheck is { Passes: true }) && pool.Any(static v => v.PlainCheck is not null);
     }
 
-    /// <summary>True while the chain's store works, a source responds, and none that responds is on a dead branch.</summary>
-    public bool HasSourceAndStore(TrueChain chain) =>
-        HasStoreOf(chain) && CanFetch(chain) && Array.TrueForAll(SourcesOf(chain), static s => !s.IsUp || s.FollowsSequencer);
+    /// <summary>True while the chain's store works, and most of the sources that respond are on the sequencer's branch.</summary>
+    public bool HasSourceAndStore(TrueChain chain) => HasStoreOf(chain) && CanFetch(chain) && !HasSourcesOnOldBranch(chain);
+
+    public bool HasSourcesOnOldBranch(TrueChain chain)
+    {
+        int outdated = SourcesOf(chain).Count(static s => s.IsUp && !s.FollowsSequencer);
+        return outdated > 0 && 2 * outdated >= SourcesOf(chain).Count(static s => s.IsUp);
+    }
 
     /// <summary>True while a fault of only this chain makes its stored blocks unavailable.</summary>
     public bool LacksDataOf(TrueChain chain) =>
@@ -127,6 +147,7 @@ internal sealed class Instance
         Host.Silo.ThrowIfFailed();
         Host.Scheduler.EndLife();
         Process = null;
+        UnansweredSince.Clear();
         foreach (ReplicaView view in Views.Values) view.OnProcessStopped();
         if (_world.Plan.Sabotage == Sabotage.G8) Host.Disk.Forget(SimSilo.IdOf(Host.Silo.Grains.GetFleet()));
     }
@@ -155,6 +176,8 @@ internal sealed class Instance
             bool isGone = replica is { Plan.Origin: ReplicaOrigin.Dns, Address: null }
                 || replica.Has(ServiceEventKind.RemoveNode) || (replica.Has(ServiceEventKind.Unpublished) && !replica.IsUp);
             view.HasSeenOpNode |= replica.IsOpNodeRunning && view.Status is { State: NodeState.Standby, IsObserved: false };
+            view.OpNodeVisibleFor = CanSeeOpNodeOf(replica) ? view.OpNodeVisibleFor + 1 : 0;
+            view.HasSeenOpNode |= view.OpNodeVisibleFor > OpNodeSeconds;
             if (isGone) view.OnRemoved(keepsName: _world.Plan.HasPodNames && replica.Plan.Origin == ReplicaOrigin.Dns);
         }
 
@@ -173,23 +196,30 @@ internal sealed class Instance
         NodeHealthChecker checker = process.Get<NodeHealthChecker>();
         foreach ((Replica replica, ReplicaView view) in Views)
         {
-            process.Run(async () =>
+            Request("the fail-open check", replica, async () =>
             {
                 view.FailOpenCheck = await checker.CheckAsync(replica.Name, default, _world.Plan.Sabotage != Sabotage.G5);
                 view.HasResponse = true;
             });
-            process.Run(async () => view.PlainCheck = await checker.CheckAsync(replica.Name, default, failsOpen: false));
+            Request(
+                "the health check", replica,
+                async () => view.PlainCheck = await checker.CheckAsync(replica.Name, default, failsOpen: false));
+            if (view.AliasCheck is null && _world.Operator[replica].Alias.At(this) == false) continue;
+
+            string alias = _world.Operator[replica].AliasName;
+            process.Run(async () => view.AliasCheck = await checker.CheckAsync(alias, default, failsOpen: true));
         }
 
         if (_world.Plan.Sabotage == Sabotage.G12 && _world.Now > 30) return;
 
-        process.Run(async () =>
+        Request("the node list", replica: null, async () =>
         {
             IReadOnlyList<NodeReport> nodes = await process.Get<GrainReportReader>().OfNodesAsync(chainId: null);
             foreach ((Replica replica, ReplicaView view) in Views)
             {
                 view.PreviousStatus = view.Status;
                 view.Status = nodes.FirstOrDefault(n => n.Name == replica.Name);
+                view.WasListed = view.Status is not null || (view.WasListed && !replica.Has(ServiceEventKind.ReplacePod));
             }
         });
     }
@@ -207,6 +237,20 @@ internal sealed class Instance
         Configured = true,
         Lacks = number => number > chain.Tip.Number,
     };
+
+    private void Request(string route, Replica? replica, Func<Task> send)
+    {
+        UnansweredSince.TryAdd((route, replica), _world.Now);
+        Process!.Run(async () =>
+        {
+            await send();
+            UnansweredSince.Remove((route, replica));
+        });
+    }
+
+    private bool CanSeeOpNodeOf(Replica replica) =>
+        replica is { IsOpNodeRunning: true, Plan.HasLateOpNode: false, IsAtTip: true } && !_world.IsHalted(replica.Chain)
+        && _world.Heads.CanDrive(this, replica);
 
     private void OnStarting(GrainWorld host)
     {
@@ -270,6 +314,7 @@ internal sealed class Instance
             IHeadGrain heads = grains.GetHeads(_world.Chains[e.Chain].Id);
             IAddressable[] shared = [grains.GetFleet(), grains.GetNodeRegistry(), grains.GetHealthMonitor(), heads];
             foreach (IAddressable grain in nodes.Append(shared[e.Size % shared.Length])) Host.Silo.Lose(SimSilo.IdOf(grain));
+            if (shared[e.Size % shared.Length] == heads) ForkChoiceLostAt[_world.Chains[e.Chain]] = _world.Now;
         }
     }
 }

@@ -11,7 +11,7 @@ internal sealed class Replica
     public const int EnginePort = 8551, RpcPort = 8545, OpNodePort = 9545;
 
     /// <summary>In maintenance, the seconds from the first command to the stop, and from the start to the last one.</summary>
-    private const int StopDelay = 15, ReturnDelay = 30;
+    public const int StopDelay = 15, ReturnDelay = 30;
 
     /// <summary>Seconds until a replaced pod has its address, and by which its op-node starts after its client.</summary>
     private const int AddressDelay = 5, OpNodeDelay = 15;
@@ -26,6 +26,7 @@ internal sealed class Replica
 
     private readonly ServiceWorld _world;
     private int _stops;
+    private int _atTipAt;
     private byte _pods;
     private bool _isExecuting;
 
@@ -112,6 +113,9 @@ internal sealed class Replica
     /// <summary>True if the lag is at most 20 s, which allows for the age of a report.</summary>
     public bool IsNearTip => Lag <= 20;
 
+    /// <summary>True if at most the latest blocks are still in flight.</summary>
+    public bool IsAtTip => Lag <= 6 && IsOnCanonicalChain;
+
     public TimeSpan ExecutionTime => _world.Plan.Timing.BlockTime * (Has(ServiceEventKind.SlowClient) ? 2 : UsualLoad);
 
     /// <summary>Number of calls to the Engine API, by the index of the instance.</summary>
@@ -123,8 +127,8 @@ internal sealed class Replica
 
     public bool RejectsCanonicalBlock => Model.Bad.Any(hash => Chain.Find(hash) is var (block, _) && Chain.IsCanonical(block));
 
-    /// <summary>True once the client may lack the state to follow the chain, and so need a rewind or a snapshot.</summary>
-    public bool MayNeedRepair => _world.Plan.Events.Any(e => e.At <= _world.Now && e.Kind switch
+    /// <summary>True from an event that can cost a client the state to follow the chain, until it is at the tip again.</summary>
+    public bool MayNeedRepair => _world.Plan.Events.Any(e => e.At <= _world.Now && _atTipAt <= e.End + 10 && e.Kind switch
     {
         ServiceEventKind.DeepReorg => true,
         ServiceEventKind.UncleanCrash or ServiceEventKind.DeadDatabase => Events.Contains(e),
@@ -215,6 +219,7 @@ internal sealed class Replica
         }
 
         Model.IsAtWork = Has(ServiceEventKind.Reindex);
+        if (IsUp && IsAtTip) _atTipAt = _world.Now;
     }
 
     /// <summary>

@@ -117,7 +117,7 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
     private async Task<NodeRpcResponse?> BeginWriteAsync()
     {
         stop.ThrowIfCancellationRequested();
-        if (_replica is not null && !IsAlias) world.Control.OnWrite(instance, _replica);
+        if (_replica is not null) world.Control.OnWrite(instance, _replica, IsAlias);
         if (await ConnectAsync() is { } error) return error;
 
         while (Target.BusyUntil > world.Scheduler.Now) await WaitAsync(Target.BusyUntil - world.Scheduler.Now + Latency);

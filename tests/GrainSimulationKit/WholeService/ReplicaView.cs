@@ -13,6 +13,9 @@ internal sealed class ReplicaView
     /// <summary>The health check without parameters.</summary>
     public NodeHealthJson? PlainCheck { get; set; }
 
+    /// <summary>The health check of the client's second node, with <c>failOpen=true</c>; null without one.</summary>
+    public NodeHealthJson? AliasCheck { get; set; }
+
     /// <summary>True once the running process has responded to a health check, if only with 404.</summary>
     public bool HasResponse { get; set; }
 
@@ -21,6 +24,12 @@ internal sealed class ReplicaView
 
     /// <summary>The entry in the list before that one.</summary>
     public NodeReport? PreviousStatus { get; set; }
+
+    /// <summary>True once the instance has listed the node, since it was last removed.</summary>
+    public bool WasListed { get; set; }
+
+    /// <summary>Seconds for which the instance could have seen the replica's op-node advance it.</summary>
+    public int OpNodeVisibleFor { get; set; }
 
     /// <summary>True once the instance has called the replica at its current address.</summary>
     public bool IsKnown { get; private set; }
@@ -34,7 +43,7 @@ internal sealed class ReplicaView
     /// <summary>True if the client has rejected the instance's last JWT.</summary>
     public bool IsRejected { get; private set; }
 
-    /// <summary>True once the instance has been on standby for the replica's op-node, which shows that there is one.</summary>
+    /// <summary>True once the instance has been on standby for the replica's op-node, or has had time to.</summary>
     public bool HasSeenOpNode { get; set; }
 
     public void OnCall(bool isRpc, NodeRpcResponse? error)
@@ -50,6 +59,7 @@ internal sealed class ReplicaView
     public void OnRemoved(bool keepsName)
     {
         IsKnown = false;
+        WasListed = false;
         HasResponded = false;
         HasPortResponded = false;
         HasSeenOpNode &= keepsName;
@@ -59,6 +69,7 @@ internal sealed class ReplicaView
     {
         FailOpenCheck = null;
         PlainCheck = null;
+        AliasCheck = null;
         HasResponse = false;
         Status = null;
     }

@@ -24,6 +24,9 @@ internal enum ServiceEventKind
     /// <summary>OpSync misses every seventh gossiped block.</summary>
     LostGossip,
 
+    /// <summary>OpSync receives no gossip.</summary>
+    GossipOutage,
+
     /// <summary>An op-node that OpSync drives restarts, and its client loses blocks.</summary>
     OpNodeRestart,
 

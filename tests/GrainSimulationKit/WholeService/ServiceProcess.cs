@@ -50,6 +50,7 @@ internal sealed class ServiceProcess
     private readonly ServiceProvider _services;
     private readonly Dictionary<TrueChain, ChainFeed> _feeds;
     private readonly HashSet<BlockId> _gossiped = [];
+    private readonly HashSet<BlockId> _gossipedToStore = [];
     private readonly PairService? _pair;
     private int _fileVersion;
     private bool _isStopping;
@@ -113,10 +114,13 @@ internal sealed class ServiceProcess
     public void OnGossip(TrueChain chain, L2BlockRef block)
     {
         _gossiped.Add(block.Id);
+        if (_instance.HasStoreOf(chain)) _gossipedToStore.Add(block.Id);
         Run(() => _feeds[chain].ImportAsync(block));
     }
 
     public bool HasReceivedByGossip(BlockId block) => _gossiped.Contains(block);
+
+    public bool HasStoredFromGossip(BlockId block) => _gossipedToStore.Contains(block);
 
     /// <summary>Returns the heads that the status shows for a chain, or null.</summary>
     public HeadsReport? FindHeads(TrueChain chain) => Get<SyncTargetWatcher>().Latest(chain.Id);

@@ -21,7 +21,6 @@ internal sealed class ServiceWorld
 
     private static readonly DateTimeOffset Start = new EventScheduler(TimeSpan.Zero).Wall;
 
-    private readonly Replica[] _clients;
     private readonly TagOracle _tags;
     private readonly AlertOracle _alerts;
     private readonly WarningOracle _warnings;
@@ -39,7 +38,7 @@ internal sealed class ServiceWorld
         Sources = [.. Chains.SelectMany(chain => plan.Sources.Select((_, index) => new TrustedSource(this, chain, index)))];
         Replicas = [.. plan.Replicas.Select((replica, index) => new Replica(this, replica, index))];
         SourceClient = new Replica(this, new ReplicaPlan(NodeSetup.Observe) { HasOnlyRpc = true }, index: null);
-        _clients = plan.ListsSource ? [.. Replicas, SourceClient] : Replicas;
+        Clients = plan.ListsSource ? [.. Replicas, SourceClient] : Replicas;
         OpNodes = [.. plan.OpNodes.Select((kind, index) => new DrivenOpNode(this, kind, index))];
         Sidecars = Replicas.Where(_ => plan.HasSidecars).ToDictionary(static r => r, r => new Sidecar(this, r));
         Operator = new FleetOperator(this);
@@ -72,6 +71,9 @@ internal sealed class ServiceWorld
     /// <summary>The client of the first chain's source.</summary>
     public Replica SourceClient { get; }
 
+    /// <summary>The replicas, and the source's client if it is listed.</summary>
+    public Replica[] Clients { get; }
+
     public DrivenOpNode[] OpNodes { get; }
 
     public Dictionary<Replica, Sidecar> Sidecars { get; }
@@ -101,7 +103,7 @@ internal sealed class ServiceWorld
     public int QuietSince { get; }
 
     /// <summary>Seconds for which all instances have been up, with their stores, and able to reach each other.</summary>
-    public int ConnectedFor { get; private set; }
+    public int ConnectedFor => Instances.Min(static i => i.ConnectedFor);
 
     public static DateTimeOffset TimeAt(int second) => Start.AddSeconds(second);
 
@@ -111,7 +113,7 @@ internal sealed class ServiceWorld
         ReadOnlySpan<char> name = host.EndsWith(ConfigFiles.OtherNetwork, StringComparison.Ordinal)
             ? host.AsSpan(0, host.Length - ConfigFiles.OtherNetwork.Length)
             : host;
-        foreach (Replica client in _clients)
+        foreach (Replica client in Clients)
         {
             string? own = client.Plan.Origin == ReplicaOrigin.Dns ? client.Address?.ToString() : client.Name;
             if (name.SequenceEqual(own)) return client;
@@ -164,9 +166,11 @@ internal sealed class ServiceWorld
             Scheduler.AfterAnyway(delay, ProduceBlocks);
 
         RunUntil(second + 0.4);
-        foreach (Replica client in _clients) client.CachedHead = client.Model.Head;
-        bool isConnected = !Has(ServiceEventKind.Partition) && Instances.All(static i => i.IsListening && i.HasWorkingStore);
-        ConnectedFor = isConnected ? ConnectedFor + 1 : 0;
+        foreach (Replica client in Clients) client.CachedHead = client.Model.Head;
+        bool isConnected = !Has(ServiceEventKind.Partition) && Instances.TrueForAll(static i => i.IsListening);
+        foreach (Instance instance in Instances)
+            instance.ConnectedFor = isConnected && instance.HasWorkingStore ? instance.ConnectedFor + 1 : 0;
+
         Operator.OnSecond();
         if (Now < QuietSince + SettleSeconds || Now % 5 == 0) Instances.ForEach(static instance => instance.RefreshViews());
 
@@ -182,7 +186,7 @@ internal sealed class ServiceWorld
         Heads.OnSecond();
         _tags.OnSecond();
         Drivers.OnSecond();
-        if (Plan.Deployment == Deployment.Unpaired) return;
+        if (Coverage.ExemptsAllButHeads(Exemption.UnsupportedDeployment, Plan.Deployment == Deployment.Unpaired)) return;
 
         Traffic.OnSecond();
         Control.OnSecond();
@@ -203,7 +207,7 @@ internal sealed class ServiceWorld
         }
 
         foreach (TrustedSource source in Sources) source.OnGossip();
-        foreach (Replica client in _clients)
+        foreach (Replica client in Clients)
         {
             client.Model.Bad.UnionWith(client.Chain.Invalid);
             client.RunOpNode();
@@ -217,6 +221,7 @@ internal sealed class ServiceWorld
 
         foreach (DrivenOpNode node in OpNodes.Where(node => node.Chain == chain)) node.OnGossip(block);
         if (Has(ServiceEventKind.LostGossip, chain) && block.Id.Number % 7 == 0) return;
+        if (Has(ServiceEventKind.GossipOutage, chain)) return;
 
         foreach (Instance instance in Instances)
             Scheduler.AfterAnyway(GossipDelay * (1 + (instance.Index / 10.0)), () => instance.Process?.OnGossip(chain, block));

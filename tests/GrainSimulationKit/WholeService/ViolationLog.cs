@@ -26,7 +26,8 @@ internal sealed class ViolationLog(ServiceWorld world)
     /// <param name="where">The instance or the load balancer, if any.</param>
     public void FailAfter(int seconds, string guarantee, string rule, object? where, Replica? replica)
     {
-        bool isContinued = _wrong.TryGetValue((rule, where, replica), out Episode known) && Continues(known, seconds, replica);
+        bool isContinued = _wrong.TryGetValue((rule, where, replica), out Episode known)
+            && Continues(known, seconds, e => IsRelevant(e, guarantee, where, replica));
         Episode episode = isContinued ? new(known.Since, world.Now, known.Seconds) : new(world.Now, world.Now, Seconds: 0);
         if (isContinued && known.Last < world.Now) episode.Seconds++;
         _wrong[(rule, where, replica)] = episode;
@@ -38,17 +39,23 @@ internal sealed class ViolationLog(ServiceWorld world)
         if (!_all.Exists(v => v.Rule == rule)) _all.Add(new Violation(guarantee, rule, world.Now, detail, world.Timeline.Count));
     }
 
+    /// <summary>Only the health checks of a replica depend on the other replicas.</summary>
+    private static bool IsRelevant(ServiceEvent e, string guarantee, object? where, Replica? replica)
+    {
+        int? chain = replica?.Plan.Chain ?? (where as ServiceEvent)?.Chain;
+        if (chain is null || !(e.TargetsChain || e.TargetsReplica)) return true;
+        if (e.Chain != chain) return false;
+        return e.TargetsChain || guarantee is "G4" or "G5" or "G12" || replica?.Events.Contains(e) == true;
+    }
+
     /// <summary>A state that is briefly right keeps its deadline, unless an event has given it a new cause since.</summary>
-    private bool Continues(Episode episode, int deadline, Replica? replica)
+    private bool Continues(Episode episode, int deadline, Func<ServiceEvent, bool> isRelevant)
     {
         int rightSeconds = world.Now - episode.Last - 1;
         if (rightSeconds <= 0) return true;
 
-        bool hasNewCause = Array.Exists(world.Plan.Events, e => (IsRecent(e.At) || IsRecent(e.End)) && IsRelevant(e));
+        bool hasNewCause = Array.Exists(world.Plan.Events, e => (IsRecent(e.At) || IsRecent(e.End)) && isRelevant(e));
         return rightSeconds < Math.Min(deadline, StableSeconds) && !hasNewCause;
-
-        bool IsRelevant(ServiceEvent e) =>
-            replica is null || !(e.TargetsChain || e.TargetsReplica) || e.Chain == replica.Plan.Chain;
 
         bool IsRecent(int second) => episode.Last <= second && second <= world.Now;
     }

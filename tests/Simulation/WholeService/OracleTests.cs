@@ -3,6 +3,7 @@ using System.Reflection;
 using OpSync.Contracts.Nodes;
 using OpSync.GrainSimulationKit.WholeService;
 using OpSync.GrainSimulationKit.WholeService.Oracles;
+using OpSync.SimulationKit.Nodes;
 using OpSync.TestKit;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
@@ -12,6 +13,26 @@ namespace OpSync.Simulation.WholeService;
 public sealed class OracleTests
 {
     private static readonly ReplicaPlan Driven = new(NodeSetup.SoleDriver);
+
+    public static TheoryData<string> LastingFaults => [.. AlertOracle.Expected.Keys.Select(static kind => $"{kind}")];
+
+    /// <summary>Most drawn faults end before their deadline, and most presets end before the incidents resolve.</summary>
+    [Long]
+    [Theory]
+    [MemberData(nameof(LastingFaults))]
+    public void Lasting_fault_opens_its_own_incident_which_resolves_after_the_repair(string name)
+    {
+        ServiceEventKind kind = Enum.Parse<ServiceEventKind>(name);
+        (int deadline, string[] codes) = AlertOracle.Expected[kind];
+        ServiceWorld world = new(PlanFor(kind, seconds: kind == GossipOutage ? 660 : deadline + 60));
+        string[] open = [];
+        world.Scheduler.AfterAnyway(
+            TimeSpan.FromSeconds(world.QuietSince - 1), () => open = [.. world.Instances[0].Warnings.Select(static w => w.Code)]);
+
+        Assert.Equal("", string.Join('\n', world.Run()));
+        Assert.Contains(open, code => codes.Contains(code));
+        Assert.Empty(world.Instances[0].Warnings);
+    }
 
     [Fact]
     public void Guarantees_page_names_each_exemption()
@@ -60,5 +81,31 @@ public sealed class OracleTests
 
         Assert.Equal("nodeUnreachable has no cause", violation.Rule);
         Assert.StartsWith("replica-1", violation.Detail, StringComparison.Ordinal);
+    }
+
+    private static ServicePlan PlanFor(ServiceEventKind kind, int seconds)
+    {
+        ServiceEvent fault = new(60, kind, seconds, Replica: 0, Size: 1)
+        {
+            Instance = kind == Kill ? 1 : null,
+            Source = kind is SourceFrozen or SourceLosesL1 or SourceRestart ? 0 : null,
+        };
+        ReplicaPlan target = kind switch
+        {
+            DnsOutage or Unpublished => Driven with { Origin = ReplicaOrigin.Dns },
+            DeadOpNode or ListedTwice => new ReplicaPlan(NodeSetup.Observe),
+            _ => Driven,
+        };
+
+        // DNS omits a pod because it is not ready.
+        ServiceEvent[] events = kind == Unpublished ? [fault, fault with { Kind = Crash, Seconds = 30 }] : [fault];
+        return new ServicePlan([target, target], events)
+        {
+            Deployment = kind is Kill or Partition ? Deployment.Pair : Deployment.Cluster,
+            OpNodes = kind == OpNodeRestart ? [OpNodeKind.OpNode] : [],
+            HasSidecars = true,
+            QuietAt = fault.End,
+            Seconds = fault.End + 360,
+        };
     }
 }

@@ -200,8 +200,17 @@ public sealed class WholeServiceTests
             [Pod, Pod], new ServiceEvent(40, DnsOutage, 250), new ServiceEvent(60, RotateSecret, 40, 0)),
         ["observe mode reverted during a DNS outage"] = Short(
             [DrivenPod, Driven], new ServiceEvent(30, ObserveNode, 60, 0), new ServiceEvent(60, DnsOutage, 200)),
-        ["lasting full disk"] = Short([Driven, Driven], new ServiceEvent(60, DiskFull, 200)),
-        ["lasting hung store"] = Short([Driven, Driven], new ServiceEvent(60, StoreHung, 200)),
+        ["client that rebuilds its indexes"] = Short([Driven, Driven], new ServiceEvent(40, Reindex, 220, 0)),
+        ["secrets rotated during a store outage"] = Short(
+            [DrivenPod, DrivenPod, Driven], new ServiceEvent(40, StoreOutage, 250), new ServiceEvent(60, RotateSecret, 40)),
+        ["observe mode reverted on a full disk, beside a removal"] = Short(
+            [Driven, Driven], new ServiceEvent(30, ObserveNode, 60, 0), new ServiceEvent(60, DiskFull, 200),
+            new ServiceEvent(70, RemoveNode, 100, 1)),
+        ["reorged replica with a hanging port"] = Short(
+            [Observed, Driven], new ServiceEvent(30, PortHanging, 260, 0), new ServiceEvent(130, DeadOpNode, 160, 0),
+            new ServiceEvent(130, ServiceEventKind.Reorg, 0, Size: 1)),
+        ["pause of the last replica while it is down"] = Short(
+            [Driven], new ServiceEvent(40, Crash, 200), new ServiceEvent(150, Pause, 120)),
         ["replaced pod behind DNS caches"] = Short([Pod, Pod], new ServiceEvent(60, ReplacePod, 50, 0, Size: 0)),
         ["deleted pod that a DNS cache returns at once"] = Short([Pod, Pod], new ServiceEvent(99, ReplacePod, 103, 0, Size: 0)),
         ["deleted pod that a DNS cache returns to a standby"] = Pair(
@@ -279,6 +288,17 @@ public sealed class WholeServiceTests
     [Long]
     [Fact]
     public void Service_preset_keeps_the_guarantees_whatever_the_seed() => AssertNone(SeedRun.Play(usual: 40, RunSeed));
+
+    [Long]
+    [Theory]
+    [InlineData(305, 340)]   // a late source catches up during a store outage
+    [InlineData(394, 530)]   // an op-node that OpSync has not seen yet finalizes during a slow payload
+    [InlineData(682, 410)]   // a stalled replica is exactly the allowed lag behind the best one
+    [InlineData(1560, 500)]  // after a restart, blocks are needed from a peer that is still unreachable
+    [InlineData(1605, 570)]  // writes fail intermittently, and are rare
+    [InlineData(2086, 270)]  // a slow client leaves a dead branch during a store outage
+    public void Service_seed_that_found_a_fault_holds(int seed, int seconds) =>
+        Assert.Null(FailureReport.Of(PlanGenerator.FromSeed(seed) with { Seconds = seconds }));
 
     [Theory]
     [MemberData(nameof(RegressionNames))]

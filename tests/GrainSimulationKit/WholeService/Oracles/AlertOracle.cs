@@ -6,9 +6,18 @@ using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;
 
 /// <summary>Checks G9: each lasting fault has its own incident.</summary>
+/// <remarks>Faults that OpSync normally compensates, such as a slow link, need one once a replica lags or diverges.</remarks>
 internal sealed class AlertOracle(ServiceWorld world)
 {
     private const int Deadline = 120;
+
+    /// <summary>The documented time for a fault that only a trend shows, such as a slow client.</summary>
+    private const int SlowDeadline = 300;
+
+    /// <summary>Seconds by which a constant lag varies between blocks.</summary>
+    private const int LagJitter = 4;
+
+    private const int GossipNoticeSeconds = 600;
 
     /// <summary>The documented time for the first response of a discovered pod.</summary>
     private const int PodStartSeconds = 300;
@@ -17,11 +26,16 @@ internal sealed class AlertOracle(ServiceWorld world)
     private const int RestartSeconds = 30;
 
     /// <summary>For each fault that lasts, the incidents of which one must open, and the seconds until then.</summary>
-    private static readonly Dictionary<ServiceEventKind, (int Seconds, string[] Codes)> Expected = new()
+    public static readonly Dictionary<ServiceEventKind, (int Seconds, string[] Codes)> Expected = new()
     {
         [Halt] = (Deadline, ["chainSilent"]),
         [SourceLost] = (Deadline, ["sourceSilent"]),
-        [SourceFrozen] = (300, ["sourceStopped", "sourceLate"]),
+        [SourceRestart] = (Deadline, ["sourceSilent"]),
+        [InvalidBlock] = (Deadline, ["chainSilent", "nodeStopped"]),
+        [GossipOutage] = (Deadline, ["gossipSilent"]),
+        [OpNodeRestart] = (Deadline, ["nodeUnreachable"]),
+        [FlakyStore] = (Deadline, ["storeUnstable"]),
+        [SourceFrozen] = (SlowDeadline, ["sourceStopped", "sourceLate"]),
         [SourceLosesL1] = (Deadline, ["sourceStopped"]),
         [ChainDataLost] = (Deadline, ["unreadable"]),
         [BrokenRollup] = (Deadline, ["chainNotLoaded"]),
@@ -36,6 +50,8 @@ internal sealed class AlertOracle(ServiceWorld world)
         [SlowClient] = (2 * Deadline, ["nodeTooSlow", "nodeBehind"]),
         [Crash] = (Deadline, ["nodeUnreachable"]),
         [Restore] = (Deadline, ["nodeUnreachable"]),
+        [UncleanCrash] = (Deadline, ["nodeUnreachable"]),
+        [Unpublished] = (Deadline + 30, ["nodeNotInDns"]),
         [FalseRejection] = (Deadline, ["nodeStopped"]),
         [MissedHardfork] = (Deadline, ["nodeStopped"]),
         [DeadOpNode] = (Deadline, ["nodeFailover", "nodeStalled"]),
@@ -47,8 +63,16 @@ internal sealed class AlertOracle(ServiceWorld world)
         [ListedTwice] = (Deadline, ["nodeTwice"]),
     };
 
+    private static readonly ServiceEventKind[] Slowness = [SlowClient, BusyClient, SlowLink, SlowUpload, LostUpload];
+
     /// <summary>The seconds for which an instance has been able to observe a fault, and its last start.</summary>
-    private readonly Dictionary<(ServiceEvent, Replica?, Instance), (int Seconds, int StartedAt)> _observed = [];
+    private readonly Dictionary<(object Fault, Replica?, Instance), (int Seconds, int StartedAt)> _observed = [];
+
+    private readonly HashSet<(Instance, TrueChain)> _served = [];
+
+    /// <summary>Each replica's lag in each of the last <see cref="Deadline"/> seconds.</summary>
+    private readonly Dictionary<Replica, Queue<long>> _lags =
+        world.Replicas.ToDictionary(static r => r, static _ => new Queue<long>());
 
     public void OnSecond()
     {
@@ -59,26 +83,37 @@ internal sealed class AlertOracle(ServiceWorld world)
             foreach (Replica replica in world.Replicas.Where(r => r.Events.Contains(e))) CheckFault(e, replica);
         }
 
+        foreach ((Replica replica, Queue<long> lags) in _lags)
+        {
+            lags.Enqueue(replica.Lag);
+            if (lags.Count > Deadline) lags.Dequeue();
+        }
+
         foreach (Instance instance in world.Instances.Where(static i => i.IsListening))
         {
             foreach (TrueChain chain in world.Chains) CheckOutage(instance, chain);
-            foreach (Replica replica in world.Replicas.Where(static r => !r.IsOnCanonicalChain)) CheckBranch(instance, replica);
+            foreach (Replica replica in world.Replicas) CheckReplica(instance, replica);
         }
     }
 
     private void CheckFault(ServiceEvent fault, Replica? replica)
     {
         Instance[] observers = [.. world.Instances.Where(i => HasEffect(i, fault, replica) && !IsExempt(i, fault, replica))];
-        int observedFor = world.Instances.Max(i => CountObservedSeconds(i, fault, replica, observers.Contains(i)));
+        int observedFor = world.Instances.Max(i => CountObservedSeconds(i, fault, replica, IsVisibleTo(i)));
         observers = Array.FindAll(observers, static i => i.IsListening);
         if (observers is []) return;
 
         (int seconds, string[] codes) = FindExpected(fault, replica);
         ulong? chain = fault.TargetsChain || fault.TargetsReplica ? world.Chains[fault.Chain].Id : null;
-        string? node = fault.Kind == ListedTwice ? world.Operator[replica!].AliasName : replica?.Name;
+        string? node = fault.Kind switch
+        {
+            ListedTwice => world.Operator[replica!].AliasName,
+            OpNodeRestart => world.OpNodes[fault.Size % world.OpNodes.Length].Name,
+            _ => replica?.Name,
+        };
         Incident[] related =
         [
-            .. observers.SelectMany(static i => i.Warnings)
+            .. observers.SelectMany(i => MayBeNotice(i, fault) ? i.Incidents : i.Warnings)
                 .Where(w => (node is null || (w.Node ?? node) == node) && (chain is null || (w.ChainId ?? chain) == chain)),
         ];
 
@@ -91,20 +126,32 @@ internal sealed class AlertOracle(ServiceWorld world)
         bool isNamed = related.Any(w => codes.Contains(w.Code) && w.Node == node && (chain is null || w.ChainId == chain));
         if (!isNamed && observedFor > seconds - RestartSeconds)
             world.Violations.FailAfter(RestartSeconds, "G9", $"{fault.Kind} lacks its own incident", fault, replica);
+
+        bool needsPeer = fault.Kind == SourceLost && codes is ["sourceSilent"] && observedFor > seconds - RestartSeconds;
+        if (needsPeer && !related.Any(static w => w.Code is "peerUnreachable" or "noPeers" or "chainSilent"))
+            world.Violations.FailAfter(RestartSeconds, "G9", "a lost peer has no incident", fault, replica);
+
+        bool IsVisibleTo(Instance i) => observers.Contains(i) && !Exempts(
+            Exemption.HiddenFault, replica is null ? IsHidden(i, fault, world.Chains[fault.Chain]) : IsHidden(i, fault, replica));
     }
+
+    private bool MayBeNotice(Instance instance, ServiceEvent fault) =>
+        Exempts(Exemption.GossipNotice, fault.Kind == GossipOutage && world.Now < fault.At + GossipNoticeSeconds)
+        || Exempts(Exemption.ObservedTwice, fault.Kind == ListedTwice && instance.MayObserve);
 
     private (int Seconds, string[] Codes) FindExpected(ServiceEvent fault, Replica? replica)
     {
         bool hasHalted = Array.Exists(
             world.Plan.Events,
-            e => e.Kind is Halt or InvalidBlock && e.Chain == fault.Chain && e.At <= world.Now && e.End > fault.At);
+            e => e.Kind is Halt or InvalidBlock && e.Chain == fault.Chain && e.At <= world.Now
+                && e.End > Math.Max(fault.At, world.Now - Deadline));
         return fault.Kind switch
         {
             DeadOpNode when replica!.Plan.Driver == NodeSetup.Supernode => (Deadline, ["nodeBehind"]),
 
             // If no new blocks arrive either, the chain's incident names the source.
-            SourceLost when !world.Plan.HasGossip => (Deadline, ["chainSilent", "chainBehind"]),
-            SourceLost when hasHalted => (Deadline, ["sourceSilent", "chainSilent"]),
+            SourceLost or SourceRestart when !world.Plan.HasGossip => (Deadline, ["chainSilent", "chainBehind"]),
+            SourceLost or SourceRestart when hasHalted => (Deadline, ["sourceSilent", "chainSilent"]),
 
             // The documented 5 minutes apply. Only an advancing chain shows this fault sooner.
             SourceLosesL1 when hasHalted => Expected[SourceFrozen],
@@ -113,17 +160,14 @@ internal sealed class AlertOracle(ServiceWorld world)
     }
 
     /// <summary>Counts this second. A restart of OpSync only interrupts the count.</summary>
-    private int CountObservedSeconds(Instance instance, ServiceEvent fault, Replica? replica, bool isObserver)
+    private int CountObservedSeconds(Instance instance, object fault, Replica? replica, bool isVisible)
     {
-        bool isHidden =
-            replica is null ? IsHidden(instance, fault, world.Chains[fault.Chain]) : IsHidden(instance, fault, replica);
-        if (!isObserver || Exempts(Exemption.HiddenFault, isHidden))
+        if (!instance.IsListening) return 0;
+        if (!isVisible)
         {
             _observed.Remove((fault, replica, instance));
             return 0;
         }
-
-        if (!instance.IsListening) return 0;
 
         (int seconds, int startedAt) = _observed.GetValueOrDefault((fault, replica, instance));
         bool hasRestarted = startedAt != instance.StartedAt
@@ -139,15 +183,18 @@ internal sealed class AlertOracle(ServiceWorld world)
         if (fault.Kind == Kill) return !fault.AffectsInstance(instance.Index);
         if (!fault.AffectsInstance(instance.Index)) return false;
         if (fault.Source is { } source) return world.Plan.Sources[source].IsUsedBy(instance.Index);
-        if (replica is null) return true;
+        if (fault.Kind == FlakyStore) return instance.Host.Disk.FailedAt?.TotalSeconds >= fault.At;
+        if (replica is null) return fault.Kind != OpNodeRestart || world.OpNodes is not [];
+
+        // OpSync keeps driving an unpublished pod that responds. G8 checks that it lists every other node.
+        if (fault.Kind == Unpublished) return instance.Views[replica].Status is null;
 
         return instance.Views[replica].IsKnown && fault.Kind switch
         {
             PortClosed or PortFailing or PortHanging => replica.IsUp,   // otherwise, the fault is the stop
             EngineLost => !replica.Plan.HasOnlyRpc,
             DeadOpNode => replica.Plan.Driver != NodeSetup.SoleDriver,   // that setting declares it unnecessary
-            ListedTwice => world.Operator[replica].Alias.At(instance) == true && !instance.MayObserve
-                && !(world.Plan.HasTwoNetworks && instance.Index == 1),
+            ListedTwice => world.Operator[replica].Alias.At(instance) == true,
             FalseRejection => replica.RejectsCanonicalBlock,
             _ => true,
         };
@@ -158,15 +205,23 @@ internal sealed class AlertOracle(ServiceWorld world)
         if (replica is null)
         {
             bool isKonaNode = fault.Source is { } source && world.Plan.Sources[source].Program == SourceProgram.KonaNode;
-            return Exempts(Exemption.FrozenKonaNode, fault.Kind == SourceFrozen && isKonaNode)
-                || Exempts(Exemption.Maintenance, fault.Kind is Kill or Partition && world.Has(GracefulRestart));
+            bool isOtherStopped = Array.Exists(
+                world.Plan.Events,
+                e => e.Kind == GracefulRestart && e.Instance != instance.Index && e.At <= fault.At && world.Now < e.End);
+            bool awaitsFailure = fault.Kind == FlakyStore && instance.Host.Disk.FailedAt?.TotalSeconds <= instance.StartedAt + 1;
+            return Exempts(Exemption.UncountedFailures, awaitsFailure)
+                || Exempts(Exemption.FrozenKonaNode, fault.Kind == SourceFrozen && isKonaNode)
+                || Exempts(Exemption.PlannedStop, fault.Kind is Kill or Partition && isOtherStopped);
         }
 
-        if (Exempts(Exemption.Maintenance, IsInMaintenance(replica) || IsStartingPod(instance, replica))) return true;
+        bool looksLikeWork = fault.Kind is not (WrongToken or ListedTwice or Unpublished or FalseRejection or MissedHardfork);
+        if (looksLikeWork && IsInMaintenance(instance, replica)) return true;
 
         return fault.Kind switch
         {
             PortClosed or PortFailing or PortHanging => Exempts(Exemption.UnseenPort, !instance.Views[replica].HasPortResponded),
+            ListedTwice => Exempts(Exemption.TwoAddresses, world.Plan.HasTwoNetworks && instance.Index == 1),
+            Unpublished => Exempts(Exemption.SilentSidecar, !world.Plan.HasSidecars),
             DeadOpNode when replica.Plan.Driver == NodeSetup.Observe =>
                 Exempts(Exemption.ListedTwice, world.Operator[replica].Alias.Confirmed != false),
             DeadOpNode => Exempts(Exemption.UnseenOpNode, !instance.Views[replica].HasSeenOpNode),
@@ -174,19 +229,22 @@ internal sealed class AlertOracle(ServiceWorld world)
         };
     }
 
-    private static bool IsHidden(Instance instance, ServiceEvent fault, TrueChain chain) => fault.Kind switch
+    private bool IsHidden(Instance instance, ServiceEvent fault, TrueChain chain) => fault.Kind switch
     {
-        Halt => !instance.HasSourceAndStore(chain),
-        SourceLost => !instance.HasStoreOf(chain),
+        Halt or InvalidBlock => !instance.HasSourceAndStore(chain),
+        SourceLost or SourceRestart => !instance.HasStoreOf(chain),
         SourceFrozen or SourceLosesL1 => !instance.HasStoreOf(chain) || instance.Has(SourceLost, chain),
         ChainDataLost or DiskFull or HeadGrainDown => instance.IsStoreDown,
+        FlakyStore => !instance.CanWrite,
+        GossipOutage => !instance.HasSourceAndStore(chain) || world.IsHalted(chain),
         _ => false,
     };
 
     private bool IsHidden(Instance instance, ServiceEvent fault, Replica replica) => fault.Kind switch
     {
-        Crash or Restore or EngineLost or WrongToken => false,
-        PortClosed or PortFailing or PortHanging => instance.Views[replica].IsRejected,
+        Crash or UncleanCrash or Restore or EngineLost or WrongToken => false,
+        Unpublished => replica.Has(WrongToken),
+        PortClosed or PortFailing or PortHanging => false,
         ListedTwice => !CanPoll(instance, replica),
         SlowClient => !CanSeeNewBlocks(instance, replica) || !GetsBlocks(instance, replica),
         _ => !CanSeeNewBlocks(instance, replica),
@@ -197,35 +255,65 @@ internal sealed class AlertOracle(ServiceWorld world)
         : replica.IsUp && !replica.Has(EngineLost, instance) && !instance.Views[replica].IsRejected;
 
     private bool CanSeeNewBlocks(Instance instance, Replica replica) =>
-        CanPoll(instance, replica) && instance.HasSourceAndStore(replica.Chain) && !world.IsHalted(replica.Chain);
+        CanPoll(instance, replica) && !world.IsHalted(replica.Chain)
+        && (instance.HasSourceAndStore(replica.Chain) || (instance.IsListening && world.Heads.HasBlocksFor(instance, replica)));
 
     private bool GetsBlocks(Instance instance, Replica replica) =>
         replica.IsOnCanonicalChain && (replica.IsOpNodeRunning || world.Heads.CanDrive(instance, replica));
 
     private bool Exempts(Exemption exemption, bool applies) => world.Coverage.Exempts("G9", exemption, applies);
 
-    private bool IsInMaintenance(Replica replica) =>
-        world.Operator[replica].Pause.Confirmed != false || world.Operator[replica].Drain.Confirmed != false
-        || world.Operator.MayBeRestarting(replica) || replica.Events.Any(e => e.Kind == ReplacePod && e.IsActiveAt(world.Now));
+    private bool IsInMaintenance(Instance instance, Replica replica)
+    {
+        NodeCommands commands = world.Operator[replica];
+        bool isOut = commands.Pause.At(instance) != false || commands.Drain.At(instance) != false;
+        bool isRestarting = world.Operator.IsRestarting(replica) || replica.Has(ReplacePod) || IsStartingPod(instance, replica);
+        return Exempts(Exemption.Maintenance, isOut || isRestarting);
+    }
 
     private bool IsStartingPod(Instance instance, Replica replica) => !instance.Views[replica].HasResponded
         && replica.Events.Any(e => e.Kind == ReplacePod && e.At <= world.Now && world.Now < e.At + PodStartSeconds);
 
-    /// <summary>Checks a replica that stays on a branch that the chain has left.</summary>
-    private void CheckBranch(Instance instance, Replica replica)
+    /// <summary>Checks the states that harm a replica's users, whatever their cause.</summary>
+    private void CheckReplica(Instance instance, Replica replica)
     {
-        if (!instance.Views[replica].IsKnown || Exempts(Exemption.HiddenFault, !CanSeeNewBlocks(instance, replica))) return;
+        ReplicaView view = instance.Views[replica];
+        bool rejectsSecret = view.IsRejected && replica.IsUp && !replica.Has(EngineLost, instance);
+        Expect("rejecting", rejectsSecret && !IsInMaintenance(instance, replica), Deadline, "nodeRefusing");
 
-        bool isReported = instance.Warnings.Any(
-            w => w.Node == replica.Name && w.Code is "nodeDiverged" or "nodeStopped" or "nodeFinalityConflict");
-        if (!isReported) world.Violations.FailAfter(Deadline, "G9", "a reorged replica has no incident", instance, replica);
+        bool isStale = !replica.IsOnCanonicalChain || replica.Lag > TrafficOracle.AllowedLag;
+        bool isVisible = isStale && !Exempts(Exemption.HiddenFault, !CanSeeNewBlocks(instance, replica));
+        bool isReorged = isVisible && !replica.IsOnCanonicalChain;
+        Expect("reorged", isReorged, Deadline, "nodeDiverged", "nodeStopped", "nodeFinalityConflict");
+
+        bool isSlow = replica.Events.Any(e => Slowness.Contains(e.Kind) && e.IsActiveAt(world.Now));
+        bool isCatchingUp = isVisible
+            && Exempts(Exemption.CatchUpNotice, replica.Lag + LagJitter < _lags[replica].Max() || replica.Model.IsStaged);
+        Expect(
+            "lagging", isVisible && !isReorged && !IsInMaintenance(instance, replica), isSlow ? SlowDeadline + 30 : Deadline,
+            "nodeBehind", "nodeTooSlow", "nodeStalled", "nodeStopped", isCatchingUp ? "nodeCatchingUp" : "");
+
+        void Expect(string state, bool applies, int seconds, params string[] codes)
+        {
+            if (CountObservedSeconds(instance, state, replica, applies && view.IsKnown) <= seconds - RestartSeconds) return;
+            if (!instance.Incidents.Any(i => i.Node == replica.Name && codes.Contains(i.Code)))
+                world.Violations.FailAfter(RestartSeconds, "G9", $"a {state} replica has no incident", instance, replica);
+        }
     }
 
     private void CheckOutage(Instance instance, TrueChain chain)
     {
-        if (!instance.FailsAllReplicasOf(chain) || Exempts(Exemption.ListedTwice, world.Operator.MayListTwice(chain))) return;
+        Replica[] pool = Array.FindAll(world.Replicas, r => r.Chain == chain);
+        if (pool.Any(r => instance.Views[r].PlainCheck is { Passes: true })) _served.Add((instance, chain));
+        bool isFirstSync = !_served.Contains((instance, chain)) && pool.Any(static r => r.IsUp);
+        if (Exempts(Exemption.FirstSync, isFirstSync)) return;
+
+        bool servesAsAlias = instance.Views.Any(
+            v => v.Key.Chain == chain && v.Value.AliasCheck is { Passes: true, Status: not ServingStatus.FailOpen });
+        bool isOut = instance.FailsAllReplicasOf(chain) && !Exempts(Exemption.ListedTwice, servesAsAlias);
+        if (CountObservedSeconds(instance, chain, replica: null, isOut) <= Deadline - RestartSeconds) return;
 
         if (!instance.Warnings.Any(w => w.Level == Severity.Critical && (w.ChainId ?? chain.Id) == chain.Id))
-            world.Violations.FailAfter(Deadline, "G9", "an outage has no critical incident", (instance, chain.Id), null);
+            world.Violations.FailAfter(RestartSeconds, "G9", "an outage has no critical incident", (instance, chain.Id), null);
     }
 }

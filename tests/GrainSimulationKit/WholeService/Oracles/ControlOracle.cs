@@ -11,17 +11,31 @@ internal sealed class ControlOracle(ServiceWorld world)
 
     private const int EffectSeconds = 15, RetrySeconds = 60;
 
-    /// <summary>For each instance, the last second in which it could store an edit.</summary>
-    private readonly int[] _lastStoredAt = new int[world.Plan.InstanceCount];
+    /// <summary>The documented time for which a responding pod stays although DNS omits it.</summary>
+    private const int UnpublishedSeconds = 600;
+
+    /// <summary>For each instance, the last second in which it was down or lacked its store.</summary>
+    private readonly int[] _lackedStoreAt = new int[world.Plan.InstanceCount];
+
+    /// <summary>For each instance, the last second whose edits it has had time to store.</summary>
+    private readonly int[] _editsStoredUpTo = new int[world.Plan.InstanceCount];
+
+    private readonly Dictionary<Replica, int> _lastUnreachableAt = [];
+
+    /// <summary>The last second after which the store has worked for long enough to end any duplicate activation.</summary>
+    private int _duplicatesEndedAt;
 
     /// <summary>Called when an instance starts a call that can change a client.</summary>
-    public void OnWrite(Instance instance, Replica client)
+    /// <param name="isAlias">True for a call of the client's second node, which has its own settings.</param>
+    public void OnWrite(Instance instance, Replica client, bool isAlias)
     {
+        if (world.Coverage.Exempts("G7", Exemption.ListedTwice, isAlias && !IsInFile(ObserveService, instance, client))) return;
+
         bool hasDuplicate = MayHaveDuplicate(client) && client.Plan.Driver != NodeSetup.Observe;
         if (world.Coverage.Exempts("G7", Exemption.DuplicateSilo, hasDuplicate)) return;
 
         if (client.Plan.Driver is NodeSetup.Observe or NodeSetup.Supernode || IsObserved(instance, client))
-            world.Violations.Fail("G7", "an observed client got a write", $"{client.Name}, from {instance}");
+            world.Violations.Fail("G7", "an observed or removed client got a write", $"{client.Name}, from {instance}");
         if (client.Index is not null && world.Operator[client].Pause.Confirmed == true)
             world.Violations.Fail("G7", "a client got a write after its pause was confirmed", $"{client.Name}, from {instance}");
     }
@@ -33,9 +47,10 @@ internal sealed class ControlOracle(ServiceWorld world)
         NodeDefinition? definition = replica.Plan.Origin switch
         {
             ReplicaOrigin.Command => FindKnown(commands.Definition, instance),
-            ReplicaOrigin.Dns when replica.Address is null || replica.Has(Unpublished) => null,
+            ReplicaOrigin.Dns when world.Now - replica.Find(Unpublished)?.At >= UnpublishedSeconds => default(NodeDefinition),
+            ReplicaOrigin.Dns when Exempts(Exemption.PodNotInDns, IsDownWithoutRecord(replica)) => null,
             ReplicaOrigin.Dns when Exempts(Exemption.PodWithoutDns, IsUndiscoverable(instance, replica)) => null,
-            _ when Exempts(Exemption.EditWithoutStore, !instance.HasWorkingStore && HasUnstoredEdit(instance, replica)) => null,
+            _ when Exempts(Exemption.ChangeWithoutStore, IsUnstored(instance, replica)) => null,
             _ => commands.Wanted with { Secret = replica.SecretInFile },
         };
         bool isOverridden = instance.Has(ObserveService);
@@ -44,67 +59,81 @@ internal sealed class ControlOracle(ServiceWorld world)
 
     public void OnSecond()
     {
-        foreach (Instance instance in world.Instances.Where(static i => i.IsListening && i.HasWorkingStore))
-            _lastStoredAt[instance.Index] = world.Now;
+        if (world.ConnectedFor > DuplicateSeconds) _duplicatesEndedAt = world.Now - DuplicateSeconds;
+        foreach (Instance instance in world.Instances)
+        {
+            int savedBy = world.Now - ConfigFiles.ReloadSeconds;
+            if (!instance.IsListening || !instance.HasWorkingStore) _lackedStoreAt[instance.Index] = world.Now;
+            if (_lackedStoreAt[instance.Index] < savedBy) _editsStoredUpTo[instance.Index] = savedBy;
+        }
 
         foreach (Replica replica in world.Replicas)
         {
+            if (!replica.IsUp || replica.Has(EngineLost)) _lastUnreachableAt[replica] = world.Now;
+
             NodeCommands commands = world.Operator[replica];
-            bool isOpen = commands.Definition.Confirmed is null
-                || (commands.Wanted.Exists && (commands.Pause.Confirmed is null || commands.Drain.Confirmed is null));
-            if (isOpen && MustAcknowledge(replica))
-                world.Violations.FailAfter(RetrySeconds, "G8", "a repeated command is not acknowledged", null, replica);
+            CheckAcknowledged(commands.Definition.RepeatedAt, replica);
+            CheckAcknowledged(commands.Drain.RepeatedAt, replica);
+            if (commands.Pause.RepeatedAt is { } via && !IsPauseBlocked(replica)) CheckAcknowledged(via, replica);
 
             foreach (Instance instance in world.Instances.Where(static i => i.IsListening)) CheckStatus(instance, replica);
         }
     }
 
-    /// <summary>An instance in observe mode rejects some commands by design.</summary>
-    private bool MustAcknowledge(Replica replica) => !world.Instances.Exists(static i => i.MayObserve)
-        && !Exempts(Exemption.EditWithoutStore, world.Instances.Exists(static i => !i.HasWorkingStore))
-        && !Exempts(Exemption.CutOffInstance, world.ConnectedFor == 0)
-        && !Exempts(Exemption.PodWithoutDns, world.Instances.Exists(i => IsUndiscoverable(i, replica)));
+    private void CheckAcknowledged(Instance? via, Replica replica)
+    {
+        if (via is null || Exempts(Exemption.ChangeWithoutStore, !via.HasWorkingStore)) return;
+        if (Exempts(Exemption.PodWithoutDns, IsUndiscoverable(via, replica))) return;
 
-    private T? FindKnown<T>(Decision<T> decision, Instance instance)
+        world.Violations.FailAfter(RetrySeconds, "G8", "a repeated command is not acknowledged", null, replica);
+    }
+
+    /// <summary>Both instances of a pair must store a pause before it is confirmed.</summary>
+    private bool IsPauseBlocked(Replica replica) =>
+        Exempts(Exemption.CutOffInstance, world.Instances.Count > 1 && world.ConnectedFor == 0)
+        || Exempts(Exemption.PodWithoutDns, world.Instances.Exists(i => IsUndiscoverable(i, replica)));
+
+    /// <summary>Returns a command's value; null while its outcome is unknown, or the instance cannot learn of it.</summary>
+    public T? FindKnown<T>(Decision<T> decision, Instance instance, string guarantee = "G8")
         where T : struct
     {
         Exemption reason = decision.Confirmed is null ? Exemption.UnknownOutcome : Exemption.CutOffInstance;
-        return Exempts(reason, decision.At(instance) is null) ? null : decision.Confirmed;
+        return world.Coverage.Exempts(guarantee, reason, decision.At(instance) is null) ? null : decision.Confirmed;
     }
+
+    private bool IsDownWithoutRecord(Replica replica) =>
+        replica.Address is null || _lastUnreachableAt.GetValueOrDefault(replica) >= replica.Find(Unpublished)?.At;
 
     private bool IsUndiscoverable(Instance instance, Replica replica) =>
         replica.Plan.Origin == ReplicaOrigin.Dns && world.Has(DnsOutage) && !instance.Views[replica].IsKnown;
 
-    private bool HasUnstoredEdit(Instance instance, Replica replica)
-    {
-        int storedBefore = _lastStoredAt[instance.Index] - EffectSeconds;
-        return world.Plan.Events.Any(e => ChangesDefinition(e, replica) && (IsUnstored(e.At) || IsUnstored(e.End)))
-            || !instance.Views[replica].IsKnown;
-
-        bool IsUnstored(int second) => storedBefore <= second && second <= world.Now;
-    }
-
-    private static bool ChangesDefinition(ServiceEvent e, Replica replica) =>
-        e.Kind == ObserveService || (e.IsEdit && replica.Events.Contains(e));
+    /// <summary>True for a node that an instance must still add or remove, while it lacks its store.</summary>
+    private bool IsUnstored(Instance instance, Replica replica) => !instance.HasWorkingStore
+        && (replica.Find(RemoveNode) is { } removal ? !CouldStore(instance, removal) : !instance.Views[replica].WasListed);
 
     private bool Exempts(Exemption exemption, bool applies) => world.Coverage.Exempts("G8", exemption, applies);
 
-    private bool MayHaveDuplicate(Replica client) => client.Events.Any(e =>
-        e.Kind == DuplicateActivation && e.At <= world.Now && Math.Min(world.Now - e.At, world.ConnectedFor) <= DuplicateSeconds);
+    private bool MayHaveDuplicate(Replica client) =>
+        client.Events.Any(e => e.Kind == DuplicateActivation && _duplicatesEndedAt <= e.At && e.At <= world.Now);
 
     private bool IsObserved(Instance instance, Replica client)
     {
-        bool isByCommand = client.Plan.Origin == ReplicaOrigin.Command;
-        if (isByCommand && world.Operator[client].Definition.At(instance) is { Driver: NodeSetup.Observe }) return true;
+        if (IsInFile(ObserveService, instance, client)) return true;
 
-        int savedBy = world.Now - ConfigFiles.ReloadSeconds;
-        return world.Plan.Events.Any(e => e.IsActiveAt(world.Now) && e.At <= savedBy && e.Kind switch
-        {
-            ObserveService => e.AffectsInstance(instance.Index),
-            ObserveNode => !isByCommand && client.Events.Contains(e),
-            _ => false,
-        });
+        return client.Plan.Origin == ReplicaOrigin.Command
+            ? FindKnown(world.Operator[client].Definition, instance, "G7") is { IsDriven: false }
+            : IsInFile(ObserveNode, instance, client) || IsRemovedFromFile(instance, client);
     }
+
+    private bool IsRemovedFromFile(Instance instance, Replica client) => IsInFile(RemoveNode, instance, client)
+        && !world.Coverage.Exempts("G7", Exemption.ChangeWithoutStore, !CouldStore(instance, client.Find(RemoveNode)!));
+
+    private bool CouldStore(Instance instance, ServiceEvent edit) => edit.At <= _editsStoredUpTo[instance.Index];
+
+    /// <summary>True once an instance has had time to reload an edit.</summary>
+    private bool IsInFile(ServiceEventKind edit, Instance instance, Replica client) =>
+        (edit == ObserveService ? world.Plan.Events : client.Events).Any(e => e.Kind == edit && e.IsActiveAt(world.Now)
+            && e.AffectsInstance(instance.Index) && e.At <= world.Now - ConfigFiles.ReloadSeconds);
 
     private void CheckStatus(Instance instance, Replica replica)
     {

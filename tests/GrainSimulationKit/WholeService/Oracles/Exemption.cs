@@ -5,20 +5,44 @@ namespace OpSync.GrainSimulationKit.WholeService.Oracles;
 /// <summary>The cases in which an oracle skips a check. Each description quotes <c>docs/guide/guarantees.md</c>.</summary>
 internal enum Exemption
 {
-    [Description("a client that is listed under two names counts twice")]
+    [Description("These hold for one instance, a pair and a cluster")]
+    UnsupportedDeployment,
+
+    [Description("a client that is listed under two names counts twice, each with its own settings and incidents")]
     ListedTwice,
+
+    [Description("if both lead to one address")]
+    TwoAddresses,
+
+    [Description("as a notice if both are observed")]
+    ObservedTwice,
 
     [Description("Both instances stop")]
     NoInstance,
 
-    [Description("A driven client that is faster than the chain")]
+    [Description("it accepts OpSync's calls and blocks")]
+    UnavailableClient,
+
+    [Description("it and its link are faster than the chain")]
     SlowClient,
 
-    [Description("if some peer, endpoint or node has the missing blocks")]
+    [Description("if some peer, endpoint or node serves the missing blocks")]
     NoSource,
 
     [Description("Safe heads, finalized heads, reorgs and backfills")]
     NoStore,
+
+    [Description("That also applies while the silo that runs a chain's fork choice is unreachable")]
+    NoForkChoice,
+
+    [Description("The latest 128 gossiped blocks still reach the clients that follow the tip")]
+    BeyondTipBuffer,
+
+    [Description("until most sources have left the old branch")]
+    SourcesOnOldBranch,
+
+    [Description("OpSync itself needs up to a minute after a start, a reorg or an outage")]
+    CatchingUp,
 
     [Description("needs the repair that its status names")]
     DamagedClient,
@@ -32,7 +56,7 @@ internal enum Exemption
     [Description("if the instances reach each other")]
     SafeHeadInPartition,
 
-    [Description("while the sources report heads that they have derived")]
+    [Description("while most sources keep up with L1 and report heads that they have derived")]
     UnderivedSourceHeads,
 
     [Description("OpSync requires evidence beyond their report")]
@@ -53,11 +77,14 @@ internal enum Exemption
     [Description("Without OpSync's status of its node, a sidecar ignores drains and cannot detect a stall")]
     SidecarWithoutStatus,
 
-    [Description("If OpSync loses the Engine API")]
+    [Description("If an instance loses the Engine API")]
     LostEngineApi,
 
     [Description("Health checks cannot see a sidecar fail")]
     SidecarFailure,
+
+    [Description("A check can be a second old")]
+    CachedCheck,
 
     [Description("that is cut off cannot learn of a pause or a drain")]
     CutOffInstance,
@@ -68,11 +95,29 @@ internal enum Exemption
     [Description("can still take effect")]
     UnknownOutcome,
 
-    [Description("commands and edits of `nodes` wait")]
-    EditWithoutStore,
+    [Description("Commands, and adding or removing a node, wait for the store")]
+    ChangeWithoutStore,
 
     [Description("OpSync finds no new pods")]
     PodWithoutDns,
+
+    [Description("A pod that DNS omits is removed")]
+    PodNotInDns,
+
+    [Description("a sidecar that is silent")]
+    SilentSidecar,
+
+    [Description("A client that gains on the chain, or runs its own sync, has a notice")]
+    CatchUpNotice,
+
+    [Description("The first sync of a chain")]
+    FirstSync,
+
+    [Description("Intermittent write failures are counted per process")]
+    UncountedFailures,
+
+    [Description("Lost gossip is only a notice for 10 minutes")]
+    GossipNotice,
 
     [Description("an op-node that it has never seen drive")]
     UnseenOpNode,
@@ -83,6 +128,12 @@ internal enum Exemption
     [Description("One fault can hide another")]
     HiddenFault,
 
-    [Description("or the restart of a drained or paused replica, opens no warning")]
+    [Description("While a replica is drained, paused or restarting, its outage or lag looks like that work")]
     Maintenance,
+
+    [Description("A graceful restart of one instance")]
+    PlannedStop,
+
+    [Description("a fault keeps an instance from learning of it")]
+    UnannouncedWork,
 }

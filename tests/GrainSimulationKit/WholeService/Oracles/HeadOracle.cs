@@ -36,6 +36,7 @@ internal sealed class HeadOracle(ServiceWorld world)
 
     private readonly Dictionary<TrueChain, ulong> _finalizedWhenQuiet = [];
     private readonly Dictionary<Replica, Instance> _lastSenders = [];
+    private readonly Dictionary<Replica, BlockId> _lastAdvances = [];   // the last head that OpSync set
     private readonly Dictionary<Replica, long> _lowestLags = [];
 
     /// <summary>Height of the highest block that OpSync sent as finalized.</summary>
@@ -57,13 +58,15 @@ internal sealed class HeadOracle(ServiceWorld world)
         BlockId? safeBefore =
             world.Coverage.Exempts("G3", Exemption.ConcurrentUpdate, isConcurrent) ? safeAtCall : client.Model.Safe;
         BlockId? finalizedBefore = client.Model.Finalized;
+        BlockId headBefore = client.Model.Head;
         NodeRpcResponse response = apply();
+        if (client.Model.Head != headBefore) _lastAdvances[client] = client.Model.Head;
         if (world.Coverage.Exempts("G3", Exemption.UnpairedInstance, world.Plan.Deployment == Deployment.Unpaired))
             return response;
 
-        if (IsLowered(chain, finalizedBefore, client.Model.Finalized))
+        if (IsLowered(client, finalizedBefore, client.Model.Finalized))
             world.Violations.Fail("G3", "a finalized head was lowered", $"{client.Name} had {finalizedBefore}, got {finalized}");
-        if (IsLowered(chain, safeBefore, client.Model.Safe) && !MayFall(sender, chain, safeBefore!.Value))
+        if (IsLowered(client, safeBefore, client.Model.Safe) && !MayFall(sender, chain, safeBefore!.Value))
             world.Violations.Fail("G3", "a safe head was lowered", $"{client.Name} had {safeBefore}, got {client.Model.Safe}");
         return response;
     }
@@ -106,7 +109,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         long? progress = MeasureProgress(replica, mustFollow);
         if (!mustFollow) return;
 
-        if (!replica.IsNearTip || !replica.IsOnCanonicalChain)
+        if (!replica.IsAtTip)
             world.Violations.FailAfter(CatchUpSeconds, "G2", "a driven client does not reach the tip", progress, replica);
         if (replica.Lag > 0 && replica.IsOnCanonicalChain && !replica.Model.IsStaged)
             world.Violations.FailAfter(StallSeconds, "G2", "a driven client stalls", replica.Model.Head, replica);
@@ -121,7 +124,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         Instance[] fast = Array.FindAll(drivers, i => !replica.Has(SlowClient) && !replica.Has(SlowUpload, i));
         if (Exempts(Exemption.SlowClient, fast is [])) return true;
 
-        Instance[] supplied = Array.FindAll(fast, i => i.HasSourceAndStore(replica.Chain) || HasGossipFor(i, replica));
+        Instance[] supplied = Array.FindAll(fast, i => i.HasSourceAndStore(replica.Chain) || HasBlocksFor(i, replica));
         return Exempts(LackOf(fast[0], replica.Chain), supplied is [])
             || Exempts(Exemption.NoFinalityEvidence, Array.TrueForAll(supplied, i => i.AwaitsFinalityFor(replica)))
             || Exempts(Exemption.HaltAfterReorg, Array.TrueForAll(supplied, i => AwaitsHigherBranch(i, replica.Chain)));
@@ -131,14 +134,19 @@ internal sealed class HeadOracle(ServiceWorld world)
 
     private bool ExemptsTags(Exemption exemption, bool applies) => world.Coverage.Exempts("G2 tags", exemption, applies);
 
-    private static Exemption LackOf(Instance instance, TrueChain chain) =>
-        instance.HasStoreOf(chain) ? Exemption.NoSource : Exemption.NoStore;
+    /// <summary>Returns why <see cref="Instance.HasSourceAndStore"/> is false.</summary>
+    public static Exemption LackOf(Instance instance, TrueChain chain)
+    {
+        if (instance.Has(HeadGrainDown)) return Exemption.NoForkChoice;
+        if (!instance.HasStoreOf(chain)) return Exemption.NoStore;
+        return instance.HasSourcesOnOldBranch(chain) ? Exemption.SourcesOnOldBranch : Exemption.NoSource;
+    }
 
     /// <summary>A busy client or a slow link needs longer, so each 10 s by which its lag shrinks begin a new deadline.</summary>
     private long? MeasureProgress(Replica replica, bool isDriven)
     {
         bool isSlowed = replica.Has(BusyClient) || replica.Has(SlowLink);
-        bool isCatchingUp = isSlowed && isDriven && !replica.IsNearTip;
+        bool isCatchingUp = isSlowed && isDriven && !replica.IsAtTip;
         _lowestLags[replica] = isCatchingUp ? Math.Min(replica.Lag, _lowestLags.GetValueOrDefault(replica)) : long.MaxValue;
         return isCatchingUp ? _lowestLags[replica] / 10 : null;
     }
@@ -151,35 +159,51 @@ internal sealed class HeadOracle(ServiceWorld world)
         return instance.Process!.FindHeads(chain)?.Safe?.Id.Number ?? 0;
     }
 
-    private static bool IsLowered(TrueChain chain, BlockId? before, BlockId? after) =>
-        before is { } block && chain.IsCanonical(block) && after?.Number < block.Number;
+    private static bool IsLowered(Replica client, BlockId? before, BlockId? after) =>
+        before is { } block && client.Chain.IsCanonical(block) && (after?.Number ?? 0) < block.Number;
 
     /// <summary>True if a source was wrong about a safe block, or a recent reorg has reached down to it.</summary>
     private bool MayFall(Instance sender, TrueChain chain, BlockId safe) =>
         chain.WasMarked(safe) || safe.Number >= _reorgs.GetValueOrDefault((sender, chain))?.ForkPoint;
 
     /// <summary>The documented limit for a reorg after which the sequencer halts.</summary>
-    private bool AwaitsHigherBranch(Instance instance, TrueChain chain) => world.IsHalted(chain) && MayMissReorg(instance, chain);
+    public bool AwaitsHigherBranch(Instance instance, TrueChain chain) =>
+        world.IsHalted(chain) && MayMissReorg(instance, chain) && !instance.Process!.HasStoredFromGossip(chain.Tip)
+        && world.Plan.Events.Any(e => e.IsReorg && world.Chains[e.Chain] == chain && world.Now - e.At is >= 0 and < 600);
 
-    public bool CanDrive(Instance instance, Replica replica) =>
-        instance.IsListening && replica.IsUp && !replica.RefusesBlocks && !replica.Has(EngineLost, instance)
-        && world.Control.FindDefinition(instance, replica) is { IsDriven: true } definition
-        && definition.Secret == replica.Secret && world.Operator[replica].Pause.At(instance) == false;
+    public bool CanDrive(Instance instance, Replica replica)
+    {
+        if (!instance.IsListening || world.Control.FindDefinition(instance, replica) is not { IsDriven: true } definition)
+            return false;
 
-    /// <summary>Without its source or its store, an instance has only gossip, which fills no gap.</summary>
-    private static bool HasGossipFor(Instance instance, Replica replica)
+        bool isReached = replica.IsUp && !replica.Has(EngineLost, instance) && definition.Secret == replica.Secret;
+        return world.Control.FindKnown(world.Operator[replica].Pause, instance, "G2") == false
+            && !Exempts(Exemption.UnavailableClient, !isReached || replica.RefusesBlocks);
+    }
+
+    /// <summary>Without its source or its store, an instance has only gossip and what it has stored.</summary>
+    public bool HasBlocksFor(Instance instance, Replica replica)
     {
         ulong head = replica.Model.Head.Number;
-        ulong tip = replica.Chain.Tip.Number;
-        if (replica.Plan.Head is not null || !replica.IsOnCanonicalChain || tip - head >= BufferedBlocks) return false;
+        ulong tip = replica.DueHeight;
+        if (!replica.IsOnCanonicalChain) return false;
 
         // The tip itself may still be in flight.
+        bool isStored = instance.HasStoreOf(replica.Chain);
+        bool isGossiped = true;
         for (ulong number = head; number == head || number < tip; number++)
         {
-            if (!instance.Process!.HasReceivedByGossip(replica.Chain.Blocks.IdAt(number))) return false;
+            BlockId block = replica.Chain.Blocks.IdAt(number);
+            isStored &= instance.Host.StoreOf(replica.Chain.Id).At(number)?.Hash == block.Hash;
+            isGossiped &= instance.Process!.HasReceivedByGossip(block) || IsFetchableGap(number);
+            if (!isStored && !isGossiped) return false;
         }
 
-        return true;
+        return isStored || !Exempts(Exemption.BeyondTipBuffer, replica.Plan.Head is not null || tip - head >= BufferedBlocks);
+
+        bool IsFetchableGap(ulong number) => instance.CanFetch(replica.Chain) && number > 0 && number < tip
+            && instance.Process!.HasReceivedByGossip(replica.Chain.Blocks.IdAt(number - 1))
+            && instance.Process.HasReceivedByGossip(replica.Chain.Blocks.IdAt(number + 1));
     }
 
     /// <summary>A running op-node sets its client's tags itself.</summary>
@@ -190,7 +214,8 @@ internal sealed class HeadOracle(ServiceWorld world)
         // A client that follows the safe or finalized head can already have every block of the remaining instance.
         Instance? sender = _lastSenders.GetValueOrDefault(replica);
         bool hasAllBlocks = replica.Plan.Head is not null && replica.Lag <= 0 && !drivers.Contains(sender);
-        bool mayBeOnStandby = (world.IsHalted(replica.Chain) || hasAllBlocks)
+        bool hasTakenOver = drivers.Contains(sender) && _lastAdvances.GetValueOrDefault(replica) == replica.Model.Head;
+        bool mayBeOnStandby = (world.IsHalted(replica.Chain) || hasAllBlocks) && !hasTakenOver
             && (replica.Plan.HasOpNode || drivers.Length < world.Instances.Count);
         bool isOnlyDriver = drivers is not [] && (!replica.Plan.HasOpNode || replica.Has(DeadOpNode))
             && !ExemptsTags(Exemption.FailoverWithoutBlock, mayBeOnStandby);

@@ -2,7 +2,7 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;
 
-/// <summary>Checks G13: a chain without an event of its own is unaffected by the events of another.</summary>
+/// <summary>Checks G13: a chain without a recent event of its own is unaffected by the events of another.</summary>
 /// <remarks>During its own events and those of OpSync, the other oracles apply, which no other chain exempts.</remarks>
 internal sealed class IsolationOracle(ServiceWorld world)
 {
@@ -13,6 +13,9 @@ internal sealed class IsolationOracle(ServiceWorld world)
 
     /// <summary>Seconds after an event of the whole service until each chain has caught up.</summary>
     private const int RecoverySeconds = 90;
+
+    /// <summary>The same after a chain's own event, which can need the next batch from a late source.</summary>
+    private const int OwnRecoverySeconds = 300;
 
     public void OnSecond()
     {
@@ -25,14 +28,20 @@ internal sealed class IsolationOracle(ServiceWorld world)
     private bool Disturbs(ServiceEvent e, TrueChain chain)
     {
         if (e.At > world.Now || e.Kind is ServiceEventKind.Partition or ServiceEventKind.DnsOutage) return false;
-        return e.TargetsChain || e.TargetsReplica ? world.Chains[e.Chain] == chain : world.Now < e.End + RecoverySeconds;
+        return world.Now < FindRecovery(e, chain);
     }
 
-    /// <summary>True if a warning began during an event of the whole service, which it can outlast.</summary>
-    private bool IsFromServiceEvent(Incident warning) => Array.Exists(
+    /// <summary>Returns the second from which an event no longer affects a chain; null if it belongs to another one.</summary>
+    private int? FindRecovery(ServiceEvent e, TrueChain chain)
+    {
+        if (e is { TargetsChain: false, TargetsReplica: false }) return e.End + RecoverySeconds;
+        return world.Chains[e.Chain] == chain ? e.End + OwnRecoverySeconds : null;
+    }
+
+    /// <summary>True if a warning began during an event of its chain or of the whole service, which it can outlast.</summary>
+    private bool HasOwnCause(Incident warning, TrueChain chain) => Array.Exists(
         world.Plan.Events,
-        e => e is { TargetsChain: false, TargetsReplica: false }
-            && e.At <= world.Now && warning.Began < ServiceWorld.TimeAt(e.End + RecoverySeconds));
+        e => e.At <= world.Now && FindRecovery(e, chain) is { } end && warning.Began < ServiceWorld.TimeAt(end));
 
     private void Check(Replica replica)
     {
@@ -46,7 +55,8 @@ internal sealed class IsolationOracle(ServiceWorld world)
             if (safe < TagOracle.FindDueSafe(instance, replica.Chain, world.Now).Number)
                 Fail(SafeSeconds, "another chain's fault stalls a safe head", (instance, safe));
 
-            foreach (Incident warning in instance.Warnings.Where(w => w.ChainId == replica.Chain.Id && !IsFromServiceEvent(w)))
+            TrueChain chain = replica.Chain;
+            foreach (Incident warning in instance.Warnings.Where(w => w.ChainId == chain.Id && !HasOwnCause(w, chain)))
                 world.Violations.Fail("G13", $"another chain's fault opens {warning.Code}", warning.Text);
         }
 

@@ -23,6 +23,10 @@ internal sealed class OracleCoverage
         return true;
     }
 
+    /// <summary>Like <see cref="Exempts"/>, for each guarantee from G4 on.</summary>
+    public bool ExemptsAllButHeads(Exemption exemption, bool applies) =>
+        applies && Guarantees.SkipWhile(static g => g != "G4").All(guarantee => Exempts(guarantee, exemption, applies));
+
     public void EndSecond(bool hasFault)
     {
         if (hasFault)

@@ -6,7 +6,7 @@ namespace OpSync.GrainSimulationKit.WholeService.Oracles;
 /// <summary>Checks that a pair takes over in the documented time, and reports no takeover without a cause.</summary>
 internal sealed class PairOracle(ServiceWorld world)
 {
-    /// <summary>Seconds for which a client at the tip may lack a block, after its driver was killed.</summary>
+    /// <summary>Seconds for which a client at the tip may lack a block, after its driver was killed or stopped.</summary>
     private const int CrashSeconds = 3;
 
     /// <summary>The same for any other fault of one instance.</summary>
@@ -34,15 +34,14 @@ internal sealed class PairOracle(ServiceWorld world)
                 CheckTakeover(instance, replica);
             }
 
-            if (!replica.Plan.HasOpNode) CheckStall(replica, _progress[replica]);
+            CheckStall(replica, _progress[replica]);
         }
     }
 
     private bool IsAble(Instance instance, Replica replica) =>
         world.Heads.CanDrive(instance, replica) && instance.HasSourceAndStore(replica.Chain)
-        && !world.Heads.MayMissReorg(instance, replica.Chain) && !world.Has(LostGossip, replica.Chain)
-        && !replica.Has(SlowClient) && !replica.Has(SlowUpload, instance) && !replica.Has(SlowLink, instance)
-        && !instance.Has(ClockJump) && !instance.AwaitsFinalityFor(replica);
+        && !world.Heads.MayMissReorg(instance, replica.Chain) && (!replica.Plan.HasOpNode || replica.Has(DeadOpNode))
+        && !replica.Has(SlowClient) && !replica.Has(SlowUpload, instance) && !instance.AwaitsFinalityFor(replica);
 
     private void CheckStall(Replica replica, Progress progress)
     {
@@ -62,7 +61,7 @@ internal sealed class PairOracle(ServiceWorld world)
 
         // Only a connected instance can see that the other one refuses connections.
         ServiceEvent[] recent = [.. world.Plan.Events.Where(e => e.At <= world.Now && e.End >= settledBy)];
-        bool isCrash = world.Plan is { HasHeartbeats: true, HasGossip: true } && recent is [{ Kind: Kill }];
+        bool isCrash = world.Plan is { HasHeartbeats: true, HasGossip: true } && recent is [{ Kind: Kill or GracefulRestart }];
         if (world.Now - progress.ServedAt > (isCrash ? CrashSeconds : FaultSeconds))
             world.Violations.Fail("G2", "a takeover is late", $"{replica.Name} has stalled since {progress.ServedAt} s");
     }

@@ -21,6 +21,8 @@ internal sealed class TagOracle(ServiceWorld world)
     /// <summary>The last second in which an instance lacked something that it needs to follow a chain.</summary>
     private readonly Dictionary<(Instance, TrueChain), int> _disturbedAt = [];
 
+    private readonly Dictionary<TrueChain, int> _haltedAt = [];
+
     /// <summary>Returns the highest block that all of an instance's sources have derived, unless they have a fault.</summary>
     public static BlockId FindDueSafe(Instance instance, TrueChain chain, int second) =>
         chain.SafeAt(second - instance.SourcesOf(chain).Max(static s => s.Plan.LateSeconds));
@@ -39,20 +41,26 @@ internal sealed class TagOracle(ServiceWorld world)
         bool hasMajority = 2 * current.Length > instance.SourcesOf(chain).Length;
         if (IsDisturbed(instance, chain) || Exempts(Exemption.UnderivedSourceHeads, !hasMajority))
             _disturbedAt[(instance, chain)] = world.Now;
-        if (instance.Process?.FindHeads(chain) is not { } heads) return;
+        if (world.IsHalted(chain)) _haltedAt[chain] = world.Now;
+        if (instance.Process is null) return;
 
-        if (heads.Finalized?.Id is { } finalized && !chain.IsFinalized(finalized))
+        HeadsReport? heads = instance.Process.FindHeads(chain);
+        if (heads?.Finalized?.Id is { } finalized && !chain.IsFinalized(finalized))
             world.Violations.Fail("G1", "an instance has finalized a block too early", $"{instance} has {finalized}");
 
         int steadySince = Math.Max(_disturbedAt.GetValueOrDefault((instance, chain)), instance.StartedAt);
-        if (world.Now - steadySince < CatchUpSeconds) return;
+        if (Exempts(Exemption.CatchingUp, world.Now - steadySince < CatchUpSeconds)) return;
 
         BlockId due = FindDueSafe(instance, chain, world.Now - FollowSeconds);
 
         // A source never derives, or reports, the batches below its mark.
         bool isReported = 2 * current.Count(s => due.Number > s.MarkHeight) > instance.SourcesOf(chain).Length;
-        if (!Exempts(Exemption.UnderivedSourceHeads, !isReported) && (heads.Safe?.Id.Number ?? 0) < due.Number)
-            world.Violations.Fail("G2", "an instance's safe head trails L1", $"{instance} has {heads.Safe?.Id}, not {due}");
+        if (!Exempts(Exemption.UnderivedSourceHeads, !isReported) && (heads?.Safe?.Id.Number ?? 0) < due.Number)
+            world.Violations.Fail("G2", "an instance's safe head trails L1", $"{instance} has {heads?.Safe?.Id}, not {due}");
+
+        steadySince = Math.Max(steadySince, _haltedAt.GetValueOrDefault(chain));
+        if (Exempts(Exemption.FinalityInHalt, world.IsHalted(chain))) return;
+        if (Exempts(Exemption.CatchingUp, world.Now - steadySince < CatchUpSeconds)) return;
 
         CheckFinalized(instance, heads, current, Math.Max(steadySince, current.Max(static s => s.CurrentSince!.Value)));
     }
@@ -60,16 +68,18 @@ internal sealed class TagOracle(ServiceWorld world)
     /// <summary>Fork choice that has lost its activation starts again without the history of the sources' reports.</summary>
     private bool IsDisturbed(Instance instance, TrueChain chain) =>
         !instance.IsListening
-        || Exempts(Exemption.NoStore, !instance.HasStoreOf(chain))
-        || Exempts(Exemption.NoSource, !instance.HasSourceAndStore(chain))
-        || Exempts(Exemption.FinalityInHalt, world.IsHalted(chain))
-        || world.Heads.MayMissReorg(instance, chain)
-        || Array.Exists(world.Plan.Events, e => e.Kind == LostActivation && e.At == world.Now);
+        || Exempts(HeadOracle.LackOf(instance, chain), !instance.HasSourceAndStore(chain))
+        || Exempts(Exemption.HaltAfterReorg, world.Heads.AwaitsHigherBranch(instance, chain))
+        || instance.ForkChoiceLostAt.GetValueOrDefault(chain) == world.Now
+        || Array.Exists(world.Plan.Events, e => e.End == world.Now && IsReorg(e, chain));
+
+    private bool IsReorg(ServiceEvent e, TrueChain chain) =>
+        (e.IsReorg || e.Kind == InvalidBlock) && world.Chains[e.Chain] == chain;
 
     private bool Exempts(Exemption exemption, bool applies) => world.Coverage.Exempts("G2 tags", exemption, applies);
 
     /// <param name="since">The second from which the instance has polled these sources without a fault.</param>
-    private void CheckFinalized(Instance instance, HeadsReport heads, TrustedSource[] sources, int since)
+    private void CheckFinalized(Instance instance, HeadsReport? heads, TrustedSource[] sources, int since)
     {
         TrueChain chain = sources[0].Chain;
         bool hasLateLightNode = Array.Exists(sources, static s => !s.ShowsDerivation && s.Plan.Confirmations > 0);
@@ -80,8 +90,9 @@ internal sealed class TagOracle(ServiceWorld world)
         bool hasProof = Array.TrueForAll(sources, static s => s.ServesProof);
         bool hasEvidence = hasProof ? world.Now - since >= CatchUpSeconds : due.Number > chain.SafeAt(since).Number;
         if (Exempts(Exemption.NoFinalityEvidence, !hasEvidence || Array.Exists(sources, s => due.Number <= s.MarkHeight))) return;
-        if ((heads.Finalized?.Id.Number ?? 0) >= due.Number) return;
+        if ((heads?.Finalized?.Id.Number ?? 0) >= due.Number) return;
 
-        world.Violations.Fail("G2", "an instance's finalized head trails L1", $"{instance} has {heads.Finalized?.Id}, not {due}");
+        world.Violations.Fail(
+            "G2", "an instance's finalized head trails L1", $"{instance} has {heads?.Finalized?.Id}, not {due}");
     }
 }

@@ -7,7 +7,7 @@ namespace OpSync.GrainSimulationKit.WholeService.Oracles;
 internal sealed class TrafficOracle(ServiceWorld world)
 {
     /// <summary>The documented default of the health check, in seconds.</summary>
-    private const int AllowedLag = 30;
+    public const int AllowedLag = 30;
 
     /// <summary>The documented seconds for which a pool can be empty, and until a replica's recovery is noticed.</summary>
     private const int FailOpenSeconds = 3, RecoverySeconds = 15;
@@ -16,7 +16,7 @@ internal sealed class TrafficOracle(ServiceWorld world)
 
     private readonly Dictionary<Replica, int> _lastRespondedAt = [];
     private readonly Dictionary<(Instance, Replica), int> _lastAvailableAt = [];
-    private readonly Dictionary<(Instance, Replica), int> _lastUnavailableAt = [];
+    private readonly Dictionary<(Instance, Replica), bool> _passedBeforeRestart = [];
     private readonly Dictionary<(object Balancer, Replica), int> _lastUnfitAt = [];
 
     /// <summary>The heads of the replicas that were ready when a gateway last responded, and have not gone back since.</summary>
@@ -34,11 +34,13 @@ internal sealed class TrafficOracle(ServiceWorld world)
         int others = world.Replicas.Count(r => r != replica && r.Chain == replica.Chain
             && world.Now - _lastAvailableAt.GetValueOrDefault((via, r)) <= 3 + ViolationLog.PollDelay);
 
-        // Without a current replica, one near the sequencer's head passes by fail-open.
-        bool passes = IsCurrent(replica) || (others == 0 && replica.IsOnCanonicalChain);
-        bool wasServing = replica.Responds && passes && world.Operator[replica].Drain.At(via) == false
-            && world.Now - _lastUnavailableAt.GetValueOrDefault((via, replica)) > 15;
-        if (wasServing && others < minAvailable && !IsListedTwice("G6", replica.Chain))
+        bool wasServing = _passedBeforeRestart.Remove((via, replica), out bool passed) && passed && replica.Responds
+            && world.Control.FindKnown(world.Operator[replica].Drain, via, "G6") == false;
+        if (!wasServing || others >= minAvailable) return;
+
+        int aliases = world.Replicas.Count(
+            r => r.Chain == replica.Chain && via.Views[r].AliasCheck?.Status == ServingStatus.Serving);
+        if (!Exempts("G6", Exemption.ListedTwice, others + aliases >= minAvailable))
             world.Violations.Fail("G6", "too few replicas were left", $"{others} of {minAvailable} beside {replica.Name}");
     }
 
@@ -48,6 +50,7 @@ internal sealed class TrafficOracle(ServiceWorld world)
         {
             if (replica.Responds) _lastRespondedAt[replica] = world.Now;
             foreach (Instance instance in world.Instances) RecordAvailability(instance, replica);
+            foreach (Instance instance in world.Instances) CheckAgreement(instance, replica);
         }
 
         Instance[] gateways = [.. world.Instances.Where(static i => i.IsListening)];
@@ -65,12 +68,13 @@ internal sealed class TrafficOracle(ServiceWorld world)
     /// <summary>A fault counts against a rolling restart once G4 requires OpSync to have noticed it.</summary>
     private void RecordAvailability(Instance instance, Replica replica)
     {
-        if (!replica.Responds || !replica.IsNearTip || !ReachesEngine(instance, replica))
-            _lastUnavailableAt[(instance, replica)] = world.Now;
+        if (instance.Views[replica].FailOpenCheck is { Status: not ServingStatus.Restarting } check)
+            _passedBeforeRestart[(instance, replica)] = check.Passes;
 
         int silence = world.Now - _lastRespondedAt.GetValueOrDefault(replica);
         int portSeconds = IsPortRefusing(replica) ? 0 : 60;
         bool isOut = instance.Views[replica].HasPortResponded ? silence > portSeconds : !replica.IsUp && silence > 20;
+        isOut |= instance.Views[replica].PlainCheck?.Status != ServingStatus.Serving;
         if (!isOut && replica.IsNearTip && replica.Age <= AllowedLag && world.Operator[replica].Drain.At(instance) != true)
             _lastAvailableAt[(instance, replica)] = world.Now;
     }
@@ -78,7 +82,10 @@ internal sealed class TrafficOracle(ServiceWorld world)
     private void CheckGateway(Instance instance, Replica[] pool)
     {
         Check(new Balancer(instance, [instance], pool, r => instance.Views[r].FailOpenCheck is { Passes: true }));
-        foreach (Replica replica in pool) CheckAgreement(instance, replica);
+        foreach (((string route, Replica? replica), int since) in instance.UnansweredSince)
+        {
+            if (world.Now - since > 5) world.Violations.Fail("G12", $"{route} does not respond", $"{replica?.Name} {instance}");
+        }
     }
 
     private void CheckSidecars(Instance[] gateways, Replica[] pool)
@@ -94,7 +101,11 @@ internal sealed class TrafficOracle(ServiceWorld world)
                 world.Violations.FailAfter(0, "G5", "a ready replica is removed while OpSync is down", Sidecars, replica);
         }
 
-        if (gateways.Length > 0) Check(new Balancer(Sidecars, gateways, pool, r => world.Sidecars[r].IsReady));
+        foreach (Replica replica in pool.Where(r => !r.Responds && world.Sidecars[r].IsReady))
+            world.Violations.FailAfter(3, "G4", "a sidecar passes a replica that does not respond", Sidecars, replica);
+
+        if (!Exempts("G4", Exemption.SidecarWithoutStatus, gateways is []))
+            Check(new Balancer(Sidecars, gateways, pool, r => world.Sidecars[r].IsReady));
     }
 
     private void Check(Balancer balancer)
@@ -119,11 +130,16 @@ internal sealed class TrafficOracle(ServiceWorld world)
             && instance.Views[replica] is
             { FailOpenCheck.Status: ServingStatus.FailOpen, PlainCheck.Status: ServingStatus.ExcludedBranch };
         if (failsOpenOnOldBranch && others.Length > 0) Fail(15, "G5", "an excluded branch passes beside a canonical one");
-        if (!others.Any(IsCurrent)) return;
 
         bool isPortKnown = balancer.IsSidecars || balancer.Gateways[0].Views[replica].HasPortResponded;
         bool isPortDown = !replica.Responds && !Exempts("G4", Exemption.UnseenPort, !isPortKnown);
         if (isPortDown && IsPortRefusing(replica)) Fail(3, "G4", "a replica with a closed port passes");
+
+        IEnumerable<Replica> nodes = balancer.Pool.Where(r => balancer.Gateways.All(g => g.Views[r].Status is not null));
+        bool hasCurrent =
+            others.Any(IsCurrent) || nodes.Any(r => r != replica && balancer.Passes(r) && r.Responds && IsCurrent(r));
+        if (!hasCurrent) return;
+
         if (isPortDown || !replica.IsUp) Fail(60, "G4", "a replica that does not respond passes");
 
         // A sidecar needs OpSync's status of its node to tell a stall from a halted chain.
@@ -145,41 +161,49 @@ internal sealed class TrafficOracle(ServiceWorld world)
     /// <param name="replica">A replica that can serve, and is near the best head.</param>
     private void CheckFailOpen(Balancer balancer, Replica replica)
     {
-        if (IsListedTwice("G5", replica.Chain) || balancer.Pool.Any(balancer.Passes)) return;
-        if (Exempts("G5", Exemption.SidecarFailure, balancer.Pool.Any(r => IsOnlySidecarFailing(balancer, r)))) return;
+        if (balancer.Pool.Any(balancer.Passes)) return;
+
+        bool passesAsAlias = balancer.Gateways.Any(g => balancer.Pool.Any(r => g.Views[r].AliasCheck is { Passes: true }));
+        if (Exempts("G5", Exemption.ListedTwice, passesAsAlias)) return;
+        if (Exempts("G5", Exemption.SidecarFailure, balancer.IsSidecars && balancer.Gateways.Any(PassesOnlyLost))) return;
 
         int fitFor = world.Now - _lastUnfitAt.GetValueOrDefault((balancer.Name, replica));
         if (fitFor + FailOpenSeconds > RecoverySeconds)
             world.Violations.FailAfter(FailOpenSeconds, "G5", "a replica can serve, but none passes", balancer.Name, replica);
+
+        bool PassesOnlyLost(Instance gateway)
+        {
+            Replica[] passing = Array.FindAll(balancer.Pool, r => gateway.Views[r].FailOpenCheck is { Passes: true });
+            return passing is not [] && Array.TrueForAll(passing, r => IsOnlySidecarFailing(gateway, r));
+        }
     }
 
     private bool IsAmongBest(Replica replica) =>
         _bestHeadTimes[replica.Chain].Max() - replica.Chain.TimeOf(replica.Model.Head) <= AllowedLag;
 
-    private bool IsListedTwice(string guarantee, TrueChain chain) =>
-        Exempts(guarantee, Exemption.ListedTwice, world.Operator.MayListTwice(chain));
-
     private bool Exempts(string guarantee, Exemption exemption, bool applies) =>
         world.Coverage.Exempts(guarantee, exemption, applies);
 
     /// <summary>The documented limit of fail-open: a gateway cannot know that only a sidecar fails its replica.</summary>
-    private static bool IsOnlySidecarFailing(Balancer balancer, Replica replica) => balancer.IsSidecars && balancer.Gateways.Any(
-        g => g.Views[replica] is { FailOpenCheck.Passes: true } view
-            && (replica.Responds ? replica.Has(WrongToken) : !view.HasPortResponded));
+    private static bool IsOnlySidecarFailing(Instance gateway, Replica replica) =>
+        replica.Responds ? replica.Has(WrongToken) : !gateway.Views[replica].HasPortResponded;
 
     private void CheckAgreement(Instance instance, Replica replica)
     {
+        if (instance.Views[replica] is { Status: null, PlainCheck: not null } or { Status: not null, PlainCheck: null })
+            world.Violations.FailAfter(5, "G12", "only the node list or the health check has a node", instance, replica);
         if (instance.Views[replica] is not { Status: { } status, PlainCheck: { } check }) return;
 
-        // Health checks are cached for a second, so they can match the previous list.
         NodeReport? previous = instance.Views[replica].PreviousStatus;
         bool failsOpen = instance.Views[replica].FailOpenCheck?.Status == ServingStatus.FailOpen;
-        if (status.Serving != check.Status && previous?.Serving != check.Status)
+        if (status.Serving != check.Status && !IsCached(previous?.Serving == check.Status))
             world.Violations.FailAfter(5, "G12", "the node list and the health check differ", instance, replica);
-        if (status.PassesByFailOpen != failsOpen && previous?.PassesByFailOpen != failsOpen)
+        if (status.PassesByFailOpen != failsOpen && !IsCached(previous?.PassesByFailOpen == failsOpen))
             world.Violations.FailAfter(5, "G12", "the node list and the fail-open check differ", instance, replica);
         if (status.State == NodeState.AtTip && check.Status == ServingStatus.Behind)
             world.Violations.FailAfter(5, "G12", "a replica at the tip fails as behind", instance, replica);
+
+        bool IsCached(bool matchesPreviousList) => Exempts("G12", Exemption.CachedCheck, matchesPreviousList);
     }
 
     /// <summary>A deleted pod's address refuses no connections: it has no route.</summary>
@@ -200,7 +224,7 @@ internal sealed class TrafficOracle(ServiceWorld world)
 
     /// <summary>True if a replica can serve, and OpSync has a port through which it can learn that.</summary>
     private bool CanServe(Balancer balancer, Replica replica) =>
-        replica.Responds && IsDrained(balancer, replica) == false && !world.Operator.MayBeRestarting(replica)
+        replica.Responds && IsDrained(balancer, replica) == false && !world.Operator.IsRestarting(replica)
         && !Exempts("G5", Exemption.LostEngineApi, !balancer.Gateways.All(g => HasAnyPort(g, replica)));
 
     private static bool HasAnyPort(Instance instance, Replica replica) =>

@@ -1,4 +1,5 @@
 using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;
@@ -9,8 +10,8 @@ internal sealed class WarningOracle(ServiceWorld world)
     /// <summary>Seconds after its end in which an event can still begin a problem, such as a client's catch-up.</summary>
     private const int AftermathSeconds = 60;
 
-    /// <summary>The same for a reorg, which an op-node follows only with the next batch.</summary>
-    private const int ReorgSeconds = 300;
+    /// <summary>The same for a source's lag, which can show only with the next batch.</summary>
+    private const int BatchSeconds = 300;
 
     private static readonly ServiceEventKind[] Reorgs = [ServiceEventKind.Reorg, L1Reorg, DeepReorg, BranchReturn, InvalidBlock];
     private static readonly ServiceEventKind[] PortFaults = [PortClosed, PortFailing, PortHanging];
@@ -33,6 +34,8 @@ internal sealed class WarningOracle(ServiceWorld world)
         ["chainNotLoaded"] = [BrokenRollup],
         ["unreadable"] = StoreFaults,
         ["storeFull"] = [DiskFull],
+        ["storeUnstable"] = [FlakyStore, StoreOutage, StoreHung, DiskFull, SiloIsolated],
+        ["gossipSilent"] = [GossipOutage],
         ["databaseUnavailable"] = [StoreOutage, StoreHung, SiloIsolated],
         ["configurationNotApplied"] = StoreFaults,
         ["dnsFailing"] = [DnsOutage],
@@ -74,10 +77,16 @@ internal sealed class WarningOracle(ServiceWorld world)
     private readonly Dictionary<string, Replica> _replicasByName = [];
     private readonly HashSet<(Instance, long Id, string Code)> _explained = [];
     private readonly Dictionary<ulong, int> _lastOutageAt = [];
-    private int? _caughtUpAt;
+    private readonly int[] _lastDivergedAt = new int[world.Chains.Length];
+    private bool _hasCaughtUp;
 
     public void OnSecond()
     {
+        foreach ((int index, TrueChain chain) in world.Chains.Index())
+        {
+            if (HasDivergedNode(chain)) _lastDivergedAt[index] = world.Now;
+        }
+
         foreach (Replica replica in world.Replicas)
         {
             if (_replicasByName.TryAdd(replica.Name, replica)) _replicasByName[world.Operator[replica].AliasName] = replica;
@@ -94,7 +103,7 @@ internal sealed class WarningOracle(ServiceWorld world)
 
     private void Check(Instance instance, Incident warning)
     {
-        if (world.Now - _caughtUpAt >= 900) Fail("G11", "stays open");
+        if (world.Now - world.QuietSince >= 900) Fail("G11", "stays open");
         if (_explained.Add((instance, warning.Id, warning.Code)) && !HasCause(instance, warning)) Fail("G10", "has no cause");
 
         void Fail(string guarantee, string rule) =>
@@ -108,33 +117,60 @@ internal sealed class WarningOracle(ServiceWorld world)
         // Even planned work can leave a chain without a replica. G4 checks that each of them fails for a reason.
         if (warning.Code == "noReplicaServing") return _lastOutageAt.GetValueOrDefault(warning.ChainId!.Value) >= began;
 
-        ServiceEvent[] recent = Array.FindAll(world.Plan.Events, e => e.At <= world.Now && e.End + AftermathOf(e) > began);
+        ServiceEvent[] recent = Array.FindAll(world.Plan.Events, e => e.At <= world.Now && FindLastEffect(e, warning) > began);
 
         // An instance that is down itself misses the other's announcement of a stop.
         ServiceEvent[] restarts = Array.FindAll(recent, static e => e.Kind == GracefulRestart);
-        if (warning.Code == "pairSilent" && restarts.Any(a => restarts.Any(b => a != b && Overlap(a, b)))) return true;
+        bool mayMissStop = restarts.Any(a => restarts.Any(b => a.Instance != b.Instance && Overlap(a, b)));
+        if (world.Coverage.Exempts("G10", Exemption.UnannouncedWork, warning.Code == "pairSilent" && mayMissStop)) return true;
 
         Replica? replica = _replicasByName.GetValueOrDefault(warning.Node ?? "");
-        if (warning.Code == "nodeSecondDriver" && replica is { Plan.HasOpNode: true }) return true;
+        if (warning.Code == "nodeSecondDriver" && replica?.Plan is { Driver: NodeSetup.SoleDriver, HasOpNode: true }) return true;
 
         ServiceEventKind[] causes = FindCauses(warning, replica);
         bool canFollowStop = causes.Contains(Crash) || causes.Contains(DeadOpNode);
-        return recent.Where(e => CanAffect(e, instance, warning, replica))
-            .Any(e => causes.Contains(e.Kind) || (canFollowStop && IsUnannouncedStop(e)));
+        recent = Array.FindAll(recent, e => CanAffect(e, instance, warning, replica));
+        bool isAlias = replica is not null && warning.Node == world.Operator[replica].AliasName;
+        if (recent.Any(e => causes.Contains(e.Kind))) return true;
+        if (!canFollowStop) return false;
+
+        ServiceEvent[] stops =
+        [
+            .. recent.Where(static e => e.Kind is Maintenance or ReplacePod),
+            .. world.Operator.Stops.Where(e => e.Replica == replica?.Index && e.End + AftermathSeconds > began),
+        ];
+        return world.Coverage.Exempts("G10", Exemption.ListedTwice, isAlias && stops is not [])
+            || world.Coverage.Exempts("G10", Exemption.UnannouncedWork, stops.Any(stop => IsUnannounced(stop, instance)));
     }
 
     /// <summary>A planned stop is an outage to an instance that cannot learn of its drain or its new pod.</summary>
-    private bool IsUnannouncedStop(ServiceEvent work) => work.Kind is Maintenance or RollingRestart or ReplacePod
-        && Array.Exists(world.Plan.Events, fault => Overlap(fault, work) && fault.Kind switch
+    private bool IsUnannounced(ServiceEvent work, Instance instance) =>
+        Array.Exists(world.Plan.Events, fault => HidesStart(fault, work) && fault.Kind switch
         {
             DnsOutage => work.Kind == ReplacePod,
-            Partition or Kill => true,
-            _ => fault.Kind != ChainDataLost && StoreFaults.Contains(fault.Kind),
+            Partition => work.Kind != ReplacePod,
+            _ when work.Kind == ReplacePod && !fault.AffectsInstance(instance.Index) => false,
+            Kill => true,
+            _ => fault.Kind is not (ChainDataLost or HeadGrainDown) && StoreFaults.Contains(fault.Kind),
         });
+
+    /// <summary>Maintenance needs one command. The others have steps throughout, or DNS caches that expire later.</summary>
+    private static bool HidesStart(ServiceEvent fault, ServiceEvent work) =>
+        Overlap(fault, work.Kind == Maintenance ? work with { Seconds = Replica.StopDelay } : work);
 
     private static bool Overlap(ServiceEvent a, ServiceEvent b) => a.At <= b.End && b.At <= a.End;
 
-    private static int AftermathOf(ServiceEvent e) => Reorgs.Contains(e.Kind) ? ReorgSeconds : AftermathSeconds;
+    /// <summary>Returns the second from which an event begins no problem. A reorg lasts until all nodes follow it.</summary>
+    private int FindLastEffect(ServiceEvent e, Incident warning)
+    {
+        int end = Reorgs.Contains(e.Kind) ? Math.Max(e.End, _lastDivergedAt[e.Chain]) : e.End;
+        return end + (warning.Code == "sourceLate" ? BatchSeconds : AftermathSeconds);
+    }
+
+    private bool HasDivergedNode(TrueChain chain) =>
+        world.Clients.Any(r => r.Chain == chain && !r.IsOnCanonicalChain)
+        || world.OpNodes.Any(n => n.Chain == chain && !chain.IsCanonical(n.Model.Executed))
+        || world.Sources.Any(s => s.Chain == chain && !chain.IsCanonical(s.Node.Executed.Ref.Id));
 
     private static ServiceEventKind[] FindCauses(Incident warning, Replica? replica)
     {
@@ -142,7 +178,7 @@ internal sealed class WarningOracle(ServiceWorld world)
         if (!causes.Intersect(ClientStops).Any()) return causes;
 
         // A listed source stops with its client, and a client without an Engine API has only its RPC port.
-        if (warning.Node is "source" or "source-client") return [SourceLost];
+        if (warning.Node is "source" or "source-client") return [.. causes.Except(ClientStops), SourceLost];
         return replica is { Plan.HasOnlyRpc: true } ? [.. causes, .. PortFaults] : causes;
     }
 
@@ -150,7 +186,8 @@ internal sealed class WarningOracle(ServiceWorld world)
     {
         bool hasChain = e.TargetsChain || e.TargetsReplica;
         if (hasChain && warning.ChainId is { } chain && world.Chains[e.Chain].Id != chain) return false;
-        if (e.TargetsReplica && replica is not null && !replica.Events.Contains(e)) return false;
+        bool isSource = warning.Node is "source" or "source-client";
+        if (e.TargetsReplica && (isSource || replica?.Events.Contains(e) == false)) return false;
         if (e.Source is { } source && !world.Plan.Sources[source].IsUsedBy(instance.Index)) return false;
 
         bool canBeRemote = warning.Code is "pairSilent" or "pairMismatch" or "nodeFailover" or "nodeBehind";
@@ -159,9 +196,9 @@ internal sealed class WarningOracle(ServiceWorld world)
 
     private void CheckCatchUp()
     {
-        if (world.Now < world.QuietSince || _caughtUpAt is not null) return;
+        if (world.Now < world.QuietSince || _hasCaughtUp) return;
 
-        if (world.Replicas.All(static r => r.IsUp && r.IsNearTip && TrafficOracle.IsCurrent(r))) _caughtUpAt = world.Now;
+        if (world.Replicas.All(static r => r.IsUp && r.IsNearTip && TrafficOracle.IsCurrent(r))) _hasCaughtUp = true;
         else if (world.Now >= world.QuietSince + 290) world.Violations.Fail("G11", "the clients do not catch up", "");
     }
 }

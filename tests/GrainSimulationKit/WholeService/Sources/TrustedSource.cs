@@ -80,8 +80,9 @@ internal sealed class TrustedSource
         if (IsUp) Node.Step(tip);
         FollowsSequencer = Node.Executed == tip;
 
-        bool isCurrent = !hasEvent && !Node.IsStarting && Node.CurrentL1.Number >= Chain.Rollup.Slot - Plan.Confirmations;
-        if (isCurrent) Node.L1Speed = int.MaxValue;
+        bool hasFault = !IsUp || Array.Exists(_events, e => e.IsActiveAt(_world.Now) && e.Kind != SourceResync);
+        bool isCurrent = !hasFault && !Node.IsStarting && Node.CurrentL1.Number >= Chain.Rollup.Slot - Plan.Confirmations;
+        if (isCurrent && !hasEvent) Node.L1Speed = int.MaxValue;
         CurrentSince = isCurrent && FollowsSequencer ? CurrentSince ?? _world.Now : null;
     }
 
