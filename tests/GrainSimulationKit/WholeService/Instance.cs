@@ -220,6 +220,10 @@ internal sealed class Instance
                 view.PreviousStatus = view.Status;
                 view.Status = nodes.FirstOrDefault(n => n.Name == replica.Name);
                 view.WasListed = view.Status is not null || (view.WasListed && !replica.Has(ServiceEventKind.ReplacePod));
+
+                NodeReport? alias = nodes.FirstOrDefault(n => n.Name == _world.Operator[replica].AliasName);
+                view.HasAliasSeenOpNode |= replica.IsOpNodeRunning && alias is { State: NodeState.Standby, IsObserved: false };
+                view.HasAliasSeenOpNode &= alias is not null;
             }
         });
     }

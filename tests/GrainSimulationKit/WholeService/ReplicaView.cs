@@ -46,6 +46,9 @@ internal sealed class ReplicaView
     /// <summary>True once the instance has been on standby for the replica's op-node, or has had time to.</summary>
     public bool HasSeenOpNode { get; set; }
 
+    /// <summary>The same for the client's second node, while that exists.</summary>
+    public bool HasAliasSeenOpNode { get; set; }
+
     public void OnCall(bool isRpc, NodeRpcResponse? error)
     {
         IsKnown = true;

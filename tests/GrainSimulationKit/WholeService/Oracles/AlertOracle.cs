@@ -108,6 +108,7 @@ internal sealed class AlertOracle(ServiceWorld world)
         string? node = fault.Kind switch
         {
             ListedTwice => world.Operator[replica!].AliasName,
+            DeadOpNode when HasAlias(observers[0], replica!) => world.Operator[replica!].AliasName,
             OpNodeRestart => world.OpNodes[fault.Size % world.OpNodes.Length].Name,
             _ => replica?.Name,
         };
@@ -223,7 +224,7 @@ internal sealed class AlertOracle(ServiceWorld world)
             ListedTwice => Exempts(Exemption.TwoAddresses, world.Plan.HasTwoNetworks && instance.Index == 1),
             Unpublished => Exempts(Exemption.SilentSidecar, !world.Plan.HasSidecars),
             DeadOpNode when replica.Plan.Driver == NodeSetup.Observe =>
-                Exempts(Exemption.ListedTwice, world.Operator[replica].Alias.Confirmed != false),
+                Exempts(Exemption.UnseenOpNode, HasAlias(instance, replica) && !instance.Views[replica].HasAliasSeenOpNode),
             DeadOpNode => Exempts(Exemption.UnseenOpNode, !instance.Views[replica].HasSeenOpNode),
             _ => false,
         };
@@ -249,6 +250,8 @@ internal sealed class AlertOracle(ServiceWorld world)
         SlowClient => !CanSeeNewBlocks(instance, replica) || !GetsBlocks(instance, replica),
         _ => !CanSeeNewBlocks(instance, replica),
     };
+
+    private bool HasAlias(Instance instance, Replica replica) => world.Operator[replica].Alias.At(instance) != false;
 
     private static bool CanPoll(Instance instance, Replica replica) => replica.Plan.HasOnlyRpc
         ? replica.Responds

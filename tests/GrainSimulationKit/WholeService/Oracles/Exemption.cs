@@ -59,6 +59,9 @@ internal enum Exemption
     [Description("while most sources keep up with L1 and report heads that they have derived")]
     UnderivedSourceHeads,
 
+    [Description("while most sources report a derived safe head")]
+    NoSourceSafeHead,
+
     [Description("OpSync requires evidence beyond their report")]
     NoFinalityEvidence,
 
@@ -79,6 +82,9 @@ internal enum Exemption
 
     [Description("If an instance loses the Engine API")]
     LostEngineApi,
+
+    [Description("A replica that is not ready, loses blocks or restarts its sidecar stays out")]
+    LoneSidecar,
 
     [Description("Health checks cannot see a sidecar fail")]
     SidecarFailure,
@@ -113,7 +119,7 @@ internal enum Exemption
     [Description("The first sync of a chain")]
     FirstSync,
 
-    [Description("Intermittent write failures are counted per process")]
+    [Description("A restart resets the count of intermittent write failures")]
     UncountedFailures,
 
     [Description("Lost gossip is only a notice for 10 minutes")]
@@ -128,7 +134,7 @@ internal enum Exemption
     [Description("One fault can hide another")]
     HiddenFault,
 
-    [Description("While a replica is drained, paused or restarting, its outage or lag looks like that work")]
+    [Description("While a replica is drained, paused or restarting, its outage or lag opens no incident")]
     Maintenance,
 
     [Description("A graceful restart of one instance")]

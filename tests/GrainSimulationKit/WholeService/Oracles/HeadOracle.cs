@@ -155,7 +155,7 @@ internal sealed class HeadOracle(ServiceWorld world)
     private ulong FindSafeHeight(Instance instance, TrueChain chain)
     {
         int reporting = instance.SourcesOf(chain).Count(static s => s.Node.Safe.Ref.Id.Number != s.MarkHeight);
-        if (ExemptsTags(Exemption.UnderivedSourceHeads, 2 * reporting <= instance.SourcesOf(chain).Length)) return 0;
+        if (ExemptsTags(Exemption.NoSourceSafeHead, 2 * reporting <= instance.SourcesOf(chain).Length)) return 0;
         return instance.Process!.FindHeads(chain)?.Safe?.Id.Number ?? 0;
     }
 

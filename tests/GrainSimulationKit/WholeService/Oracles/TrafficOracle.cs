@@ -95,9 +95,10 @@ internal sealed class TrafficOracle(ServiceWorld world)
             bool isReady = world.Sidecars[replica].IsReady;
             ulong head = replica.Model.Head.Number;
             bool wasReady = _readyHeads.Remove(replica, out ulong before);
-            bool mustStay = gateways is [] && wasReady && replica.Responds && head >= before;
+            bool isNewPod = replica.Has(ReplacePod);
+            bool mustStay = gateways is [] && !Exempts("G5", Exemption.LoneSidecar, !wasReady || head < before || isNewPod);
             if (mustStay || (gateways is not [] && isReady)) _readyHeads[replica] = head;
-            if (mustStay && !isReady)
+            if (mustStay && replica.Responds && !isReady)
                 world.Violations.FailAfter(0, "G5", "a ready replica is removed while OpSync is down", Sidecars, replica);
         }
 

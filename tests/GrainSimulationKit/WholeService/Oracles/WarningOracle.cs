@@ -78,6 +78,7 @@ internal sealed class WarningOracle(ServiceWorld world)
     private readonly HashSet<(Instance, long Id, string Code)> _explained = [];
     private readonly Dictionary<ulong, int> _lastOutageAt = [];
     private readonly int[] _lastDivergedAt = new int[world.Chains.Length];
+    private readonly int _repairedAt = world.Plan.Events.Select(static e => e.End).DefaultIfEmpty().Max();
     private bool _hasCaughtUp;
 
     public void OnSecond()
@@ -95,19 +96,23 @@ internal sealed class WarningOracle(ServiceWorld world)
         foreach (Instance instance in world.Instances.Where(static i => i.IsListening))
         {
             foreach (TrueChain chain in world.Chains.Where(instance.FailsAllReplicasOf)) _lastOutageAt[chain.Id] = world.Now;
-            foreach (Incident warning in instance.Warnings) Check(instance, warning);
+            foreach (Incident incident in instance.Incidents) Check(instance, incident);
         }
 
         CheckCatchUp();
     }
 
-    private void Check(Instance instance, Incident warning)
+    private void Check(Instance instance, Incident incident)
     {
-        if (world.Now - world.QuietSince >= 900) Fail("G11", "stays open");
-        if (_explained.Add((instance, warning.Id, warning.Code)) && !HasCause(instance, warning)) Fail("G10", "has no cause");
+        // That notice describes the setup, which no repair changes.
+        bool isPermanent = world.Plan.HasTwoNetworks && incident is { Code: "pairMismatch", Level: Severity.Notice };
+        if (world.Now - _repairedAt >= 900 && !isPermanent) Fail("G11", "stays open");
+
+        bool isNewWarning = incident.Level > Severity.Notice && _explained.Add((instance, incident.Id, incident.Code));
+        if (isNewWarning && !HasCause(instance, incident)) Fail("G10", "has no cause");
 
         void Fail(string guarantee, string rule) =>
-            world.Violations.Fail(guarantee, $"{warning.Code} {rule}", $"{warning.Node} at {instance}: {warning.Text}");
+            world.Violations.Fail(guarantee, $"{incident.Code} {rule}", $"{incident.Node} at {instance}: {incident.Text}");
     }
 
     private bool HasCause(Instance instance, Incident warning)
