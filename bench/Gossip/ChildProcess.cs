@@ -8,12 +8,26 @@ internal sealed class ChildProcess : IDisposable
     private readonly Process _process;
 
     public ChildProcess(string program, string[] arguments, params (string Name, string Value)[] variables)
+        : this(program, arguments, onErrorLine: null, variables)
+    {
+    }
+
+    /// <param name="onErrorLine">Receives the standard error; null to print it.</param>
+    public ChildProcess(string program, string[] arguments, Action<string>? onErrorLine, (string Name, string Value)[] variables)
     {
         ProcessStartInfo start = new(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true };
         foreach ((string name, string value) in variables) start.Environment[name] = value;
+        start.RedirectStandardError = onErrorLine is not null;
         _process = Process.Start(start)!;
         _process.StandardInput.AutoFlush = true;
         Input = TextWriter.Synchronized(_process.StandardInput);
+        if (onErrorLine is null) return;
+
+        _process.ErrorDataReceived += (_, line) =>
+        {
+            if (line.Data is not null) onErrorLine(line.Data);
+        };
+        _process.BeginErrorReadLine();
     }
 
     /// <summary>This benchmark's DLL.</summary>

@@ -20,10 +20,9 @@ internal static class ChainsComparison
             foreach (int silos in clusterSizes)
             {
                 PrintLine($"== {program}, {load.Chains} chains, {silos} silos");
-                await using ChainsRun run = new(load, program);
                 try
                 {
-                    ChainsResult result = await run.MeasureAsync(silos);
+                    ChainsResult result = await ChainsRun.MeasureAsync(load, program, silos);
                     firstCpu ??= result.Cpu.Max();
                     rows.Add($"| {program} | {silos} | {Format(result, firstCpu.Value)} |");
                 }

@@ -1,74 +1,175 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
-using OpSync.Codec.Primitives;
+using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
 using OpSync.ProcessKit;
+using OpSync.TestKit;
 
 namespace OpSync.Bench.Gossip.ManyChains;
 
 /// <summary>A live chain with its stub clients. Its source reports new safe and finalized heads with every block.</summary>
-internal sealed class DrivenChain(LiveChain live, QuickEngine[] clients) : IAsyncDisposable
+internal sealed class DrivenChain : IAsyncDisposable
 {
     private const int Clients = 3;
+    private const ulong SafeLag = 5;
+    private const ulong FinalizedLag = 10;
 
-    /// <summary>The source's finalized head is 10 blocks behind, and a poll and the proof take a few more.</summary>
+    /// <summary>A poll and the proof take a few more blocks than <see cref="FinalizedLag"/>.</summary>
     private const ulong FinalityLagMax = 20;
 
-    public ulong Head => live.Head;
+    private readonly RecentBlocks _blocks;
+    private readonly GossipOpNode _opNode;
+    private readonly string _rollup;
+    private readonly RpcEndpoint _source;
+    private readonly RpcEndpoint _endpoint;
+    private readonly QuickEngine[] _clients;
+    private readonly ConcurrentQueue<(ulong Number, long GossipedAt)> _undelivered = new();
+    private readonly CancellationTokenSource _halt = new();
+    private readonly Task _producing;
 
-    public bool IsAtTip => clients.All(c => c.Head.Number + 2 >= Head);
-
-    public bool IsFinalizing => clients.All(c => c.Finalized > 0 && c.Finalized + FinalityLagMax >= Head);
-
-    public static async Task<DrivenChain> StartAsync(string directory, int index, int blockSeconds)
+    private DrivenChain(RecentBlocks blocks, GossipOpNode opNode, string rollup)
     {
-        // A short history lets finality start soon. The chains' blocks are due in different seconds.
-        const int past = 12;
-        long now = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
-        SampleChain sample = new(new SampleChainOptions
+        _blocks = blocks;
+        _opNode = opNode;
+        _rollup = rollup;
+        _source = new RpcEndpoint(Spec.ChainId, static _ => null) { Method = RespondAsSource };
+        _endpoint = new RpcEndpoint(Spec.ChainId, blocks.FindJson)
         {
-            ChainId = SampleChainOptions.DefaultChainId + (ulong)index,
-            Seed = 1 + (ulong)index,
-            BlockBytes = 30_000 + (10_000 * (index % 8)),
-            GenesisTime = (ulong)(now - (now % blockSeconds) - (past * blockSeconds) - (index % blockSeconds)),
-            BlockMilliseconds = 1_000 * (ulong)blockSeconds,
-        });
-        ConcurrentDictionary<string, BlockId> blocks = new();
-        string own = Directory.CreateDirectory(Path.Combine(directory, $"chain-{index}")).FullName;
-        LiveChain live = await LiveChain.StartAsync(own, sample.Spec, sample.Blocks(long.MaxValue).Select(Record), past);
-        BlockId head = blocks.Values.MaxBy(static b => b.Number);
-        return new DrivenChain(
-            live, [.. Enumerable.Range(0, Clients).Select(_ => new QuickEngine(sample.Spec.ChainId, head, blocks))]);
-
-        SampleBlock Record(SampleBlock block)
-        {
-            blocks[block.Facts.Hash.ToString()] = block.Facts.Id;
-            return block;
-        }
+            Method = RespondAsEndpoint,
+            Receipts = _ => blocks.Receipts.Json,
+        };
+        _clients = [.. Enumerable.Range(0, Clients).Select(_ => new QuickEngine(Spec.ChainId, blocks.Head, blocks.ByHash))];
+        _clients[0].HeadTold = RecordDelays;
+        _producing = Task.Run(ProduceAsync);
     }
 
-    public JsonNode ToChainSettings() => new JsonObject
+    public ChainSpec Spec => _blocks.Spec;
+
+    public ulong Head => _blocks.Head.Number;
+
+    public bool IsAtTip => _clients.All(c => c.Head.Number + 2 >= Head);
+
+    public bool IsFinalizing => _clients.All(c => c.Finalized > 0 && c.Finalized + FinalityLagMax >= Head);
+
+    /// <summary>For each block, the milliseconds from its gossip until the first client's head reached it.</summary>
+    public ConcurrentQueue<double> Delays { get; } = new();
+
+    public static async Task<DrivenChain> StartAsync(string directory, int index, int blockMilliseconds)
     {
-        ["rollup"] = live.Rollup,
-        ["signer"] = live.OpNode.Signer,
-        ["peers"] = new JsonArray(live.OpNode.Address),
-        ["source"] = $"{live.SourceUrl}",
-        ["endpoints"] = new JsonArray($"{live.Rpc.Url}"),
-        ["receipts"] = "none",   // the stub clients have none
+        RecentBlocks blocks = new(index, blockMilliseconds);
+        string rollup = Path.Combine(directory, $"rollup-{index}.json");
+        await File.WriteAllBytesAsync(rollup, RollupConfig.Write(blocks.Spec));
+        return new DrivenChain(blocks, await GossipOpNode.StartAsync(blocks.Spec), rollup);
+    }
+
+    public JsonNode ToChainSettings(string receipts = "none", string keep = "all") => new JsonObject
+    {
+        ["rollup"] = _rollup,
+        ["signer"] = _opNode.Signer,
+        ["peers"] = new JsonArray(_opNode.Address),
+        ["source"] = $"{_source.Url}",
+        ["endpoints"] = new JsonArray($"{_endpoint.Url}"),
+        ["receipts"] = receipts,
+        ["keep"] = keep,
     };
 
-    public IEnumerable<JsonNode> ToNodeSettings(string jwtSecret) => clients.Select((client, index) => new JsonObject
+    public IEnumerable<JsonNode> ToNodeSettings(string jwtSecret) => _clients.Select((client, index) => new JsonObject
     {
-        ["name"] = $"client-{live.Spec.ChainId}-{index}",
-        ["chain"] = $"{live.Spec.ChainId}",
+        ["name"] = $"client-{Spec.ChainId}-{index}",
+        ["chain"] = $"{Spec.ChainId}",
         ["engine"] = client.Url,
         ["jwtSecret"] = jwtSecret,
         ["driver"] = "opsync",
     });
 
-    public ValueTask DisposeAsync()
+    /// <summary>Stops the sequencer.</summary>
+    public Task HaltAsync() => _halt.CancelAsync();
+
+    public async ValueTask DisposeAsync()
     {
-        foreach (QuickEngine client in clients) client.Dispose();
-        return live.DisposeAsync();
+        await HaltAsync();
+        await _producing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (QuickEngine client in _clients) client.Dispose();
+        await _source.DisposeAsync();
+        await _endpoint.DisposeAsync();
+        await _opNode.DisposeAsync();
+        _blocks.Dispose();
+        _halt.Dispose();
     }
+
+    private async Task ProduceAsync()
+    {
+        while (!_halt.IsCancellationRequested)
+        {
+            TimeSpan wait = Spec.TimeOf(Head + 1) - TimeProvider.System.GetUtcNow();
+            if (wait > TimeSpan.Zero) await Task.Delay(wait, _halt.Token);
+            SampleBlock block = _blocks.Produce();
+            Func<Task> gossip = _opNode.Prepare(block.Facts.Version, block.Ssz);
+            _undelivered.Enqueue((block.Facts.Number, Stopwatch.GetTimestamp()));
+            await gossip();
+        }
+    }
+
+    private void RecordDelays(string hash)
+    {
+        ulong head = _blocks.ByHash[hash].Number;
+        while (_undelivered.TryPeek(out var block) && block.Number <= head && _undelivered.TryDequeue(out block))
+        {
+            Delays.Enqueue(Stopwatch.GetElapsedTime(block.GossipedAt).TotalMilliseconds);
+        }
+    }
+
+    private string? RespondAsEndpoint(string method) => method switch
+    {
+        "eth_chainId" or "eth_getBlockByNumber" or "eth_getBlockByHash" or "eth_getBlockReceipts" => null,
+        "eth_blockNumber" => Result($"0x{Head:x}"),
+        _ => NotAvailable(method),
+    };
+
+    private string RespondAsSource(string method) => method switch
+    {
+        "optimism_syncStatus" => Result(SyncStatus(Head)),
+        "optimism_rollupConfig" => $"\"result\":{Encoding.UTF8.GetString(RollupConfig.Write(Spec))}",
+        "optimism_version" => Result("v1.21.0"),
+        "opp2p_self" => Result(new { peerID = _opNode.PeerId, addresses = new[] { _opNode.Address } }),
+        _ => NotAvailable(method),
+    };
+
+    private object SyncStatus(ulong head) => new
+    {
+        unsafe_l2 = L2Block(_blocks[head]),
+        safe_l2 = L2Block(_blocks[head - SafeLag]),
+        finalized_l2 = L2Block(_blocks[head - FinalizedLag]),
+        current_l1 = L1Block(head),
+        current_l1_finalized = L1Block(head),
+        head_l1 = L1Block(head),
+        safe_l1 = L1Block(head),
+        finalized_l1 = L1Block(head),
+    };
+
+    private object L1Block(ulong l2Number) => new
+    {
+        hash = $"{Spec.L1Genesis.Hash}",
+        number = Spec.L1Genesis.Number + l2Number - RecentBlocks.SkippedHeights,
+        parentHash = $"{Spec.L1Genesis.Hash}",
+        timestamp = Spec.TimestampOf(l2Number),
+    };
+
+    private object L2Block(BlockInfo block) => new
+    {
+        hash = $"{block.Hash}",
+        number = block.Number,
+        parentHash = $"{block.ParentHash}",
+        timestamp = block.Timestamp,
+        l1origin = L1Block(block.Number),
+        sequenceNumber = 0,
+    };
+
+    private static string Result(object value) => $"\"result\":{JsonSerializer.Serialize(value)}";
+
+    private static string NotAvailable(string method) =>
+        $"\"error\":{{\"code\":-32601,\"message\":\"the method {method} does not exist/is not available\"}}";
 }
