@@ -158,12 +158,21 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         numbers.Where(static n => n <= StoreRules.NumberMax).Select(static n => (long)n).ToArray()).ConfigureAwait(false);
 
     /// <remarks>
-    /// Checks the highest partition first, which nearly always has the head. Computing the runs of the whole chain is slow on a
-    /// freshly migrated database.
+    /// Checks the highest rows first, and then their partition, which nearly always have the head. Computing the runs of the
+    /// whole chain is slow on a freshly migrated database.
     /// </remarks>
     public async ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken)
     {
         if (await ReadAsync(_partitions.HighestAsync, cancellationToken).ConfigureAwait(false) is not { } page) return null;
+        List<BlockId> top = await ListAsync($"""
+            SELECT number, hash FROM (
+              SELECT number, hash, rank FROM opsync_canonical WHERE chain_id = $1 AND number >= $2
+              ORDER BY number DESC LIMIT {ShortRangeMax}) top
+            WHERE rank >= $3 ORDER BY number DESC LIMIT 1
+            """, static r => r.Block(0), cancellationToken, _chain, _partitions.FirstOf(page), (short)rankMin)
+            .ConfigureAwait(false);
+        if (top is [var head]) return head;
+
         foreach (ulong first in (ulong[])[(ulong)_partitions.FirstOf(page), 0])
         {
             IReadOnlyList<BlockRun> signedRuns = await GetRunsAsync(

@@ -24,6 +24,23 @@ internal static class PostgresBlockWriter
 
     private const string BlockColumns = "chain_id, number, timestamp, hash, parent, signature, header, wire";
 
+    /// <summary>Creates the session's staging table, which is emptied after every transaction.</summary>
+    /// <remarks>
+    /// A full group of 8 MiB just exceeds the default <c>temp_buffers</c>, so the server would write it to a file and read it
+    /// back. The setting is fixed once a session has used a temporary table, which a pooler's previous client may have done.
+    /// </remarks>
+    private const string CreateStagingTable = """
+        DO $body$ BEGIN
+          IF pg_size_bytes(current_setting('temp_buffers')) < pg_size_bytes('12MB') THEN
+            BEGIN
+              SET temp_buffers = '12MB';
+            EXCEPTION WHEN invalid_parameter_value THEN NULL;
+            END;
+          END IF;
+          CREATE TEMPORARY TABLE IF NOT EXISTS opsync_incoming (LIKE opsync_blocks INCLUDING STORAGE) ON COMMIT DELETE ROWS;
+        END $body$
+        """;
+
     /// <summary>Stores a group in one transaction. The results are durable.</summary>
     public static async Task<AppendResult[]> AppendAsync(NpgsqlConnection connection, long chain, AppendGroup group)
     {
@@ -216,10 +233,7 @@ internal static class PostgresBlockWriter
             return ("SELECT $1, $7, $8, $9, $10, $11::bytea, $12::bytea, $13", values);
         }
 
-        // Created once per session and emptied after every transaction.
-        await connection.ExecuteAsync("""
-            CREATE TEMPORARY TABLE IF NOT EXISTS opsync_incoming (LIKE opsync_blocks INCLUDING STORAGE) ON COMMIT DELETE ROWS
-            """).ConfigureAwait(false);
+        await connection.ExecuteAsync(CreateStagingTable).ConfigureAwait(false);
         await CopyAsync(connection, chain, blocks).ConfigureAwait(false);
         return ($"SELECT {BlockColumns} FROM opsync_incoming", []);
     }

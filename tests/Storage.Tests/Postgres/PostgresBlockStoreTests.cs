@@ -1,6 +1,7 @@
 using OpSync.Storage.Postgres;
 using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
+using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
@@ -9,6 +10,16 @@ public sealed class PostgresBlockStoreTests : BlockStoreContract
 {
     private PostgresOptions? _options;
     private PostgresDatabase? _database;
+
+    [Fact]
+    public async Task Head_is_found_below_many_blocks_of_a_lower_rank()
+    {
+        TestChain chain = new(1);
+        await Store.AppendAsync([.. chain.Items(1, 10, TrustRank.Safe), .. chain.Items(11, 200, TrustRank.Signed)], Token);
+
+        Assert.Equal(chain.Block(10).Id, await Store.GetHeadAsync(TrustRank.Safe, Token));
+        Assert.Equal(chain.Block(200).Id, await Store.GetHeadAsync(TrustRank.Signed, Token));
+    }
 
     protected override async ValueTask<IBlockStore> OpenAsync()
     {
