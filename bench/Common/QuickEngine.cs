@@ -157,6 +157,7 @@ internal sealed class QuickEngine : IDisposable
 
     private BlockId? FindBlock(string call)
     {
+        if (call.Contains(",true]", StringComparison.Ordinal)) return null;   // it has no transactions to serve
         if (call.Contains("\"safe\"", StringComparison.Ordinal)) return _safe;
         if (call.Contains("\"finalized\"", StringComparison.Ordinal)) return _finalized;
         if (call.Contains("\"latest\"", StringComparison.Ordinal)) return Head;

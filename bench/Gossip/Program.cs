@@ -2,6 +2,7 @@ using OpSync.Bench.Gossip;
 using OpSync.Bench.Gossip.CatchUp;
 using OpSync.Bench.Gossip.ManyChains;
 using OpSync.Demo;
+using OpSync.Demo.Samples;
 
 // A silo in its own process receives 30 kB blocks from a sequencer and relays them to the other peers in its mesh.
 // With clients, blocks are 60 kB and the silo also drives the clients.
@@ -13,7 +14,7 @@ const string Usage = """
            tip-cpu RUNS SECONDS [OPSYNC...]   four clients at the tip; OPSYNC is an executable, by default that of this build
            chains CHAINS SILOS,... BLOCK-SECONDS SECONDS CONTAINER-MIB [OPSYNC...]   a cluster, such as 12 1,3 2 20 512
            soak CHAINS BLOCK-SECONDS MINUTES CONTAINER-MIB [OPSYNC]   with receipts and pruning, such as 100 2 60 1024
-           backfill BLOCKS SILOS,... opsync|op-node [OPSYNC...]   from such a peer, beside a live chain, such as 4000 1,3 opsync
+           backfill BLOCKS SILOS,... opsync|op-node 1kB|60kB [OPSYNC...]   from that kind of peer, such as 4000 1,3 opsync 60kB
            locks CHAINS DAYS [OPSYNC...]   locks per query with many partitions, such as 12 365
     modes:
       default   the clients have no other driver, which the silo has to detect
@@ -53,13 +54,15 @@ switch (args)
         int[] soak = Array.ConvertAll(args[1..5], int.Parse);
         await SoakRun.RunAsync(new ChainsLoad(soak[0], soak[1], Seconds: 60 * soak[2], soak[3]), OrThisBuild(program)[0]);
         return 0;
-    case [BackfillRun.PeerCommand, string directory, string role]:
-        await BackfillRun.ServeAsync(directory, Enum.Parse<DemoRole>(role));
+    case [BackfillRun.PeerCommand, string directory, string role, string profile]:
+        await BackfillRun.ServeAsync(directory, Enum.Parse<DemoRole>(role), Enum.Parse<SampleProfile>(profile));
         return 0;
-    case ["backfill", string blocks, string silos, "opsync" or "op-node", .. string[] programs]
+    case ["backfill", string blocks, string silos, "opsync" or "op-node", "1kB" or "60kB", .. string[] programs]
         when IsNumber(blocks) && silos.Split(',').All(IsNumber):
         DemoRole peer = args[3] == "opsync" ? DemoRole.Honest : DemoRole.OpNode;
-        await BackfillRun.RunAsync(int.Parse(blocks), Array.ConvertAll(silos.Split(','), int.Parse), peer, OrThisBuild(programs));
+        SampleProfile size = args[4] == "1kB" ? SampleProfile.Small : SampleProfile.Large;
+        await BackfillRun.RunAsync(
+            int.Parse(blocks), Array.ConvertAll(silos.Split(','), int.Parse), peer, size, OrThisBuild(programs));
         return 0;
     case ["locks", string chains, string days, .. string[] programs] when IsNumber(chains) && IsNumber(days):
         await LocksRun.RunAsync(int.Parse(chains), int.Parse(days), OrThisBuild(programs));

@@ -10,7 +10,7 @@ using static OpSync.Bench.Gossip.Measurement;
 
 namespace OpSync.Bench.Gossip.ManyChains;
 
-/// <summary>Measures an unlimited backfill of 60 kB blocks from one peer: its CPU time, and another chain's delay.</summary>
+/// <summary>Measures an unlimited backfill from one peer: its CPU time, and another chain's delay.</summary>
 /// <remarks>
 /// <code>
 /// backfilled chain   range 1, as a warm-up               range 2   range 3: CPU time
@@ -26,21 +26,21 @@ internal static class BackfillRun
 
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(5);
 
-    private static ChainSpec Spec => new SampleChain(new SampleChainOptions { Profile = SampleProfile.Large }).Spec;
-
-    public static Task ServeAsync(string directory, DemoRole role) => DemoPeer.RunAsync(Spec, directory, role, default);
+    public static Task ServeAsync(string directory, DemoRole role, SampleProfile profile) =>
+        DemoPeer.RunAsync(SpecOf(profile), directory, role, default);
 
     /// <param name="blocks">Length of each range.</param>
-    public static async Task RunAsync(int blocks, int[] clusterSizes, DemoRole role, string[] programs)
+    public static async Task RunAsync(int blocks, int[] clusterSizes, DemoRole role, SampleProfile profile, string[] programs)
     {
         using TempDirectory directory = new();
-        await DemoChain.WriteAsync(directory["rollup.json"], directory["peer"], Ranges * blocks, SampleProfile.Large, default);
-        using ChildProcess peer = new("dotnet", ["exec", ChildProcess.Benchmark, PeerCommand, directory["peer"], $"{role}"]);
+        await DemoChain.WriteAsync(directory["rollup.json"], directory["peer"], Ranges * blocks, profile, default);
+        using ChildProcess peer = new(
+            "dotnet", ["exec", ChildProcess.Benchmark, PeerCommand, directory["peer"], $"{role}", $"{profile}"]);
         JsonObject chain = new()
         {
             ["name"] = "old",
             ["rollup"] = directory["rollup.json"],
-            ["anchors"] = await ReadAnchorsAsync(directory["peer"], blocks),
+            ["anchors"] = await ReadAnchorsAsync(directory["peer"], SpecOf(profile), blocks),
             ["peers"] = new JsonArray(await peer.Output.ReadLineAsync()),
         };
         Console.WriteLine("| Program | Silos | Median delay: idle, backfill, ms | Blocks/s: beside the tip, alone "
@@ -59,9 +59,11 @@ internal static class BackfillRun
         }
     }
 
-    private static async Task<JsonArray> ReadAnchorsAsync(string directory, int blocks)
+    private static ChainSpec SpecOf(SampleProfile profile) => new SampleChain(new SampleChainOptions { Profile = profile }).Spec;
+
+    private static async Task<JsonArray> ReadAnchorsAsync(string directory, ChainSpec chain, int blocks)
     {
-        await using DataDirectory store = DataDirectory.OpenReader(directory, ChainIdentity.Of(Spec));
+        await using DataDirectory store = DataDirectory.OpenReader(directory, ChainIdentity.Of(chain));
         JsonArray anchors = [];
         for (int last = blocks; last <= Ranges * blocks; last += blocks)
         {

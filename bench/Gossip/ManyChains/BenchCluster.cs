@@ -70,7 +70,8 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
     public async Task<Uri> StartGatewayAsync()
     {
         string address = $"127.0.0.1:{FreePort.Find()}";
-        _gateway = new ChildProcess(program, ["gateway", "--config", _directory["opsync.json"], "--http-listen", address]);
+        _gateway = new ChildProcess(
+            program, ["gateway", "--config", _directory["opsync.json"], "--http-listen", address, "--log-level", "error"]);
         await WaitUntilReadyAsync(_gateway);
         return new Uri($"http://{address}");
     }
@@ -113,9 +114,9 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
         }
     }
 
-    private static async Task WaitUntilReadyAsync(ChildProcess process)
+    private async Task WaitUntilReadyAsync(ChildProcess process)
     {
         string? address = await process.Output.ReadLineAsync().WaitAsync(StartTimeout);
-        if (address is null) throw new IOException("A process exited during its start.");
+        if (address is null) throw new IOException($"A process exited during its start: {_warnings.LastOrDefault()}");
     }
 }

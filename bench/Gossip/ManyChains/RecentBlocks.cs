@@ -66,6 +66,7 @@ internal sealed class RecentBlocks : IDisposable
         payload.Timestamp = Spec.TimestampOf(payload.BlockNumber);
         if (sample.Number > 1) payload.ParentHash = Head.Hash;
         else payload.ParentHash = payload.StateRoot;   // any hash that no block has
+        InvalidateSignatures(payload);
         payload.ReceiptsRoot = Receipts.Root;
         payload.BlockHash = payload.ComputeBlockHash(sample.Version);
         BlockInfo facts = sample with
@@ -99,6 +100,18 @@ internal sealed class RecentBlocks : IDisposable
     }
 
     public void Dispose() => _samples.Dispose();
+
+    /// <summary>Otherwise <see cref="FindJson"/> would recover each sender, which starves the silo and the clients.</summary>
+    private static void InvalidateSignatures(ExecutionPayload payload)
+    {
+        // The first transaction is a deposit. The others end with their signature.
+        for (int i = 1; i < payload.Transactions.Count; i++)
+        {
+            byte[] transaction = payload.Transactions[i].ToArray();
+            transaction.AsSpan(^Hash32.Size).Fill(0xff);
+            payload.Transactions[i] = transaction;
+        }
+    }
 
     private static ExecutionPayloadView Read(SampleBlock block)
     {

@@ -23,7 +23,7 @@ internal static class SoakRun
         Stopwatch time = Stopwatch.StartNew();
         await cluster.StartSilosAsync(1, cluster.Chains.Select(c => c.ToChainSettings(receipts: keep, keep)), load.ContainerMib);
         PrintLine($"The silo is ready after {time.Elapsed.TotalSeconds:0} s, with {cluster.Warnings} warnings.");
-        await cluster.WaitForChainsAsync(static c => c.IsAtTip && c.IsFinalizing);
+        await cluster.WaitForChainsAsync(static c => c.IsAtTip);
         PrintLine($"All clients are at the tip after {time.Elapsed.TotalSeconds:0} s, with {cluster.Warnings} warnings.");
 
         await using PostgresDatabase database = await PostgresDatabase.OpenAsync(
@@ -31,7 +31,7 @@ internal static class SoakRun
         long oldBlocks = 0;
         foreach (DrivenChain chain in cluster.Chains) oldBlocks += await StoreOldBlocksAsync(database, chain, load);
 
-        Console.WriteLine("| Minute | Memory, peak, MiB | Cores: silo, PostgreSQL, stubs | Chains at the tip "
+        Console.WriteLine("| Minute | Memory, peak, MiB | Cores: silo, PostgreSQL, stubs | Chains: at the tip, finalizing "
             + "| Delay: median, worst, ms | Blocks with receipts | Pruned blocks | Warnings |");
         Console.WriteLine("|---|---|---|---|---|---|---|---|");
         for (int minute = 1; minute <= load.Seconds / RowSeconds; minute++)
@@ -53,9 +53,9 @@ internal static class SoakRun
 
         double[] cores = [.. ReadCpu().Zip(before, (end, start) => (end - start) / time.Elapsed)];
         double[] delays = [.. cluster.Chains.SelectMany(static c => c.Delays).DefaultIfEmpty(double.NaN)];
-        int atTip = cluster.Chains.Count(static c => c.IsAtTip);
+        string chains = $"{cluster.Chains.Count(static c => c.IsAtTip)}, {cluster.Chains.Count(static c => c.IsFinalizing)}";
         return FormattableString.Invariant($"{silo.Memory.Now}, {silo.Memory.Peak} | {cores[0]:0.00}, {cores[1]:0.00}, ")
-            + FormattableString.Invariant($"{cores[2]:0.00} | {atTip} | {Median(delays):0}, {delays.Max():0}");
+            + FormattableString.Invariant($"{cores[2]:0.00} | {chains} | {Median(delays):0}, {delays.Max():0}");
 
         TimeSpan[] ReadCpu() => [silo.ProcessorTime, cluster.PostgresTime, Environment.CpuUsage.TotalTime];
     }
