@@ -131,7 +131,7 @@ internal sealed class NodeGrain
         if (isFileEdit && _placement.IsDatabaseDown)
         {
             await ApplyEditAsync(Change);
-            throw new IOException($"The settings of node {_session.Name} apply, but the database is unavailable.");
+            throw new OrleansException($"The settings of node {_session.Name} apply, but the database is unavailable.");
         }
 
         // During a database outage, a duplicate activation may be waiting to store other settings.
