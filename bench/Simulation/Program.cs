@@ -16,8 +16,9 @@ switch (args)
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, RollingRestartWorld.Fault);
     case ["seed", var name, _, ..] when Enum.TryParse(name, ignoreCase: true, out Preset preset):
         return ServiceSeeds.Explain(args[2..].Select(int.Parse), preset);
-    case [var name, _, _, _] when Enum.TryParse(name, ignoreCase: true, out Preset preset):
-        return ServiceSeeds.Run(TimeSpan.FromSeconds(int.Parse(args[1])), int.Parse(args[2]), int.Parse(args[3]), preset);
+    case [var name, _, _, _, .. [] or ["short"]] when Enum.TryParse(name, ignoreCase: true, out Preset preset):
+        return ServiceSeeds.Run(
+            TimeSpan.FromSeconds(int.Parse(args[1])), int.Parse(args[2]), int.Parse(args[3]), preset, args is [.., "short"]);
     case ["follower", ..]:
         Console.WriteLine(FollowRun.Fault(FollowPlan.FromSeed(int.Parse(args[1])), int.Parse(args[2])) ?? "holds");
         return 0;
@@ -44,7 +45,7 @@ switch (args)
             "usage: seeds COUNT [FIRST] | one SEED | trace SEED EVENTS | times COUNT | figures"
                 + " | network SEEDS [FIRST] | network-growth SEEDS HOURS [FIRST] [baseline]"
                 + " | followers COUNT [FIRST] | follower SEED EVENTS | turns COUNT [FIRST]"
-                + " | PRESET SECONDS THREADS FIRST | seed PRESET SEED...\n"
+                + " | PRESET SECONDS THREADS FIRST [short] | seed PRESET SEED...\n"
                 + "PRESET is service, nodes, fleet, drivers, outages or pair.");
         return 2;
 }

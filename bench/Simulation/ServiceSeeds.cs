@@ -11,8 +11,9 @@ internal static class ServiceSeeds
     private const int ProgressInterval = 100;
 
     /// <summary>Prints each violation, the reduced run for the first of each rule, the coverage and the totals.</summary>
+    /// <param name="isShort">True to end nine in ten runs once they have recovered.</param>
     /// <returns>The exit code.</returns>
-    public static int Run(TimeSpan time, int threads, int first, Preset preset)
+    public static int Run(TimeSpan time, int threads, int first, Preset preset, bool isShort)
     {
         long began = Stopwatch.GetTimestamp();
         ConcurrentDictionary<string, int> rules = [];
@@ -25,7 +26,7 @@ internal static class ServiceSeeds
             {
                 ServicePlan plan = PlanGenerator.FromSeed(Interlocked.Increment(ref next) - 1, preset);
                 long startedAt = Stopwatch.GetTimestamp();
-                ServiceWorld world = new(plan);
+                ServiceWorld world = new(plan with { EndsWhenRecovered = isShort && plan.Seed % 10 != 0 });
                 IReadOnlyList<Violation> violations = world.Run();
                 lock (coverage) coverage.Add(world.Coverage);
                 results.Add((plan.Seed, Stopwatch.GetElapsedTime(startedAt), violations.Count > 0));

@@ -27,6 +27,9 @@ internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events
 
     public int Seconds { get; init; } = 1_800;
 
+    /// <summary>True to end the run once it has recovered from its events, which skips most checks of finality.</summary>
+    public bool EndsWhenRecovered { get; init; }
+
     public ChainTiming Timing { get; init; } = ChainTiming.Mainnet;
 
     /// <summary>The op-nodes of the first chain to which OpSync sends blocks. They take no user traffic.</summary>

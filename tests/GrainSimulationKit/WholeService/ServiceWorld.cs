@@ -16,6 +16,9 @@ internal sealed class ServiceWorld
     /// <summary>After this many quiet seconds, no deadline is shorter than minutes, so the views are polled less often.</summary>
     private const int SettleSeconds = 180;
 
+    /// <summary>The usual deadline of an incident, so that a late one still opens.</summary>
+    private const int RecoveredSeconds = 120;
+
     /// <summary>A replica's own op-node is closer to the sequencer, and gets each block earlier.</summary>
     private static readonly TimeSpan GossipDelay = TimeSpan.FromMilliseconds(60);
 
@@ -145,7 +148,7 @@ internal sealed class ServiceWorld
         {
             // The start of each instance takes a second.
             while (Instances.Count < Plan.InstanceCount) Instances.Add(new Instance(this, Instances.Count));
-            for (int second = Instances.Count; second <= Plan.Seconds; second++) RunSecond(second);
+            for (int second = Instances.Count; second <= Plan.Seconds && !MayEnd(); second++) RunSecond(second);
         }
         catch (Exception e)
         {
@@ -154,6 +157,8 @@ internal sealed class ServiceWorld
 
         return Violations.All;
     }
+
+    private bool MayEnd() => Plan.EndsWhenRecovered && _warnings.RecoveredFor >= RecoveredSeconds;
 
     private void RunSecond(int second)
     {

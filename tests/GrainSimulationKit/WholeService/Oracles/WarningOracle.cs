@@ -81,6 +81,9 @@ internal sealed class WarningOracle(ServiceWorld world)
     private readonly int _repairedAt = world.Plan.Events.Select(static e => e.End).DefaultIfEmpty().Max();
     private bool _hasCaughtUp;
 
+    /// <summary>Seconds after the last event for which all replicas have been at the tip, without an incident.</summary>
+    public int RecoveredFor { get; private set; }
+
     public void OnSecond()
     {
         foreach ((int index, TrueChain chain) in world.Chains.Index())
@@ -100,13 +103,17 @@ internal sealed class WarningOracle(ServiceWorld world)
         }
 
         CheckCatchUp();
+        bool hasRecovered = world.Now >= _repairedAt && Array.TrueForAll(world.Replicas, static r => r.IsAtTip)
+            && world.Instances.TrueForAll(i => i.IsListening && i.Incidents.All(DescribesSetup));
+        RecoveredFor = hasRecovered ? RecoveredFor + 1 : 0;
     }
+
+    private bool DescribesSetup(Incident incident) =>
+        world.Plan.HasTwoNetworks && incident is { Code: "pairMismatch", Level: Severity.Notice };
 
     private void Check(Instance instance, Incident incident)
     {
-        // That notice describes the setup, which no repair changes.
-        bool isPermanent = world.Plan.HasTwoNetworks && incident is { Code: "pairMismatch", Level: Severity.Notice };
-        if (world.Now - _repairedAt >= 900 && !isPermanent) Fail("G11", "stays open");
+        if (world.Now - _repairedAt >= 900 && !DescribesSetup(incident)) Fail("G11", "stays open");
 
         bool isNewWarning = incident.Level > Severity.Notice && _explained.Add((instance, incident.Id, incident.Code));
         if (isNewWarning && !HasCause(instance, incident)) Fail("G10", "has no cause");
