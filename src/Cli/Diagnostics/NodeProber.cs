@@ -127,6 +127,12 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
             (JsonElement id, NodeRpcResponse? failure) = await node.CallAsync("eth_chainId", "[]", JsonValueKind.String);
             if (failure is null && id.Number() is { } chain)
                 return await ProbeClientAsync(url, node, chain, secret, cancellationToken);
+            if (failure is { Status: NodeStatusCode.Unreachable or NodeStatusCode.Timeout })
+            {
+                string fault = NodeErrorMessages.Explain(NodeKind.Engine, failure, null).Text;
+                return new ProbedNode(url, ProbedNodeKind.None) { Fault = fault };
+            }
+
             ProbedNode? other = await ProbeBehindProxyAsync(url, node) ?? await ProbeSupernodeRootAsync(url, node);
             return other ?? new ProbedNode(url, ProbedNodeKind.None)
             {
