@@ -23,6 +23,7 @@ internal sealed class NodeGrain
     : GrainWithDocument<NodeDocument>, INodeGrain, IRemindable, IGrainMigrationParticipant, IDisposable
 {
     private const string HandoffKey = "opsync.node-handoff";
+    private const string DatabaseDownText = "The database is unavailable. Edits of existing nodes are in effect, but not stored.";
 
     private static readonly TimeSpan TickPeriod = TimeSpan.FromSeconds(2);
 
@@ -131,7 +132,7 @@ internal sealed class NodeGrain
         if (isFileEdit && _placement.IsDatabaseDown)
         {
             await ApplyEditAsync(Change);
-            throw new OrleansException($"The settings of node {_session.Name} apply, but the database is unavailable.");
+            throw new OrleansException(DatabaseDownText);
         }
 
         // During a database outage, a duplicate activation may be waiting to store other settings.
@@ -203,6 +204,9 @@ internal sealed class NodeGrain
     public async Task<bool> Remove()
     {
         if (!Document.Exists && !IsLocked && !_isInDoubt) return false;
+
+        // A hanging write would delay the other edits of the file on each retry.
+        if (Document.IsConfigured && _placement.IsDatabaseDown) throw new OrleansException(DatabaseDownText);
         await ChangeAsync(static d => d.AfterRemoval());
         await DeleteUnreadVersionsAsync();
         DeactivateOnIdle();
