@@ -51,7 +51,7 @@ public sealed record ConfigReloadStatus(
     /// <summary>Why a lookup of DNS discovery has just failed, or null. Discovery reports under a name of its own.</summary>
     [Id(6)] public string? DnsProblem { get; init; }
 
-    /// <summary>True if writes of grain state fail intermittently.</summary>
+    /// <summary>True if writes of blocks or grain state fail intermittently.</summary>
     [Id(7)] public bool HasFailingWrites { get; init; }
 
     /// <summary>True if there is nothing to report.</summary>

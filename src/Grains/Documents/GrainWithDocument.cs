@@ -114,11 +114,11 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             }
             catch (Exception e) when (e is not InconsistentStateException)
             {
-                _failures?.OnFailure();
+                _failures?.OnFailure(WriteFailureTracker.GrainState);
                 throw;
             }
 
-            _failures?.OnSuccess();
+            _failures?.OnSuccess(WriteFailureTracker.GrainState);
             _stored = next;
             IsLocked = false;
             epoch.OnWritten(Document.Epoch);

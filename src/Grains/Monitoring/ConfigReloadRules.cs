@@ -67,7 +67,7 @@ internal sealed class ConfigReloadRules
             };
         }
 
-        const string Unstable = "Writes to the store fail intermittently, which fails commands and delays finality.";
+        const string Unstable = "Writes to the store fail intermittently, which can fail commands and delay finality.";
         if (Join(all, static n => n.HasFailingWrites ? Unstable : null) is { } writes)
             yield return new HealthFinding(Conditions.StoreUnstable, writes) { GracePeriod = TimeSpan.Zero };
 

@@ -31,7 +31,8 @@ namespace OpSync.Silo.Storing;
 /// </remarks>
 internal sealed class StoreWriter(
     ChainRegistry chains, IGrainFactory grains, IOptions<StoreWriterOptions> options, IByteBudget budget,
-    StoreWriterStats stats, TimeProvider time, ILogger<StoreWriter> log) : BackgroundService, IStoreQueue
+    StoreWriterStats stats, TimeProvider time, ILogger<StoreWriter> log, WriteFailureTracker? writeFailures = null)
+    : BackgroundService, IStoreQueue
 {
     /// <summary>
     /// Unsolicited blocks use at most 1/8 of the budget, summed over all chains but one. That is half of what their ranges leave
@@ -212,10 +213,12 @@ internal sealed class StoreWriter(
             {
                 IReadOnlyList<AppendResult> appended = await store.AppendAsync(items, stoppingToken).ConfigureAwait(false);
                 results ??= appended;
+                writeFailures?.OnSuccess(lane.Name);
             }
             catch (IOException e) when (
                 e is StoreFullException or StoreUnavailableException || ++failures < options.Value.TriesMax)
             {
+                if (e is not StoreFullException) writeFailures?.OnFailure(lane.Name);
                 if (lane.Problem is null) Log.StoreStalled(log, e.Message);
                 lane.Problem = e.Message;
                 NotifyStalled(lane, jobs, e.Message);
@@ -303,6 +306,8 @@ internal sealed class StoreWriter(
     private sealed record Lane(ulong ChainId, int QueueMax, bool IsUrgent)
     {
         private long _unsolicitedBytes;
+
+        public string Name { get; } = $"{(IsUrgent ? "tip" : "ranges")} of chain {ChainId}";
 
         public Channel<StoreJob> Queue { get; } = Channel.CreateBounded<StoreJob>(
             new BoundedChannelOptions(QueueMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
