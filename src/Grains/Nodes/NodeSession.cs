@@ -382,6 +382,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
             return new PassiveNodeDriver(Settings.Kind, _progress.Refused, Now, detectsStalls ? blockTime : null)
             {
                 HasOnlyRpc = setup.HasOnlyRpc,
+                Tip = FollowDistance is null ? silo.Links.GetTip(ChainId) : null,
             };
         }
 

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Nodes.Engine;
+using OpSync.Sync.Nodes.Tip;
 
 namespace OpSync.Sync.Nodes;
 
@@ -36,6 +37,9 @@ public sealed class PassiveNodeDriver : NodeDriver
 
     /// <summary>True if the client is polled on its regular JSON-RPC port.</summary>
     public bool HasOnlyRpc { get; init; }
+
+    /// <summary>Signed blocks, which reveal a stall while the store is unavailable. Null for a held client.</summary>
+    public TipBuffer? Tip { get; init; }
 
     /// <summary>True if the client is polled on the port that its users call, and that port fails every request.</summary>
     public bool IsRpcFailing => HasOnlyRpc && _port.IsFailing;
@@ -78,10 +82,11 @@ public sealed class PassiveNodeDriver : NodeDriver
     {
         if (!_isPolled) return new NodeStep.GetHeads();
         _isPolled = false;
-        _stalls?.OnPolled(_heads, tip?.Top, now);
+        BlockId? top = Tip?.Newest is { } signed && signed.Number > (tip?.Top.Number ?? 0) ? signed : tip?.Top;
+        _stalls?.OnPolled(_heads, top, now);
         if (_heads is not null)
         {
-            (NodeState state, string text) = Describe(isStalled: tip?.Top.Number > Head?.Number && now - _movedAt >= StallMax);
+            (NodeState state, string text) = Describe(isStalled: top?.Number > Head?.Number && now - _movedAt >= StallMax);
             SetStatus(state, text, now);
         }
 

@@ -201,6 +201,8 @@ public sealed class WholeServiceTests
         ["observe mode reverted during a DNS outage"] = Short(
             [DrivenPod, Driven], new ServiceEvent(30, ObserveNode, 60, 0), new ServiceEvent(60, DnsOutage, 200)),
         ["client that rebuilds its indexes"] = Short([Driven, Driven], new ServiceEvent(40, Reindex, 220, 0)),
+        ["observed replica that stalls during a store outage"] = Short(
+            [Observed, Driven], new ServiceEvent(40, StoreOutage, 250), new ServiceEvent(70, DeadOpNode, 200, 0)),
         ["secrets rotated during a store outage"] = Short(
             [DrivenPod, DrivenPod, Driven], new ServiceEvent(40, StoreOutage, 250), new ServiceEvent(60, RotateSecret, 40)),
         ["observe mode reverted on a full disk, beside a removal"] = Short(
