@@ -234,7 +234,8 @@ internal sealed class AlertOracle(ServiceWorld world)
     {
         Halt or InvalidBlock => !instance.HasSourceAndStore(chain),
         SourceLost or SourceRestart => !instance.HasStoreOf(chain),
-        SourceFrozen or SourceLosesL1 => !instance.HasStoreOf(chain) || instance.Has(SourceLost, chain),
+        SourceFrozen or SourceLosesL1 =>
+            !instance.HasStoreOf(chain) || instance.Has(SourceLost, chain) || HasDiverged(fault),
         ChainDataLost or DiskFull or HeadGrainDown => instance.IsStoreDown,
         FlakyStore => !instance.CanWrite,
         GossipOutage => !instance.HasSourceAndStore(chain) || world.IsHalted(chain),
@@ -250,6 +251,14 @@ internal sealed class AlertOracle(ServiceWorld world)
         SlowClient => !CanSeeNewBlocks(instance, replica) || !GetsBlocks(instance, replica),
         _ => !CanSeeNewBlocks(instance, replica),
     };
+
+    /// <summary>A source that no longer reads L1 keeps the batches that L1 drops.</summary>
+    private bool HasDiverged(ServiceEvent fault)
+    {
+        TrueChain chain = world.Chains[fault.Chain];
+        TrustedSource source = world.Sources.Where(s => s.Chain == chain).ElementAt(fault.Source!.Value);
+        return !chain.IsCanonical(source.Node.Safe.Ref.Id);
+    }
 
     private bool HasAlias(Instance instance, Replica replica) => world.Operator[replica].Alias.At(instance) != false;
 

@@ -176,11 +176,15 @@ internal sealed class WarningOracle(ServiceWorld world)
     private int FindLastEffect(ServiceEvent e, Incident warning)
     {
         int end = Reorgs.Contains(e.Kind) ? Math.Max(e.End, _lastDivergedAt[e.Chain]) : e.End;
+
+        // After execution-layer sync, a source derives nothing until the L1 origin of its mark has its confirmations.
+        if (e.Kind == SourceResync) end += world.Plan.Sources[e.Source!.Value].LateSeconds;
         return end + (warning.Code == "sourceLate" ? BatchSeconds : AftermathSeconds);
     }
 
     private bool HasDivergedNode(TrueChain chain) =>
-        world.Clients.Any(r => r.Chain == chain && !r.IsOnCanonicalChain)
+        world.Instances.Exists(i => i.IsListening && world.Heads.AwaitsHigherBranch(i, chain))
+        || world.Clients.Any(r => r.Chain == chain && !r.IsOnCanonicalChain)
         || world.OpNodes.Any(n => n.Chain == chain && !chain.IsCanonical(n.Model.Executed))
         || world.Sources.Any(s => s.Chain == chain && !chain.IsCanonical(s.Node.Executed.Ref.Id));
 
