@@ -39,6 +39,9 @@ public sealed record ReplicaObservation
     /// <summary>True if this port has responded before, and now keeps returning errors or timing out.</summary>
     public bool IsRpcFailing { get; init; }
 
+    /// <summary>True if the last poll of this port failed.</summary>
+    public bool MayRpcBeFailing { get; init; }
+
     /// <summary>True if this port fails because of a rate limit, so that it still serves some requests.</summary>
     public bool IsRpcRateLimited { get; init; }
 

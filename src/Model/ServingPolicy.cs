@@ -144,6 +144,7 @@ public static class ServingPolicy
         {
             // A rival without a higher head is no better, even if it was observed just before it exceeded the limit.
             if (own == Fitness.Behind && !node.IsUnreachable && HeadOf(rival)?.Number <= head.Number) continue;
+            if (!node.MayRpcBeFailing && MayReplace(head, rival, limits)) continue;
 
             Fitness other = FitnessOf(rival, limits);
             if (other > own) return false;
@@ -152,6 +153,11 @@ public static class ServingPolicy
 
         return true;
     }
+
+    /// <summary>A rival's sidecar can remove it before its port counts as failing, so a replica near it passes too.</summary>
+    private static bool MayReplace(ReplicaHead head, ReplicaObservation rival, ServingLimits limits) =>
+        rival is { MayRpcBeFailing: true, IsRpcRateLimited: false }
+        && HeadOf(rival) is { } better && IsWithin(head, better, limits) == true;
 
     private static Fitness FitnessOf(ReplicaObservation replica, ServingLimits limits)
     {

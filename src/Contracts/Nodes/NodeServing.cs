@@ -20,6 +20,7 @@ public static class NodeServing
             : null,
         Rpc = node.RpcPort,
         IsRpcFailing = node.IsRpcFailing,
+        MayRpcBeFailing = node.MayRpcBeFailing,
         IsRpcRateLimited = node.IsRpcRateLimited,
         RpcHead = node.RpcHead is { } rpc
             ? new ReplicaHead(

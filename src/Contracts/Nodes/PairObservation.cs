@@ -26,6 +26,7 @@ public static class PairObservation
             IsOnExcludedBranch = remote.Serving == ServingStatus.ExcludedBranch,
             RpcPort = isRpcClosed ? RpcPortStatus.Closed : remote.RpcPort,
             IsRpcFailing = local.IsRpcFailing && remote.RpcPort != RpcPortStatus.Responding,
+            MayRpcBeFailing = local.MayRpcBeFailing && remote.RpcPort != RpcPortStatus.Responding,
             Head = remote.Head,
             HeadAt = remote.HeadAt,
             LagSeconds = remote.LagSeconds,

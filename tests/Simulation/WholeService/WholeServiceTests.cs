@@ -299,6 +299,7 @@ public sealed class WholeServiceTests
     [InlineData(1560, 500)]  // after a restart, blocks are needed from a peer that is still unreachable
     [InlineData(1605, 570)]  // writes fail intermittently, and are rare
     [InlineData(2086, 270)]  // a slow client leaves a dead branch during a store outage
+    [InlineData(10888, 450)] // the port of the only replica on the new branch begins to fail
     public void Service_seed_that_found_a_fault_holds(int seed, int seconds) =>
         Assert.Null(FailureReport.Of(PlanGenerator.FromSeed(seed) with { Seconds = seconds }));
 
