@@ -114,7 +114,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             }
             catch (Exception e) when (e is not InconsistentStateException)
             {
-                _failures?.OnFailure(WriteFailureTracker.GrainState);
+                _failures?.OnFailure(WriteFailureTracker.GrainState, epoch.Time.GetElapsedTime(0));
                 throw;
             }
 

@@ -288,7 +288,7 @@ internal sealed class HealthMonitorGrain(
     {
         if (_cluster.IsDatabaseDown || !_writing.IsCompleted) return;
         bool isRetryDue = HasFailedWrite && time.GetElapsedTime(_writeStartedAt) >= WriteRetryInterval;
-        bool needsProbes = writeFailures?.NeedsProbes() == true;
+        bool needsProbes = writeFailures?.NeedsProbes(time.GetElapsedTime(0)) == true;
         if (!_hasUnwrittenChanges && !isRetryDue && !needsProbes) return;
         _hasUnwrittenChanges = false;
         _writeStartedAt = time.GetTimestamp();

@@ -322,7 +322,8 @@ internal sealed class ConfigReloader(
     /// <summary>Reports unapplied settings and failing writes to the health monitor, and once when they are resolved.</summary>
     internal async Task ReportStatusAsync(CancellationToken stop)
     {
-        _status = _status with { HasFailingWrites = services.GetService<WriteFailureTracker>()?.IsUnstable() == true };
+        bool isUnstable = services.GetService<WriteFailureTracker>()?.IsUnstable(time.GetElapsedTime(0)) == true;
+        _status = _status with { HasFailingWrites = isUnstable };
         if (_status.IsHealthy
             ? _lastReported is null
             : _lastReported == _status && time.GetElapsedTime(_reportedAt) < ReportInterval)

@@ -218,7 +218,7 @@ internal sealed class StoreWriter(
             catch (IOException e) when (
                 e is StoreFullException or StoreUnavailableException || ++failures < options.Value.TriesMax)
             {
-                if (e is not StoreFullException) writeFailures?.OnFailure(lane.Name);
+                if (e is not StoreFullException) writeFailures?.OnFailure(lane.Name, time.GetElapsedTime(0));
                 if (lane.Problem is null) Log.StoreStalled(log, e.Message);
                 lane.Problem = e.Message;
                 NotifyStalled(lane, jobs, e.Message);

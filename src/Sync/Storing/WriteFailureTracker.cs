@@ -1,8 +1,8 @@
 namespace OpSync.Sync.Storing;
 
-/// <summary>Collects the outcomes of a silo's writes.</summary>
+/// <summary>Collects the outcomes of a silo's writes, on the monotonic clock.</summary>
 /// <remarks>Each writer counts separately, or the outage of one beside a working one would look intermittent.</remarks>
-public sealed class WriteFailureTracker(TimeProvider time)
+public sealed class WriteFailureTracker
 {
     /// <summary>The writer that stands for all grains.</summary>
     public const string GrainState = "grain state";
@@ -11,15 +11,15 @@ public sealed class WriteFailureTracker(TimeProvider time)
     private readonly Lock _lock = new();
 
     /// <summary>True if any writer fails intermittently.</summary>
-    public bool IsUnstable()
+    public bool IsUnstable(TimeSpan clock)
     {
-        lock (_lock) return _writers.Values.Any(detector => detector.IsUnstable(time.GetElapsedTime(0)));
+        lock (_lock) return _writers.Values.Any(detector => detector.IsUnstable(clock));
     }
 
     /// <summary>True after a failed write of grain state, unless it has become an outage.</summary>
-    public bool NeedsProbes()
+    public bool NeedsProbes(TimeSpan clock)
     {
-        lock (_lock) return _writers.GetValueOrDefault(GrainState)?.NeedsProbes(time.GetElapsedTime(0)) == true;
+        lock (_lock) return _writers.GetValueOrDefault(GrainState)?.NeedsProbes(clock) == true;
     }
 
     /// <summary>Records a write that succeeded.</summary>
@@ -29,12 +29,12 @@ public sealed class WriteFailureTracker(TimeProvider time)
     }
 
     /// <summary>Records a failed write of a writer that lives as long as the silo.</summary>
-    public void OnFailure(string writer)
+    public void OnFailure(string writer, TimeSpan clock)
     {
         lock (_lock)
         {
             _writers.TryAdd(writer, new IntermittentFailureDetector());
-            _writers[writer].OnFailure(time.GetElapsedTime(0));
+            _writers[writer].OnFailure(clock);
         }
     }
 }
