@@ -136,6 +136,9 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
             if (resumedFrom < problem.BeganAt) problem.BeganAt = resumedFrom;
 
             // The time for which a problem was only minor does not count toward the grace period of its warning.
+            // After a restart, only the stored notice shows that.
+            if (finding.Condition == Conditions.PairMismatch && problem.Incident?.Level == Severity.Notice)
+                problem.MinorAt ??= clock;
             if (finding.ResolvesWarning) problem.MinorAt = clock;
             else if (clock - problem.MinorAt < finding.GracePeriod) seen[finding.Key] = finding with { IsMinor = true };
 

@@ -13,6 +13,9 @@ internal sealed class WarningOracle(ServiceWorld world)
     /// <summary>The same for a source's lag, which can show only with the next batch.</summary>
     private const int BatchSeconds = 300;
 
+    /// <summary>The documented seconds after which a graceful restart has overrun.</summary>
+    private const int StopSecondsMax = 300;
+
     private static readonly ServiceEventKind[] Reorgs = [ServiceEventKind.Reorg, L1Reorg, DeepReorg, BranchReturn, InvalidBlock];
     private static readonly ServiceEventKind[] PortFaults = [PortClosed, PortFailing, PortHanging];
     private static readonly ServiceEventKind[] Slowness = [SlowClient, BusyClient, SlowLink, SlowUpload, LostUpload];
@@ -78,6 +81,8 @@ internal sealed class WarningOracle(ServiceWorld world)
     private readonly HashSet<(Instance, long Id, string Code)> _explained = [];
     private readonly Dictionary<ulong, int> _lastOutageAt = [];
     private readonly int[] _lastDivergedAt = new int[world.Chains.Length];
+    private readonly Dictionary<Instance, int> _stoppedAt = [];   // the start of its latest downtime
+    private readonly HashSet<Instance> _down = [];
     private readonly int _repairedAt = world.Plan.Events.Select(static e => e.End).DefaultIfEmpty().Max();
     private bool _hasCaughtUp;
 
@@ -86,6 +91,12 @@ internal sealed class WarningOracle(ServiceWorld world)
 
     public void OnSecond()
     {
+        foreach (Instance instance in world.Instances)
+        {
+            if (instance.IsListening) _down.Remove(instance);
+            else if (_down.Add(instance)) _stoppedAt[instance] = world.Now;
+        }
+
         foreach ((int index, TrueChain chain) in world.Chains.Index())
         {
             if (HasDivergedNode(chain)) _lastDivergedAt[index] = world.Now;
@@ -128,6 +139,11 @@ internal sealed class WarningOracle(ServiceWorld world)
 
         // Even planned work can leave a chain without a replica. G4 checks that each of them fails for a reason.
         if (warning.Code == "noReplicaServing") return _lastOutageAt.GetValueOrDefault(warning.ChainId!.Value) >= began;
+
+        if (warning.Code == "pairSilent" && _down.Any(i => world.Now - _stoppedAt[i] > StopSecondsMax)) return true;
+
+        // A failover just before a stop is reported at the next start.
+        if (warning.Code == "nodeFailover" && began == instance.StartedAt) began = _stoppedAt.GetValueOrDefault(instance);
 
         ServiceEvent[] recent = Array.FindAll(world.Plan.Events, e => e.At <= world.Now && FindLastEffect(e, warning) > began);
 
