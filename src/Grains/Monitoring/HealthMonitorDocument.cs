@@ -20,6 +20,9 @@ internal sealed partial class HealthMonitorDocument : IDocument
     /// <summary>The faults that are suspected, whether or not they have a finding yet.</summary>
     public Suspicion[] Suspicions { get; set; } = [];
 
+    /// <summary>The recent write failures of the silo that hosts the grain.</summary>
+    public WriteInterruption[] WriteInterruptions { get; set; } = [];
+
     /// <summary>The trusted sources whose derivation does not keep up with L1.</summary>
     public Dictionary<string, DerivationState> SourceDerivations { get; set; } = [];
 

@@ -61,6 +61,7 @@ internal sealed class HealthMonitorGrain(
     private ResumedDetectionRules _resumed = null!;
     private ProbeRules _probes = null!;
     private PairAlertDeduplicator _deduplicator = null!;
+    private WriteInterruptionLog? _interruptions;
     private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
     private HealthSummary _health = new();
     private long? _evaluatedAt;
@@ -86,6 +87,7 @@ internal sealed class HealthMonitorGrain(
         _derivation = new NodeDerivationRules(Document);
         _resumed = new ResumedDetectionRules(Document);
         _probes = new ProbeRules(Document.Probes);
+        _interruptions = writeFailures is null ? null : new WriteInterruptionLog(Document, writeFailures, time);
         _deduplicator = new PairAlertDeduplicator(
             Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
     }
@@ -287,6 +289,7 @@ internal sealed class HealthMonitorGrain(
     private async Task PersistAsync()
     {
         if (_cluster.IsDatabaseDown || !_writing.IsCompleted) return;
+        _hasUnwrittenChanges |= _interruptions?.Record() == true;
         bool isRetryDue = HasFailedWrite && time.GetElapsedTime(_writeStartedAt) >= WriteRetryInterval;
         bool needsProbes = writeFailures?.NeedsProbes(time.GetElapsedTime(0)) == true;
         if (!_hasUnwrittenChanges && !isRetryDue && !needsProbes) return;

@@ -27,6 +27,18 @@ internal sealed class IntermittentFailureDetector
     public bool NeedsProbes(TimeSpan clock) =>
         _failingSince is { } since ? clock - since < OutageMin : clock - _failedAt < ProbeTime;
 
+    /// <summary>Returns the start times of the interruptions that still count, oldest first.</summary>
+    public IEnumerable<TimeSpan> GetInterruptions(TimeSpan clock) =>
+        _interruptions.Where(at => clock - at < Window).TakeLast(InterruptionsMin);
+
+    /// <summary>Continues a count from before a restart, and requests probes, which show whether the fault remains.</summary>
+    public static IntermittentFailureDetector Resume(IEnumerable<TimeSpan> interruptions, TimeSpan clock)
+    {
+        IntermittentFailureDetector detector = new() { _failedAt = clock };
+        detector._interruptions.AddRange(interruptions.Order());
+        return detector;
+    }
+
     public void OnSuccess() => _failingSince = null;
 
     /// <param name="clock">Monotonic time.</param>

@@ -22,6 +22,22 @@ public sealed class WriteFailureTracker
         lock (_lock) return _writers.GetValueOrDefault(GrainState)?.NeedsProbes(clock) == true;
     }
 
+    /// <summary>Returns the interruptions that still count.</summary>
+    public (string Writer, TimeSpan At)[] GetInterruptions(TimeSpan clock)
+    {
+        lock (_lock) return [.. _writers.SelectMany(w => w.Value.GetInterruptions(clock), static (w, at) => (w.Key, at))];
+    }
+
+    /// <summary>Restores a writer's interruptions after a restart, unless this silo has counted as many itself.</summary>
+    public void Resume(string writer, TimeSpan[] interruptions, TimeSpan clock)
+    {
+        lock (_lock)
+        {
+            if (_writers.GetValueOrDefault(writer)?.GetInterruptions(clock).Count() >= interruptions.Length) return;
+            _writers[writer] = IntermittentFailureDetector.Resume(interruptions, clock);
+        }
+    }
+
     /// <summary>Records a write that succeeded.</summary>
     public void OnSuccess(string writer)
     {

@@ -19,6 +19,7 @@ public sealed class StoreLanesTests : IAsyncLifetime
     private readonly string _path = Directory.CreateTempSubdirectory("opsync-lanes-").FullName;
     private readonly ByteBudget _budget = new(64 << 20);
     private readonly List<DataDirectory> _directories = [];
+    private readonly WriteFailureTracker _failures = new();
     private TestStore _broken = null!, _well = null!;
     private StoreWriter _writer = null!;
 
@@ -32,7 +33,8 @@ public sealed class StoreLanesTests : IAsyncLifetime
         StoreWriterOptions options = new() { RetryAfter = TimeSpan.FromMilliseconds(1), TriesMax = 3 };
         _writer = new StoreWriter(
             new ChainRegistry([new ServedChain(own, _broken), new ServedChain(other, _well)]), SilentGrains.Create(),
-            Options.Create(options), _budget, new StoreWriterStats(), TimeProvider.System, NullLogger<StoreWriter>.Instance);
+            Options.Create(options), _budget, new StoreWriterStats(), TimeProvider.System, NullLogger<StoreWriter>.Instance,
+            _failures);
         await _writer.StartAsync(Token);
     }
 
@@ -60,6 +62,17 @@ public sealed class StoreLanesTests : IAsyncLifetime
         Enqueue(OtherId, 1);
         await SiloWorld.UntilAsync(() => Task.FromResult(_well.Durable.Count == 1), "The other chain waits.");
         Assert.Empty(_broken.Durable);
+    }
+
+    [Fact]
+    public async Task Failed_block_write_counts_toward_an_unstable_store()
+    {
+        _broken.Broken = "The payload file is gone.";
+
+        Enqueue(TestChain.Id, 1);
+
+        await SiloWorld.UntilAsync(() => Task.FromResult(_budget.Used == 0), "The write does not end.");
+        Assert.Single(_failures.GetInterruptions(TimeProvider.System.GetElapsedTime(0)));
     }
 
     /// <summary>The sequencer keeps producing blocks while the disk is full.</summary>
