@@ -35,6 +35,16 @@ public sealed class OracleTests
     }
 
     [Fact]
+    public void Instance_that_cannot_start_after_a_brief_kill_is_reported_by_the_other()
+    {
+        ServiceEvent[] events = [new(30, StoreOutage, 200) { Instance = 1 }, new(35, Kill, 2) { Instance = 1 }];
+        ServiceWorld world = new(new ServicePlan([Driven], events) { Deployment = Deployment.Pair, Seconds = 200 });
+
+        Assert.Empty(world.Run());
+        Assert.Contains(world.Instances[0].Warnings, static w => w.Code == "pairSilent");
+    }
+
+    [Fact]
     public void Guarantees_page_names_each_exemption()
     {
         string page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "guarantees.md"));

@@ -22,6 +22,9 @@ internal sealed class AlertOracle(ServiceWorld world)
     /// <summary>The documented time for the first response of a discovered pod.</summary>
     private const int PodStartSeconds = 300;
 
+    /// <summary>The documented time after which the graceful restart of an instance has overrun.</summary>
+    private const int GracefulStopSeconds = 300;
+
     /// <summary>The documented seconds by which a restart delays an incident, beyond its own length.</summary>
     private const int RestartSeconds = 30;
 
@@ -65,8 +68,11 @@ internal sealed class AlertOracle(ServiceWorld world)
 
     private static readonly ServiceEventKind[] Slowness = [SlowClient, BusyClient, SlowLink, SlowUpload, LostUpload];
 
-    /// <summary>The seconds for which an instance has been able to observe a fault, and its last start.</summary>
-    private readonly Dictionary<(object Fault, Replica?, Instance), (int Seconds, int StartedAt)> _observed = [];
+    /// <summary>The seconds for which an instance could observe a fault, its last start, and the last count.</summary>
+    private readonly Dictionary<(object Fault, Replica?, Instance), (int Seconds, int StartedAt, int At)> _observed = [];
+
+    /// <summary>The second in which each instance last accepted requests.</summary>
+    private readonly Dictionary<Instance, int> _listenedAt = [];
 
     private readonly HashSet<(Instance, TrueChain)> _served = [];
 
@@ -93,13 +99,47 @@ internal sealed class AlertOracle(ServiceWorld world)
         {
             foreach (TrueChain chain in world.Chains) CheckOutage(instance, chain);
             foreach (Replica replica in world.Replicas) CheckReplica(instance, replica);
+            _listenedAt[instance] = world.Now;
+            if (world.Plan.Deployment == Deployment.Pair) CheckPartner(instance, world.Instances[1 - instance.Index]);
+        }
+    }
+
+    /// <summary>Checks an instance that stays down, also after its stop has ended, as when it cannot open its store.</summary>
+    private void CheckPartner(Instance instance, Instance partner)
+    {
+        int stoppedAt = _listenedAt.GetValueOrDefault(partner);
+        bool wasGraceful = Array.Exists(
+            world.Plan.Events,
+            e => e.Kind == GracefulRestart && e.AffectsInstance(partner.Index) && e.At <= stoppedAt + 1
+                && stoppedAt <= e.End + RestartSeconds);
+        int seconds = CountObservedSeconds(instance, (partner, stoppedAt), replica: null, !partner.IsListening);
+        if (seconds <= Deadline - RestartSeconds) return;
+        if (Exempts(Exemption.PlannedStop, wasGraceful && seconds <= GracefulStopSeconds)) return;
+
+        if (!instance.Warnings.Any(static w => w.Code == "pairSilent"))
+            world.Violations.FailAfter(RestartSeconds, "G9", "a stopped instance has no incident", instance, replica: null);
+    }
+
+    /// <summary>Returns the first of several overlapping events that users see as one fault.</summary>
+    private ServiceEvent FindOnset(ServiceEvent fault, Replica? replica)
+    {
+        IEnumerable<ServiceEvent> events = replica is null ? world.Plan.Events : replica.Events;
+        ServiceEvent? earlier = events.FirstOrDefault(e => e.At < fault.At && fault.At < e.End && Identify(e) == Identify(fault));
+        return earlier is null ? fault : FindOnset(earlier, replica);
+
+        (ServiceEventKind, int, int?, int?, int) Identify(ServiceEvent e)
+        {
+            ServiceEventKind kind = e.Kind is UncleanCrash or Restore ? Crash : e.Kind;
+            int opNode = e.Kind == OpNodeRestart ? e.Size % Math.Max(1, world.OpNodes.Length) : 0;
+            return (kind, e.Chain, e.Instance, e.Source, opNode);
         }
     }
 
     private void CheckFault(ServiceEvent fault, Replica? replica)
     {
         Instance[] observers = [.. world.Instances.Where(i => HasEffect(i, fault, replica) && !IsExempt(i, fault, replica))];
-        int observedFor = world.Instances.Max(i => CountObservedSeconds(i, fault, replica, IsVisibleTo(i)));
+        ServiceEvent onset = FindOnset(fault, replica);
+        int observedFor = world.Instances.Max(i => CountObservedSeconds(i, onset, replica, IsVisibleTo(i)));
         observers = Array.FindAll(observers, static i => i.IsListening);
         if (observers is []) return;
 
@@ -126,7 +166,7 @@ internal sealed class AlertOracle(ServiceWorld world)
         // The rest of the deadline also limits how long an open incident can be missing, as after a takeover.
         bool isNamed = related.Any(w => codes.Contains(w.Code) && w.Node == node && (chain is null || w.ChainId == chain));
         if (!isNamed && observedFor > seconds - RestartSeconds)
-            world.Violations.FailAfter(RestartSeconds, "G9", $"{fault.Kind} lacks its own incident", fault, replica);
+            world.Violations.FailAfter(RestartSeconds, "G9", $"{fault.Kind} lacks its own incident", onset, replica);
 
         bool needsPeer = fault.Kind == SourceLost && codes is ["sourceSilent"] && observedFor > seconds - RestartSeconds;
         if (needsPeer && !related.Any(static w => w.Code is "peerUnreachable" or "noPeers" or "chainSilent"))
@@ -170,11 +210,13 @@ internal sealed class AlertOracle(ServiceWorld world)
             return 0;
         }
 
-        (int seconds, int startedAt) = _observed.GetValueOrDefault((fault, replica, instance));
+        (int seconds, int startedAt, int countedAt) = _observed.GetValueOrDefault((fault, replica, instance));
+        if (countedAt == world.Now) return seconds;
+
         bool hasRestarted = startedAt != instance.StartedAt
             || Array.Exists(world.Plan.Events, e => e.Kind == LostActivation && e.At == world.Now);
         if (hasRestarted) seconds = Math.Max(0, seconds - RestartSeconds);
-        _observed[(fault, replica, instance)] = (seconds + 1, instance.StartedAt);
+        _observed[(fault, replica, instance)] = (seconds + 1, instance.StartedAt, world.Now);
         return seconds + 1;
     }
 
@@ -209,9 +251,7 @@ internal sealed class AlertOracle(ServiceWorld world)
             bool isOtherStopped = Array.Exists(
                 world.Plan.Events,
                 e => e.Kind == GracefulRestart && e.Instance != instance.Index && e.At <= fault.At && world.Now < e.End);
-            bool awaitsFailure = fault.Kind == FlakyStore && instance.Host.Disk.FailedAt?.TotalSeconds <= instance.StartedAt + 1;
-            return Exempts(Exemption.UncountedFailures, awaitsFailure)
-                || Exempts(Exemption.FrozenKonaNode, fault.Kind == SourceFrozen && isKonaNode)
+            return Exempts(Exemption.FrozenKonaNode, fault.Kind == SourceFrozen && isKonaNode)
                 || Exempts(Exemption.PlannedStop, fault.Kind is Kill or Partition && isOtherStopped);
         }
 

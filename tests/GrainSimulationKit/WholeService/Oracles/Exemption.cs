@@ -119,9 +119,6 @@ internal enum Exemption
     [Description("The first sync of a chain")]
     FirstSync,
 
-    [Description("A restart resets the count of intermittent write failures")]
-    UncountedFailures,
-
     [Description("Lost gossip is only a notice for 10 minutes")]
     GossipNotice,
 

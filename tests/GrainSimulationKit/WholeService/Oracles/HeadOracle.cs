@@ -206,7 +206,7 @@ internal sealed class HeadOracle(ServiceWorld world)
             && instance.Process.HasReceivedByGossip(replica.Chain.Blocks.IdAt(number + 1));
     }
 
-    /// <summary>A running op-node sets its client's tags itself.</summary>
+    /// <summary>An op-node sets its client's tags itself, unless OpSync delivers the blocks first.</summary>
     private void CheckTags(Replica replica, Instance[] drivers)
     {
         Queue<(ulong Safe, ulong Finalized)> due = _dueTags[replica];
@@ -217,7 +217,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         bool hasTakenOver = drivers.Contains(sender) && _lastAdvances.GetValueOrDefault(replica) == replica.Model.Head;
         bool mayBeOnStandby = (world.IsHalted(replica.Chain) || hasAllBlocks) && !hasTakenOver
             && (replica.Plan.HasOpNode || drivers.Length < world.Instances.Count);
-        bool isOnlyDriver = drivers is not [] && (!replica.Plan.HasOpNode || replica.Has(DeadOpNode))
+        bool isOnlyDriver = drivers is not [] && (!replica.Plan.HasOpNode || replica.Has(DeadOpNode) || hasTakenOver)
             && !ExemptsTags(Exemption.FailoverWithoutBlock, mayBeOnStandby);
 
         bool lacksInputs = sender is { IsListening: true } && !sender.HasSourceAndStore(replica.Chain);
