@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary><c>doctor</c> checks that the silos exchange gossip.</summary>
+/// <summary><c>doctor</c> checks that the silos exchange gossip, and agree on the heartbeat.</summary>
 [Long]
 public sealed class SiloConnectionCheckTests(ClusterFixture fixture)
 {
@@ -28,5 +28,20 @@ public sealed class SiloConnectionCheckTests(ClusterFixture fixture)
         Task UntilReportedAsync(bool expected) => TestTime.UntilAsync(
             async () => (await deployment.SendAsync("/v1/checks")).ToJsonString(),
             checks => checks.Contains("P2P between silos", StringComparison.Ordinal) == expected, static checks => checks);
+    }
+
+    [Fact]
+    public async Task Silo_without_the_heartbeat_of_another_is_named()
+    {
+        await using Deployment deployment = await Deployment.StartAsync(
+            fixture.Postgres, new SampleBlocks(10), peers: 0, silos: 2, isFast: false);
+        string before = (await deployment.SendAsync("/v1/checks")).ToJsonString();
+        Assert.DoesNotContain("heartbeat of the silos", before, StringComparison.Ordinal);
+
+        await deployment.Silos[1].StopAsync();
+        deployment.Silos[1].ExtraArguments = ["--alerts-heartbeat", $"http://127.0.0.1:{deployment.HttpPort}/healthz"];
+        await deployment.Silos[1].StartAsync();
+
+        await deployment.SaysAsync("/v1/checks", "lack alerts.heartbeat, which others have: silo-0.");
     }
 }

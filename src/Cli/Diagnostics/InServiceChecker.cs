@@ -6,6 +6,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Gateway;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
+using OpSync.Silo.Cluster;
 using OpSync.Silo.Heads;
 
 namespace OpSync.Cli.Diagnostics;
@@ -46,6 +47,7 @@ internal sealed class InServiceChecker(IServiceProvider services) : IServiceChec
         ConfigCheckRunner runner = new(config with { Nodes = nodes ?? [] }, _time) { IsInService = true, Identity = Identity };
         await runner.RunAsync(checks, stop.Token);
         if (CheckSiloConnections(config) is { } notice) checks.Add(notice);
+        if (CheckHeartbeats(config) is { } mismatch) checks.Add(mismatch);
         return [.. checks.Where(c => !IsCoveredByStatus(c, config)).Select(LimitSeverity).Select(static c => c.ToReport())];
     }
 
@@ -57,6 +59,19 @@ internal sealed class InServiceChecker(IServiceProvider services) : IServiceChec
         return Incidents.FormatNames(silos) is not { } names ? null : new CheckResult(
             "P2P between silos", Severity.Notice, $"The silo {config.ProcessName} exchanges no gossip with these silos: {names}.",
             "Allow the p2p.listen port between silos, and put the peer IDs of all silos in any allowlist.");
+    }
+
+    /// <summary>Only a notice, because a changed file reaches the silos one after another.</summary>
+    private CheckResult? CheckHeartbeats(ServiceConfig config)
+    {
+        IEnumerable<SiloObservation> others = services.GetService<ClusterMonitor>()?.Current.Others ?? [];
+        ILookup<bool?, string> silos = others.Where(static s => s.IsAvailable)
+            .Select(static s => (s.Name, s.Report?.HasHeartbeat))
+            .Append((Name: config.ProcessName, HasHeartbeat: config.Silo.Webhooks.Heartbeat is not null))
+            .ToLookup(static s => s.HasHeartbeat, static s => s.Name);
+        return !silos.Contains(true) || Incidents.FormatNames(silos[false]) is not { } names ? null : new CheckResult(
+            "heartbeat of the silos", Severity.Notice, $"These silos lack alerts.heartbeat, which others have: {names}.",
+            "Set it on all silos, because any of them may have to send it.");
     }
 
     /// <summary>One probe must not fail a healthy service, which may use a proxy, or peers that its file does not list.</summary>

@@ -39,4 +39,7 @@ public sealed record SiloProbeReport(
 
     /// <summary>True if the grains of chains may be rebalanced to the silo; false up to 0.4.0.</summary>
     [Id(20)] public bool AcceptsChains { get; init; }
+
+    /// <summary>Whether the silo has <c>alerts.heartbeat</c>; null up to 0.5.0.</summary>
+    [Id(21)] public bool? HasHeartbeat { get; init; }
 }

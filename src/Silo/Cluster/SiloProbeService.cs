@@ -1,14 +1,21 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Peers;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Silo.Cluster;
 
 /// <summary>Responds to the probes of other silos.</summary>
 internal sealed class SiloProbeService(
-    GrainId id, Orleans.Runtime.Silo silo, ILoggerFactory logs, ClusterMonitor cluster, NodeRouteProbe routes)
+    GrainId id, Orleans.Runtime.Silo silo, ILoggerFactory logs, ClusterMonitor cluster, NodeRouteProbe routes,
+    ReloadableOptions<SiloSettings> settings)
     : GrainService(id, silo, logs), ISiloProbeService
 {
-    public Task<SiloProbeReport> GetReport() => Task.FromResult(cluster.DescribeSelf() with { AcceptsChains = true });
+    public Task<SiloProbeReport> GetReport() => Task.FromResult(cluster.DescribeSelf() with
+    {
+        AcceptsChains = true,
+        HasHeartbeat = settings.CurrentValue.Webhooks.Heartbeat is not null,
+    });
 
     public Task<bool> CanReach(string origin) => routes.CanReachAsync(origin);
 }

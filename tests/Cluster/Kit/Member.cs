@@ -27,6 +27,9 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <summary>The most recent stderr lines.</summary>
     public string Said => string.Join('\n', _said);
 
+    /// <summary>Arguments that only this member gets, from its next start.</summary>
+    public string[] ExtraArguments { get; set; } = [];
+
     public bool HasExited => Running.HasExited;
 
     /// <summary>The highest resident memory of the running process, in bytes.</summary>
@@ -62,7 +65,7 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <param name="tries">Maximum number of attempts if the process exits during startup.</param>
     public async Task StartAsync(int tries = 1)
     {
-        _process = Opsync.StartBehind(launcher, arguments);
+        _process = Opsync.StartBehind(launcher, [.. arguments, .. ExtraArguments]);
         _process.ErrorDataReceived += (_, line) => Note(line.Data);
         _process.BeginErrorReadLine();
         string? address = await _process.StandardOutput.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token);
