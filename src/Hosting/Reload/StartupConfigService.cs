@@ -15,8 +15,10 @@ internal sealed class StartupConfigService(
     IGrainFactory grains, TimeProvider time, ILogger<StartupConfigService> log)
     : IHostedService
 {
-    /// <summary>Nodes are configured in concurrent batches of this size.</summary>
-    private const int NodesPerBatch = 256;
+    /// <summary>Batches of nodes are configured concurrently, and each queues at most one write at the node registry.</summary>
+    private const int BatchesMax = 16;
+
+    private const int NodesPerBatchMin = 32;
 
     /// <summary>
     /// How long calls are retried. The grain may be on a silo that just died, which the cluster takes a while to detect, and a
@@ -37,7 +39,7 @@ internal sealed class StartupConfigService(
         await Task.WhenAll(config.Chains.Select(chain => ConfigureChainAsync(chain, cancellationToken)));
         try
         {
-            await RetryAsync(ConfigureNodesAsync, cancellationToken);
+            await ConfigureNodesAsync(cancellationToken);
         }
         catch (Exception e) when (ConfigApplier.IsDiskFull(e))
         {
@@ -107,21 +109,27 @@ internal sealed class StartupConfigService(
     }
 
     /// <summary>Configures the nodes, and removes those that are no longer in the configuration.</summary>
-    private async Task ConfigureNodesAsync()
+    /// <remarks>Each step has its own retries, so that a timeout late in a slow start neither repeats nor fails it.</remarks>
+    private async Task ConfigureNodesAsync(CancellationToken cancellationToken)
     {
-        IEnumerable<Func<Task>> settings = config.Nodes.Select(n => (Func<Task>)(() => applier.SetAsync(n.Key, n.Value)));
-        List<Func<Task>> steps = [() => Task.WhenAll(settings.Chunk(NodesPerBatch).Select(ConfigApplier.RunAllAsync))];
-
         // A silo with no configured nodes leaves node management to the other silos.
         if (config.Role == Role.Silo && config.Nodes.Count + config.NodeGroups.Count == 0) return;
-        foreach (string name in (await grains.GetNodeRegistry().List()).Except(config.Nodes.Keys))
+
+        IEnumerable<Func<Task>> settings = config.Nodes.Select(n => WithRetries(() => applier.SetAsync(n.Key, n.Value)));
+        int batchSize = Math.Max(NodesPerBatchMin, (config.Nodes.Count + BatchesMax - 1) / BatchesMax);
+        List<Func<Task>> steps = [() => Task.WhenAll(settings.Chunk(batchSize).Select(ConfigApplier.RunAllAsync))];
+        string[] registered = [];
+        await RetryAsync(async () => registered = await grains.GetNodeRegistry().List(), cancellationToken);
+        foreach (string name in registered.Except(config.Nodes.Keys))
         {
             // A discovered node's name starts with that of its entry.
             bool isSkipped = config.SkippedNodes.Any(s => name == s || name.StartsWith($"{s}-", StringComparison.Ordinal));
-            if (!isSkipped && !config.NodeGroups.Any(g => g.Has(name))) steps.Add(() => applier.RemoveAsync(name));
+            if (!isSkipped && !config.NodeGroups.Any(g => g.Has(name))) steps.Add(WithRetries(() => applier.RemoveAsync(name)));
         }
 
         await ConfigApplier.RunAllAsync(steps);
+
+        Func<Task> WithRetries(Func<Task> step) => () => RetryAsync(step, cancellationToken);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => _stop.CancelAsync();
