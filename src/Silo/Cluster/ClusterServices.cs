@@ -14,7 +14,7 @@ internal static class ClusterServices
 {
     public static void AddTo(IServiceCollection services, SiloSettings settings)
     {
-        services.AddSingleton<StoreProbe>(stop => settings.Database?.GetTimeAsync(stop) ?? Task.CompletedTask);
+        services.AddSingleton<StoreProbe>(stop => settings.Database?.ProbeAsync(stop) ?? Task.CompletedTask);
         services.AddSingleton(static s =>
             new NodeRouteProbe(s.GetRequiredService<OutboundHttpHandler>(), s.GetRequiredService<TimeProvider>()));
         services.AddGrainService<SiloProbeService>();

@@ -25,6 +25,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
     private readonly ConcurrentDictionary<ulong, SemaphoreSlim> _chainReadGates = new();
     private readonly int _chainReadsMax;
     private volatile bool _hasSeveralChains;
+    private TaskCompletionSource? _nextStateResponse;
 
     private PostgresDatabase(
         NpgsqlDataSource source, StandbySessionEvictor standby, PostgresOptions options, int connections, string server,
@@ -150,6 +151,19 @@ public sealed class PostgresDatabase : IAsyncDisposable
         return new DateTimeOffset((DateTime)(await query.WaitAsync(cancellationToken).ConfigureAwait(false))!);
     }
 
+    /// <summary>Completes when the server responds to a query, or to one of the grain state calls that precede it.</summary>
+    /// <remarks>The query queues behind those calls, so hanging commits fail the probe, and a long queue does not.</remarks>
+    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
+    public async Task ProbeAsync(CancellationToken cancellationToken)
+    {
+        TaskCompletionSource created = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task response = (Interlocked.CompareExchange(ref _nextStateResponse, created, null) ?? created).Task;
+        using CancellationTokenSource done = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task first = await Task.WhenAny(GetTimeAsync(done.Token), response).ConfigureAwait(false);
+        await done.CancelAsync().ConfigureAwait(false);
+        await first.ConfigureAwait(false);
+    }
+
     /// <summary>Closes the connections. Calls that still wait for one fail.</summary>
     public ValueTask DisposeAsync() => Source.DisposeAsync();
 
@@ -208,6 +222,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
         async () =>
         {
             await call().ConfigureAwait(false);
+            Interlocked.Exchange(ref _nextStateResponse, null)?.SetResult();
             return true;
         },
         cancellationToken);
