@@ -70,6 +70,9 @@ internal sealed class PrunerGrain(
         if (usage.Problem is null || policy is null) _holdReason = null;
         await ObservePoliciesAsync(policy, stores.ReceiptRetentionOf(ChainId));
 
+        // Blocks and receipts share one read, because it is the most expensive statement of an idle chain.
+        Lazy<Task<BlockRange?>> span = new(() => FindSpanAsync(store));
+
         // Health probes wait for this response, so prune in the background: an unresponsive node must not delay it.
         if (!usage.IsReadOnly && _pruning.IsCompleted && _deciding.IsCompleted)
         {
@@ -81,10 +84,10 @@ internal sealed class PrunerGrain(
                 _pendingBlocks = null;
             }
 
-            if (policy is { } retention && _misses < MissesMax) _deciding = DecideAsync(store, chain, retention, usage);
+            if (policy is { } retention && _misses < MissesMax) _deciding = DecideAsync(store, chain, retention, usage, span);
         }
 
-        if (AreReceiptsDue(usage)) _pruningReceipts = PruneReceiptsAsync(store, chain);
+        if (AreReceiptsDue(usage)) _pruningReceipts = PruneReceiptsAsync(store, chain, span);
 
         string pending = $"{(policy == _policy ? _pendingBlocks : null)} {_pendingReceipts}".Trim();
         return new StoreReport
@@ -151,11 +154,12 @@ internal sealed class PrunerGrain(
         return new PrunePostResult(pruned.Aggregate(0ul, static (sum, i) => sum + i.Range.Count), null);
     }
 
-    private async Task DecideAsync(IBlockStore store, ChainSpec chain, RetentionPolicy retention, StoreUsage usage)
+    private async Task DecideAsync(
+        IBlockStore store, ChainSpec chain, RetentionPolicy retention, StoreUsage usage, Lazy<Task<BlockRange?>> stored)
     {
         try
         {
-            if (await FindSpanAsync(store) is not { } span) return;
+            if (await stored.Value is not { } span) return;
             ulong cut = await FindCutAsync(store, retention, usage);
             ulong end = retention.FindEnd(chain, cut, span.First, span.Last, needed: null);
 
@@ -231,11 +235,11 @@ internal sealed class PrunerGrain(
     private Task<ChainReport> GetChainAsync() => GrainFactory.GetChain(ChainId).GetReport();
 
     /// <summary>Deletes receipts outside their retention policy, and those of blocks that an older version has pruned.</summary>
-    private async Task PruneReceiptsAsync(IBlockStore store, ChainSpec chain)
+    private async Task PruneReceiptsAsync(IBlockStore store, ChainSpec chain, Lazy<Task<BlockRange?>> stored)
     {
         try
         {
-            if (store.Receipts is not { } receipts || await FindSpanAsync(store) is not { } span) return;
+            if (store.Receipts is not { } receipts || await stored.Value is not { } span) return;
             RetentionPolicy? policy = stores.ReceiptRetentionOf(ChainId);
             ulong end = policy is { IsNothing: true }
                 ? ulong.MaxValue

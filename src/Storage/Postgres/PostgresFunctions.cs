@@ -23,13 +23,29 @@ internal static class PostgresFunctions
         END $body$
         """;
 
+    /// <summary>The server parses and plans an SQL function at each call, and each append calls this one twice.</summary>
+    private const string LockChain = """
+        CREATE OR REPLACE FUNCTION opsync_lock_chain(chain bigint) RETURNS void
+        LANGUAGE plpgsql SET search_path FROM CURRENT SET plan_cache_mode = force_generic_plan AS $body$
+        BEGIN
+          PERFORM set_config('idle_in_transaction_session_timeout', '5s', true),
+            pg_advisory_xact_lock('opsync_chains'::regclass::oid::integer, hashint8(chain));
+        END $body$
+        """;
+
     /// <summary>Replaces the outdated functions that the session's role owns. Call this under the migration lock.</summary>
     public static async Task UpdateAsync(NpgsqlConnection connection)
     {
+        await ReplaceAsync(connection, "opsync_page_bytes(bigint, bigint)", PageBytes).ConfigureAwait(false);
+        await ReplaceAsync(connection, "opsync_lock_chain(bigint)", LockChain).ConfigureAwait(false);
+    }
+
+    private static async Task ReplaceAsync(NpgsqlConnection connection, string signature, string definition)
+    {
         object? isOutdated = await connection.ScalarAsync("""
             SELECT l.lanname = 'sql' AND pg_has_role(p.proowner, 'USAGE') FROM pg_proc p JOIN pg_language l ON l.oid = p.prolang
-            WHERE p.oid = to_regprocedure('opsync_page_bytes(bigint, bigint)')
-            """).ConfigureAwait(false);
-        if (isOutdated is true) await connection.ExecuteAsync(PageBytes).ConfigureAwait(false);
+            WHERE p.oid = to_regprocedure($1)
+            """, signature).ConfigureAwait(false);
+        if (isOutdated is true) await connection.ExecuteAsync(definition).ConfigureAwait(false);
     }
 }
