@@ -32,14 +32,15 @@ internal static class SoakRun
         foreach (DrivenChain chain in cluster.Chains) oldBlocks += await StoreOldBlocksAsync(database, chain, load);
 
         Console.WriteLine("| Minute | Memory, peak, MiB | Cores: silo, PostgreSQL, stubs | Chains: at the tip, finalizing "
-            + "| Delay: median, worst, ms | Blocks with receipts | Pruned blocks | Warnings |");
+            + "| Delay: median, worst, ms | Blocks with receipts | Pruned: blocks, receipts | Warnings |");
         Console.WriteLine("|---|---|---|---|---|---|---|---|");
         for (int minute = 1; minute <= load.Seconds / RowSeconds; minute++)
         {
             string usage = await MeasureMinuteAsync(cluster);
-            long receipts = await CountAsync(database, "opsync_receipts");
+            long receipts = await CountAsync(database, $"opsync_receipts WHERE number > {RecentBlocks.SkippedHeights}");
+            long oldReceipts = await CountAsync(database, $"opsync_receipts WHERE number <= {RecentBlocks.SkippedHeights}");
             long left = await CountAsync(database, $"opsync_canonical WHERE number <= {RecentBlocks.SkippedHeights}");
-            PrintLine($"| {minute} | {usage} | {receipts} | {oldBlocks - left} | {cluster.Warnings} |");
+            PrintLine($"| {minute} | {usage} | {receipts} | {oldBlocks - left}, {oldBlocks - oldReceipts} | {cluster.Warnings} |");
         }
     }
 
@@ -71,7 +72,13 @@ internal static class SoakRun
         await using PostgresBlockStore store = await database.OpenBlocksAsync(ChainIdentity.Of(chain.Spec), default);
         IEnumerable<AppendItem> items = Enumerable.Range(1, count).Select(n => new AppendItem(
             new StoredBlock((ulong)n, Hash(n), Hash(n - 1), chain.Spec.TimestampOf((ulong)n), new byte[100]), TrustRank.Caller));
-        foreach (AppendItem[] group in items.Chunk(1_024)) await store.AppendAsync(group, default);
+        foreach (AppendItem[] group in items.Chunk(1_024))
+        {
+            await store.AppendAsync(group, default);
+            StoredReceipts[] receipts = Array.ConvertAll(group, static i => new StoredReceipts(i.Block.Id, new byte[100], []));
+            await store.Receipts.AppendAsync(receipts, chain.Head, default);
+        }
+
         return count;
 
         static Hash32 Hash(int number) => new(SHA256.HashData(BitConverter.GetBytes(number)));
