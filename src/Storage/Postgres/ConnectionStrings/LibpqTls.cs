@@ -10,8 +10,9 @@ internal static class LibpqTls
     private const string SystemRoots = "system";
 
     /// <param name="environment">Returns the value of an environment variable, or null.</param>
+    /// <param name="isReleasedForm">True if OpSync 0.5.0 accepted this form, so that it must keep working.</param>
     /// <exception cref="DatabaseRefusedException">The server cannot be verified as the settings demand.</exception>
-    public static void Apply(NpgsqlConnectionStringBuilder settings, Func<string, string?> environment)
+    public static void Apply(NpgsqlConnectionStringBuilder settings, Func<string, string?> environment, bool isReleasedForm)
     {
         // libpq ignores the TLS parameters on a Unix socket, where the server offers no TLS.
         if (HostList.HasOnlySockets(settings.Host ?? ""))
@@ -36,6 +37,12 @@ internal static class LibpqTls
         else if (mode == SslMode.Require && Path.Exists(root))
         {
             mode = SslMode.VerifyCA;
+        }
+        else if (mode == SslMode.VerifyCA && root is null && !isReleasedForm)
+        {
+            // Npgsql would accept a certificate that any public authority has issued for any host.
+            throw ConnectionStringError.Invalid(
+                "'sslmode=verify-ca' requires a root certificate. Set 'sslrootcert' to its file, or use 'sslmode=verify-full'.");
         }
 
         if (mode is { } chosen) settings.SslMode = chosen;

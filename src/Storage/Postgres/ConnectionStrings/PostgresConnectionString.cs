@@ -77,7 +77,7 @@ public sealed class PostgresConnectionString
         NpgsqlConnectionStringBuilder settings, Func<string, string?> environment, bool isReleasedForm)
     {
         SslMode written = settings.SslMode;
-        LibpqTls.Apply(settings, environment);
+        LibpqTls.Apply(settings, environment, isReleasedForm);
         bool isStricter = settings.SslMode >= SslMode.Require && settings.SslMode != written;
         return new PostgresConnectionString(settings, isReleasedForm && isStricter);
     }
