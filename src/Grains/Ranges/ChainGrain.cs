@@ -98,6 +98,7 @@ internal sealed class ChainGrain(
             Target = RangeDocument.From(
                 ToStartRequest(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
         };
+        range.Target.Began = time.GetUtcNow();
         range.AwaitsPruning = post.Purpose is null && _holds.MustWait(range.Target);
         if (post.Purpose is null) RangeOwners.Join(range, post);
 
@@ -482,7 +483,7 @@ internal sealed class ChainGrain(
         (BlockRange[] withheld, int priority) = _order.AssignmentOf(range);
         return Context(withheld, priority, range.Target.PreferredPeer) with
         {
-            ReadLimit = _holds.Limit,
+            ReadLimit = _holds.LimitOf(range.Target),
             AwaitsPruning = range.AwaitsPruning,
         };
     }

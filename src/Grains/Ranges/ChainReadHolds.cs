@@ -11,18 +11,27 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
     /// <summary>Maximum number of holds. Beyond it, the two highest are merged, which delays pruning least.</summary>
     private const int HoldsMax = 64;
 
+    /// <summary>Number of blocks that are expected to become due during one hold: 30 minutes at a block time of 1 s.</summary>
+    private const ulong DueSoon = 1_800;
+
+    /// <summary>Maximum wait while an open range prevents complete pruning: a few minimal holds, and a pruning pass.</summary>
+    private static readonly TimeSpan PartialDrainMax = TimeSpan.FromMinutes(6);
+
     /// <summary>The pruner calls every minute while it is delayed or running. After this long, no range waits for it.</summary>
     private static readonly TimeSpan PrunerTimeout = TimeSpan.FromMinutes(3);
 
     private long _prunerCalledAt = time.GetTimestamp();
 
     /// <summary>When completed ranges must stop delaying pruning; null while they do not delay it.</summary>
-    public DateTimeOffset? Limit => document.DelayedPruning?.Since + ReadHoldPolicy.DelayMax;
+    private DateTimeOffset? Limit => document.DelayedPruning?.Since + ReadHoldPolicy.DelayMax;
 
     private bool IsDraining => Limit - time.GetUtcNow() <= ReadHoldPolicy.DrainTime;
 
     private ulong LowestOpen =>
         document.Ranges.Where(static r => !r.AwaitsPruning).Select(static r => r.Target.First).Append(ulong.MaxValue).Min();
+
+    /// <summary>Returns the limit on a range's hold; null if pruning is not delayed, or is far below the range.</summary>
+    public DateTimeOffset? LimitOf(RangeDocument range) => IsLimited(range.First) ? Limit : null;
 
     /// <summary>Returns true if a range that has not started must wait, because its heights are about to be pruned.</summary>
     public bool MustWait(RangeDocument range)
@@ -31,22 +40,31 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
         if (range.First < document.PruningBelow) return true;
         if (!IsDraining || range.First >= document.DelayedPruning!.Below) return false;
 
-        // An open range holds its blocks without a limit, so waiting for it could take forever.
-        return time.GetUtcNow() < Limit || LowestOpen >= document.DelayedPruning.Below;
+        DateTimeOffset now = time.GetUtcNow();
+        ulong lowestOpen = LowestOpen;
+        if (now < Limit || lowestOpen >= document.DelayedPruning.Below) return true;
+
+        // An open range holds its blocks without a limit, so wait only for the pruning of the blocks below it.
+        return range.First < lowestOpen && (now - range.Began)?.Duration() < PartialDrainMax
+            && document.ReadHolds?.Exists(h => h.First < lowestOpen) == true;
     }
 
     /// <summary>Adds the hold of a completed range.</summary>
     public void Add(ulong first, DateTimeOffset until)
     {
-        RemoveExpired();
+        // While draining, an expired hold keeps new ranges waiting until the pruner has reserved its blocks.
+        if (!IsDraining) RemoveExpired();
         document.ReadHolds ??= [];
         List<ChainDocument.ReadHold> holds = document.ReadHolds;
         holds.Add(new ChainDocument.ReadHold(first, until));
         if (holds.Count <= HoldsMax) return;
         holds.Sort(static (a, b) => a.First.CompareTo(b.First));
-        ChainDocument.ReadHold highest = holds[^1];
-        holds.RemoveAt(HoldsMax);
-        if (highest.Until > holds[^1].Until) holds[^1] = holds[^1] with { Until = highest.Until };
+
+        // A hold without a limit must not extend one that has a limit.
+        int lower = IsLimited(holds[^1].First) == IsLimited(holds[^2].First) ? HoldsMax - 1 : HoldsMax - 2;
+        ChainDocument.ReadHold higher = holds[lower + 1];
+        holds.RemoveAt(lower + 1);
+        if (higher.Until > holds[lower].Until) holds[lower] = holds[lower] with { Until = higher.Until };
     }
 
     /// <summary>Reserves those of the due heights that no range needs.</summary>
@@ -60,7 +78,7 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
         ulong held = document.ReadHolds?.Select(static h => h.First).Append(end).Min() ?? end;
 
         // While draining, ignore blocks that became due since. A reader that follows the oldest blocks would always hold some.
-        ulong below = IsDraining ? Math.Min(end, document.DelayedPruning!.Below) : end;
+        ulong below = IsDraining ? Math.Min(end, FindDrainEnd()) : end;
         ulong allowed = Math.Min(held, LowestOpen);
 
         // Only a hold begins a delay. Once that has run out, only pruning ends it, even if an open range is in the way now.
@@ -91,6 +109,19 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
         document.DelayedPruning = null;
         document.PruningBelow = null;
         return true;
+    }
+
+    private bool IsLimited(ulong first) => first < document.DelayedPruning?.Below + DueSoon;
+
+    /// <summary>
+    /// Returns the height below which draining frees blocks. It excludes a hold without a limit whose blocks became due sooner
+    /// than expected, because new ranges would wait for all of its duration.
+    /// </summary>
+    private ulong FindDrainEnd()
+    {
+        DateTimeOffset latest = time.GetUtcNow() + ReadHoldPolicy.DrainTime + ReadHoldPolicy.DurationMin;
+        IEnumerable<ulong> unlimited = (document.ReadHolds ?? []).Where(h => h.Until > latest).Select(static h => h.First);
+        return unlimited.Append(document.DelayedPruning!.Below).Min();
     }
 
     /// <summary>Also shortens the holds that were added while the clock was ahead.</summary>

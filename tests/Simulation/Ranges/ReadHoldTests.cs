@@ -134,6 +134,46 @@ public sealed class ReadHoldTests
     }
 
     [Fact]
+    public void Blocks_below_a_paused_range_are_pruned_although_ranges_keep_completing_past_the_limit()
+    {
+        _world.Wait(_world.ChainGrain.PauseRange(_world.Post(NewRangePost(501, 550)), on: true));
+        Fetch(101, 200);
+        while (_world.Store().At(200) is not null)
+        {
+            Assert.InRange(_world.Elapsed, TimeSpan.Zero, TimeSpan.FromMinutes(65));
+            _world.Post(NewRangePost(101, 110));
+            Fetch(5_001, 5_001);
+            _world.Pass(20);
+        }
+
+        // The limit has passed, and the paused range still prevents complete pruning.
+        Fetch(101, 200);
+        for (int i = 0; i < 15; i++)
+        {
+            _world.Post(NewRangePost(101, 110));
+            Fetch(5_001, 5_001);
+            _world.Pass(20);
+        }
+
+        Assert.Null(_world.Store().At(200));
+        Assert.Equal(RangeState.Complete, Fetch(101, 110).State);
+    }
+
+    [Fact]
+    public void Range_at_the_tip_is_readable_for_30_minutes_while_old_ranges_delay_pruning()
+    {
+        _world.Wait(_world.ChainGrain.PauseRange(_world.Post(NewRangePost(1, 50)), on: true));
+        for (int i = 0; i < 4; i++)
+        {
+            Fetch(101, 110);
+            _world.Pass(1_200);
+
+            RangeReport tip = Fetch(6_001, 6_001 + (ulong)i);
+            Assert.Equal(tip.Ended + TimeSpan.FromMinutes(30), tip.ReadableUntil);
+        }
+    }
+
+    [Fact]
     public void Hold_that_began_while_the_clock_was_a_day_ahead_ends_after_30_minutes()
     {
         _world.Time.Set = TimeSpan.FromDays(1);
