@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using OpSync.Contracts.Heads;
+using OpSync.Contracts.Peers;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
@@ -16,10 +17,7 @@ public sealed class SourceAnchorTests
     [Fact]
     public async Task Anchor_from_a_source_has_the_rank_of_a_caller_even_for_an_administrator()
     {
-        ISourceAnchorGrain source = StubProxy.Of<ISourceAnchorGrain>(static (_, arguments) =>
-            Task.FromResult(new SourceAnchorResult(TestChain.Right.IdAt((ulong)arguments[0]!), null)));
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(
-            inner, (method, _) => method.ReturnType == typeof(ISourceAnchorGrain) ? source : null));
+        await using TestGateway gateway = await OpenWithSourceAsync(TestChain.Right);
         await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
 
         string id = (string)(await gateway.PostAsync("/v1/ranges", Body, HttpStatusCode.Accepted))["id"]!;
@@ -41,5 +39,28 @@ public sealed class SourceAnchorTests
 
         Assert.Contains("no trusted source", (string)problem["detail"]!, StringComparison.Ordinal);
         Assert.Contains("\"anchor\": {\"number\": 200, ", (string)problem["detail"]!, StringComparison.Ordinal);
+    }
+
+    /// <summary>One peer confirms the wrong anchor, which would prove the other one faulty if the chain trusted it.</summary>
+    [Fact]
+    public async Task Wrong_anchor_from_a_source_penalizes_no_peer()
+    {
+        await using TestGateway gateway = await OpenWithSourceAsync(TestChain.Wrong);
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"), ScriptedPeer.Following("forked", TestChain.Wrong));
+
+        string id = (string)(await gateway.PostAsync("/v1/ranges", Body, HttpStatusCode.Accepted))["id"]!;
+        await gateway.CompleteAsync(id);
+
+        PeerReport honest = await gateway.World.Peer("honest").GetReport();
+        Assert.NotEqual(0, honest.Requests);
+        Assert.Equal((0L, null), (honest.Rejected, honest.BannedUntil));
+    }
+
+    private static Task<TestGateway> OpenWithSourceAsync(TestChain chain)
+    {
+        ISourceAnchorGrain source = StubProxy.Of<ISourceAnchorGrain>((_, arguments) =>
+            Task.FromResult(new SourceAnchorResult(chain.IdAt((ulong)arguments[0]!), null)));
+        return TestGateway.OpenAsync(grains: inner => StubProxy.Over(
+            inner, (method, _) => method.ReturnType == typeof(ISourceAnchorGrain) ? source : null));
     }
 }

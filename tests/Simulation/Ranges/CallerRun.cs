@@ -1,6 +1,7 @@
 using OpSync.Contracts;
 using OpSync.Contracts.Ranges;
 using OpSync.GrainSimulationKit.Hosting;
+using OpSync.Sync.Peers;
 using static OpSync.GrainSimulationKit.Checks;
 using static OpSync.Simulation.Service;
 
@@ -8,6 +9,7 @@ namespace OpSync.Simulation.Ranges;
 
 /// <summary>
 /// One seed of G14: four callers post, pause and cancel ranges whose blocks are all due for pruning, while silos are lost.
+/// In every third seed, they compete with a large backfill for a peer's rate limit.
 /// </summary>
 internal sealed class CallerRun
 {
@@ -23,16 +25,25 @@ internal sealed class CallerRun
     /// <summary>An hour, and a minute for each of a few passes that a lost call or silo prevents.</summary>
     private static readonly TimeSpan PruningDelayMax = TimeSpan.FromMinutes(65);
 
+    /// <summary>At this rate, the backfill takes 25 minutes, so a range that waits for it exceeds its maximum.</summary>
+    private static readonly PeerPolicyOptions RateLimit = new() { Rate = 2, Burst = 2, LearnsRate = false };
+
+    /// <summary>It is above the tip and has a caller's rank, so it does not affect pruning.</summary>
+    private static readonly RangePost Backfill = NewRangePost(10_001, 13_000, TrustRank.Caller);
+
     private readonly Random _random;
     private readonly GrainWorld _world;
     private readonly Dictionary<string, Job> _jobs = [];
+    private readonly bool _hasBackfill;
     private DateTimeOffset? _dueSince;
 
-    public CallerRun(int seed)
+    public CallerRun(int seed, int backfillPriority = -100)
     {
         _random = new Random(seed);
-        _world = PrunedWorld.Start(seed, loss: seed % 2 == 0 ? 0 : 0.002);
+        _hasBackfill = seed % 3 == 2;
+        _world = PrunedWorld.Start(seed, loss: seed % 2 == 0 ? 0 : 0.002, _hasBackfill ? RateLimit : null);
         _world.Store().PruningDelay = PruneAsync;
+        if (_hasBackfill) Retry(() => _world.ChainGrain.PostRange(Backfill with { Priority = backfillPriority }));
     }
 
     public GrainWorld World => _world;
@@ -42,6 +53,7 @@ internal sealed class CallerRun
     /// <exception cref="SimulationKit.SimulationException">G14 was violated.</exception>
     public void Run()
     {
+        if (_hasBackfill) CheckShareOfRateLimit();
         int pauseMax = _random.Next(20, 200);
         while (_world.Elapsed < Length)
         {
@@ -56,6 +68,16 @@ internal sealed class CallerRun
         _world.RunOn(TimeSpan.FromMinutes(35));
         Check();
         Require(_dueSince is null, $"blocks remain after every deadline has passed");
+    }
+
+    /// <summary>Alone, the range takes 20 s. The rest of the wait is for lost calls.</summary>
+    private void CheckShareOfRateLimit()
+    {
+        _world.Pass(5);
+        string id = Retry(() => _world.ChainGrain.PostRange(NewRangePost(101, 140))).RangeId!;
+        _world.Pass(120);
+        RangeReport range = Retry(() => _world.Grains.GetRange(Scenario.ChainId, id).GetReport());
+        Require(range.State == RangeState.Complete, $"{id} is still {range.State} beside the backfill");
     }
 
     private void Act()

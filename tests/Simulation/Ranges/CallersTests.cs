@@ -21,6 +21,14 @@ public sealed class CallersTests
         Assert.Contains("before its deadline", Assert.Throws<SimulationException>(run.Run).Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Check_detects_ranges_that_a_backfill_starves()
+    {
+        CallerRun run = new(seed: 2, backfillPriority: 100);
+
+        Assert.Contains("is still Running", Assert.Throws<SimulationException>(run.Run).Message, StringComparison.Ordinal);
+    }
+
     private static string? FindFault(int seed)
     {
         CallerRun run = new(seed);

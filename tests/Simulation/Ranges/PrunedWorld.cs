@@ -2,6 +2,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Nodes;
 using OpSync.SimulationKit;
+using OpSync.Sync.Peers;
 using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 using static OpSync.Simulation.Service;
@@ -16,13 +17,14 @@ internal static class PrunedWorld
     private const ulong Tip = Kept + RetentionPolicy.NewestKept;
 
     /// <summary>Starts a service that has its retained blocks and an honest peer, and runs a pruning pass every minute.</summary>
-    public static GrainWorld Start(int seed = 1, double loss = 0)
+    public static GrainWorld Start(int seed = 1, double loss = 0, PeerPolicyOptions? peers = null)
     {
         GrainWorld world = new(Plan with
         {
             Seed = seed,
             Loss = loss,
             Peers = [Honest()],
+            PeerOptions = peers ?? Plan.PeerOptions,
             Keep = new RetentionPolicy(RetentionUnit.Blocks, (long)RetentionPolicy.NewestKept),
             Starting = AddPruning,
         });
