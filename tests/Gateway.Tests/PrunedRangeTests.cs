@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
 using OpSync.Sync.Storing;
@@ -38,5 +39,29 @@ public sealed class PrunedRangeTests
         // The stream now starts, and then reaches a pruned block.
         await gateway.CompleteAsync(await gateway.PostRangeAsync(1, 3));
         await Assert.ThrowsAsync<HttpRequestException>(() => gateway.Client.GetStringAsync($"{stream}&from=1", Token));
+    }
+
+    /// <summary>The branches share the blocks up to 299.</summary>
+    [Theory]
+    [InlineData(TrustRank.Caller, 305UL)]
+    [InlineData(TrustRank.Caller, 308UL)]
+    [InlineData(TrustRank.Configured, 305UL)]
+    public async Task Pruned_range_does_not_serve_the_branch_that_another_caller_stored_at_its_heights(
+        TrustRank rank, ulong anchor)
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        SiloWorld world = gateway.World;
+        await world.AddAsync(ScriptedPeer.Honest("honest"));
+        RangeReport range = await world.EndAsync(await world.PostAsync(295, 305, rank, TestChain.Right.IdAt(anchor)));
+        string stream = $"{Blocks}?range={range.Id}&format=header&from=295";
+        Assert.Equal(11, (await gateway.Client.GetStringAsync(stream, Token)).Count('\n'));
+
+        await world.Store.PruneBelowAsync(400, Token);
+        await world.Store.AppendAsync(TestChain.Fork.ItemsOf(295, 308, TrustRank.Caller), Token);
+
+        await gateway.GetAsync(stream, HttpStatusCode.Gone);
+        await gateway.GetAsync($"{Blocks}/302?range={range.Id}", HttpStatusCode.NotFound);
+        await gateway.GetAsync($"{Blocks}/305?range={range.Id}", HttpStatusCode.NotFound);
+        await world.UntilAsync(range.RangeId, static r => r is { IsPruned: true, Stored: 0 });
     }
 }

@@ -1,6 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using OpSync.Codec.Primitives;
 
 namespace OpSync.Contracts.Ranges;
 
@@ -141,6 +142,15 @@ public sealed record RangeReport
 
     /// <summary>Headers that this activation linked to the anchor before their blocks arrived.</summary>
     [Id(30), JsonIgnore] public long HeadersLinked { get; init; }
+
+    /// <summary>True if the chain trusts the anchor. The range's blocks are then the canonical ones, even after reorgs.</summary>
+    [Id(32), JsonIgnore] public bool HasChainRank { get; init; }
+
+    /// <summary>
+    /// The highest block of a completed range with a caller's anchor, which identifies its branch. Null for a range of chain
+    /// rank, or if an older version did not record it.
+    /// </summary>
+    [Id(33), JsonIgnore] public BlockId? LastBlock { get; init; }
 
     /// <summary>True if the range is running but not progressing.</summary>
     [JsonIgnore] public bool IsStalled => State == RangeState.Running && StallText.Length > 0;

@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
 using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.Serving;
@@ -61,7 +62,15 @@ public sealed record BlockPageQuery(
     [property: Id(2)] int CountMax,
     [property: Id(3)] int BytesMax,
     [property: Id(4)] TimeSpan Wait,
-    [property: Id(5)] bool IncludeCallers = false);
+    [property: Id(5)] bool IncludeCallers = false)
+{
+    /// <summary>If set, the page is empty unless stored blocks link it to this block, which must not be below it.</summary>
+    [Id(6)] public BlockId? Descendant { get; init; }
+
+    /// <summary>Returns the query for the blocks of a completed range, or this query if there is no range.</summary>
+    public BlockPageQuery Within(RangeReport? range) =>
+        range is { HasChainRank: false } ? this with { IncludeCallers = true, Descendant = range.LastBlock } : this;
+}
 
 /// <summary>A page of blocks.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.page")]

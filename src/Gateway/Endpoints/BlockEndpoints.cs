@@ -25,14 +25,23 @@ internal static class BlockEndpoints
         RouteGroupBuilder group = routes.MapGroup("/chains/{chain}/blocks").WithTags("blocks");
         group.MapGet("/{block}", ShowAsync).RequireAuthorization(Policies.Read)
             .Produces(200, contentType: BlockFormats.Ssz, additionalContentTypes: BlockTypes)
-            .Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406)
+            .Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406, 409, 503)
             .WithName("showBlock")
-            .WithSummary("Returns a block by height or hash, in the format selected by Accept or 'format'.");
+            .WithSummary("Returns a block by height or hash, in the format selected by Accept or 'format'.")
+            .WithDescription("With range=ID, reads from that range: 409 until it is complete, and 404 once the block is pruned.");
         group.MapGet("", StreamAsync).RequireAuthorization(Policies.Read).WithMetadata(new DisableRequestTimeoutAttribute())
             .Produces(200, contentType: BlockFormats.SszStream, additionalContentTypes: StreamTypes)
-            .WithProblems(400, 404, 406, 409, 410)
+            .WithProblems(400, 404, 406, 409, 410, 503)
             .WithName("streamBlocks")
-            .WithSummary("Streams blocks in ascending order from 'from' to 'to'. With follow=true, waits for missing blocks.");
+            .WithSummary("Streams blocks in ascending order from 'from' to 'to'. With follow=true, waits for missing blocks.")
+            .WithDescription(
+                "To read a posted range, poll it until its state is complete, and pass range=ID before its readableUntil. "
+                    + "The stream then ends normally only at 'to' or at the range's last block. "
+                    + "409: the range is not complete, or conflicts with stored blocks. "
+                    + "410: its blocks were pruned or reorged out, so post it again. 503: retry. "
+                    + "An aborted stream is incomplete: resume with 'from' after the last complete block. "
+                    + "Without range=ID, a stream omits blocks that only a range's own anchor verifies. "
+                    + "It ends at the first missing block, or with follow=true waits for it, even if its range was canceled.");
     }
 
     private static async Task<IResult> ShowAsync(
@@ -61,7 +70,7 @@ internal static class BlockEndpoints
         {
             if (!ulong.TryParse(block, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
                 return Problem.Bad("bad-block", "Invalid block. Expected a decimal height or a hash.");
-            bool includeCallers = false;
+            BlockPageQuery query = new(number, number, 1, int.MaxValue, TimeSpan.Zero);
             if (range is not null)
             {
                 if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
@@ -69,11 +78,10 @@ internal static class BlockEndpoints
                 if (number < owner.First || number > owner.Last)
                     return Problem.Bad("bad-block", $"The range is from {owner.First} to {owner.Last}.");
                 if (!IsReadable(owner)) return NotProven();
-                includeCallers = true;
+                query = query.Within(owner);
             }
 
             await onDemand.FetchAsync(found.Spec, number);
-            BlockPageQuery query = new(number, number, 1, int.MaxValue, TimeSpan.Zero, includeCallers);
             read = async () => (await reader.Read(query)).Blocks is [{ } one] ? one : null;
         }
 
@@ -117,7 +125,7 @@ internal static class BlockEndpoints
         if (from >= long.MaxValue) return Problem.Bad("bad-range", $"from {from} exceeds the maximum block height.");
         if (to < from) return Problem.Bad("bad-range", $"from {from} is above to {to}.");
         await onDemand.FetchAsync(found.Spec, from);
-        bool includeCallers = false;
+        RangeReport? completed = null;
         ulong last = Math.Min(to ?? long.MaxValue, long.MaxValue);
         if (range is not null)
         {
@@ -126,7 +134,7 @@ internal static class BlockEndpoints
             if (await FindRangeFaultAsync(owner, from, context, grains, loader) is { } fault) return fault;
             last = Math.Min(last, owner.Last);
             follow = false;   // a block that a complete range lacks will not arrive
-            includeCallers = true;
+            completed = owner;
         }
         else if (follow != true && (await grains.GetReader(found.ChainId).GetRuns(new BlockRange(from, from))).Runs is [])
         {
@@ -141,8 +149,7 @@ internal static class BlockEndpoints
             return TypedResults.Empty;
         }
 
-        return await stream.RunAsync(
-            context, new BlockStreamQuery(found, from, last, follow ?? false, blockFormat, includeCallers));
+        return await stream.RunAsync(context, new BlockStreamQuery(found, from, last, follow ?? false, blockFormat, completed));
     }
 
     /// <summary>Returns the reason why a range cannot be streamed from a height, or null.</summary>
@@ -155,7 +162,7 @@ internal static class BlockEndpoints
         if (from > range.Last) return null;   // a caller resumes after the last block, and nothing is missing
 
         // The status may be seconds old, and pruning may have left the range's upper part.
-        BlockPageQuery first = new(from, from, 1, 1, TimeSpan.Zero, IncludeCallers: true);
+        BlockPageQuery first = new BlockPageQuery(from, from, 1, 1, TimeSpan.Zero).Within(range);
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(
             Caller.Of(context), BlockFormat.Wire,
             async () => (await grains.GetReader(range.ChainId).Read(first)).Blocks is [{ } one] ? one : null,

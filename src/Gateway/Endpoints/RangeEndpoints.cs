@@ -20,25 +20,33 @@ internal static class RangeEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/ranges").WithTags("ranges");
         group.MapPost("", PostAsync).RequireAuthorization(Policies.Sync).AddEndpointFilter<IdempotencyFilter>()
-            .Produces<RangeReport>(StatusCodes.Status202Accepted).WithProblems(400, 404, 409, 422)
+            .Produces<RangeReport>(StatusCodes.Status202Accepted).WithProblems(400, 404, 409, 422, 503)
             .WithName("postRange")
             .WithSummary("Fetches a range of blocks. Posting the same range again returns the existing job.")
             .WithDescription(
-                "Each token that posts an open range becomes one of its owners, and the range has their highest priority. "
+                "Poll the returned id until its state is complete, then stream its blocks with range=ID. Retry after a 503. "
+                    + "Each token that posts an open range becomes one of its owners, and the range has their highest priority. "
                     + "Posting it again updates that owner's priority and the preferred peer, if the request specifies them. "
                     + "Two ranges are the same if chain, heights, anchor, lower link and deadline are equal. "
                     + "The deadline is included so that one caller's deadline does not end another caller's range. "
                     + "Overlapping ranges share their downloads. "
-                    + "If a finalized range has no anchor, a trusted source supplies one. Read its blocks with range=ID.");
+                    + "If a finalized range has no anchor, a trusted source supplies one. "
+                    + "Give an urgent range an anchor at 'last', or it may first have to link up to 8,192 blocks above it.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<RangeReport>>().WithProblems(400, 404)
             .WithName("listRanges").WithSummary("Lists open and recently ended ranges, newest first.")
             .WithDescription("By default, lists the ranges that users requested. With own=true, lists the open automatic ranges, "
                 + "which backfill gaps and bring nodes to the tip.");
-        group.MapGet("/{id}", ShowAsync).RequireAuthorization(Policies.Read).Produces<RangeReport>().WithProblems(404)
-            .WithName("showRange").WithSummary("Returns a range's progress and, if it is stalled, the reason.");
+        group.MapGet("/{id}", ShowAsync).RequireAuthorization(Policies.Read).Produces<RangeReport>().WithProblems(404, 503)
+            .WithName("showRange").WithSummary("Returns a range's progress and, if it is stalled, the reason.")
+            .WithDescription(
+                "Poll while the state is running or paused, and retry after a 503. "
+                    + "If it is complete and 'stall' is null, stream the blocks with range=ID before readableUntil. "
+                    + "Any other state is a final failure.");
         group.MapDelete("/{id}", CancelAsync).RequireAuthorization(Policies.Sync).Produces<RangeReport>().WithProblems(404, 409)
             .WithName("cancelRange").WithSummary("Cancels a range. Stored blocks are kept.")
-            .WithDescription("If the caller is one of several owners, it only withdraws, and the range continues.");
+            .WithDescription(
+                "The owners are the token names that posted the range. One of several owners only withdraws, and the range "
+                    + "continues. The last owner, or a caller that never posted it, cancels it. 409: it has already ended.");
         group.MapPost("/{id}/pause", PauseAsync).RequireAuthorization(Policies.Sync)
             .Produces<RangeReport>().WithProblems(404, 409)
             .WithName("pauseRange").WithSummary("Pauses a range. Other ranges that need its heights take them over.")

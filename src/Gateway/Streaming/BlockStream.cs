@@ -7,6 +7,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Archive;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
@@ -59,9 +60,9 @@ internal sealed class BlockStream(
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
-            // The process is stopping. Only complete records were sent, but a non-following caller would mistake a clean end for
-            // a gap.
-            if (!query.Follow) context.Abort();
+            // The process is stopping. Only complete records were sent, but a caller that expects an end would mistake a clean
+            // one for a gap or for the last block.
+            if (!query.IsEndless) context.Abort();
             return TypedResults.Empty;
         }
         finally
@@ -84,10 +85,9 @@ internal sealed class BlockStream(
         // Flush the headers, so that a caller waiting for the first block sees that its request was accepted.
         await target.FlushAsync(cancellationToken);
         IBlockReaderGrain reader = grains.GetReader(query.Chain.ChainId);
-        ReorgWatcher? reorgs =
-            query is { Follow: true, IncludeCallers: false } ? new ReorgWatcher(grains, heads, query.Chain.ChainId) : null;
+        ReorgWatcher? reorgs = query.Follow ? new ReorgWatcher(grains, heads, query.Chain.ChainId) : null;
         if (reorgs is not null) await reorgs.BeginAsync();
-        Cursor cursor = new(query.First, isLinked: reorgs is not null);
+        Cursor cursor = new(query.First, isLinked: query.Follow || query.Range is not null);
         long sentAt = time.GetTimestamp();
         while (cursor.Next <= query.Last)
         {
@@ -111,7 +111,7 @@ internal sealed class BlockStream(
                 found = await reorgs.FindAsync(cursor.Next - 1, cancellationToken);
                 if (found is null) cursor.ResumeAt(cursor.Next);
             }
-            else if (!hasSent && !query.Follow)
+            else if (cursor.IsBroken || (!hasSent && !query.Follow))
             {
                 EndAtGap(context, query);
                 return;
@@ -136,10 +136,10 @@ internal sealed class BlockStream(
         }
     }
 
-    /// <summary>A complete range has a gap only after pruning. Its stream is aborted, so that it does not appear whole.</summary>
+    /// <summary>Aborts the stream of a range that was pruned or reorged, so that it does not appear complete.</summary>
     private static void EndAtGap(HttpContext context, BlockStreamQuery query)
     {
-        if (query.IncludeCallers) context.Abort();
+        if (query.Range is not null) context.Abort();
     }
 
     /// <summary>Writes a reorg line in JSON formats. In SSZ, a reorg shows only as a decreasing height.</summary>
@@ -201,7 +201,7 @@ internal sealed class BlockStream(
     }
 
     private static BlockPageQuery Page(BlockStreamQuery query, ulong next, int count, int bytes, TimeSpan wait) =>
-        new(next, query.Last, count, bytes, wait, query.IncludeCallers);
+        new BlockPageQuery(next, query.Last, count, bytes, wait).Within(query.Range);
 
     /// <summary>
     /// Other streams hold the entire memory budget. This is caused by callers, so it is counted but not logged.
@@ -243,6 +243,10 @@ internal sealed class BlockStream(
 
 /// <summary>The parameters of a block stream.</summary>
 /// <param name="Follow">True to wait for blocks that are not stored yet.</param>
-/// <param name="IncludeCallers">See <see cref="Contracts.Serving.BlockPageQuery"/>.</param>
+/// <param name="Range">The completed range to read, or null for the canonical chain.</param>
 internal sealed record BlockStreamQuery(
-    GatewayChain Chain, ulong First, ulong Last, bool Follow, BlockFormat Format, bool IncludeCallers);
+    GatewayChain Chain, ulong First, ulong Last, bool Follow, BlockFormat Format, RangeReport? Range)
+{
+    /// <summary>True if the stream follows the chain without a last height.</summary>
+    public bool IsEndless => Follow && Last == long.MaxValue;
+}

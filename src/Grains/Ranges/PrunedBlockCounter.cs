@@ -25,7 +25,7 @@ internal sealed class PrunedBlockCounter(TimeProvider time, Action<Exception> fa
         if (!isFresh && _counting.IsCompleted)
         {
             _countedAt = time.GetTimestamp();
-            _counting = CountAsync(new BlockRange(report.First, report.Last), store);
+            _counting = CountAsync(report, store);
             await _counting.WaitAtMostAsync(StoreTimeout, time);
         }
 
@@ -34,15 +34,21 @@ internal sealed class PrunedBlockCounter(TimeProvider time, Action<Exception> fa
         {
             Stored = report.Total - _pruned,
             Stall = StallReason.Pruned,
-            StallText = $"{_pruned} of the range's {report.Total} blocks were pruned. Post the range again to fetch them.",
+            StallText = $"{_pruned} of the range's {report.Total} blocks were pruned or reorged out. "
+                + "Post the range again to fetch them.",
         };
     }
 
-    private async Task CountAsync(BlockRange heights, IBlockStore store)
+    private async Task CountAsync(RangeReport report, IBlockStore store)
     {
+        BlockRange heights = new(report.First, report.Last);
+        TrustRank rankMin = report.HasChainRank ? TrustRank.Signed : TrustRank.Caller;
         try
         {
-            IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(heights, TrustRank.None, CancellationToken.None);
+            IEnumerable<BlockRun> runs = await store.GetRunsAsync(heights, rankMin, CancellationToken.None);
+
+            // Another caller may have stored a different branch at the pruned heights.
+            if (report.LastBlock is { } last) runs = runs.Where(run => run.LastHash == last.Hash);
             _pruned = heights.Count - runs.Aggregate(0UL, static (sum, run) => sum + run.Range.Count);
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))

@@ -46,6 +46,10 @@ internal sealed class RangeDocument : IDocument
     /// <summary>End of the hold on a completed range's blocks; null for an internal range.</summary>
     public DateTimeOffset? ReadableUntil { get; set; }
 
+    /// <summary>Hash at <see cref="Last"/> on completion. Recorded only if a caller's anchor is above that height.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Hash32? LastHash { get; set; }
+
     /// <summary>
     /// Human-readable reason why the range ended incomplete, or a note that other blocks remain canonical at some of its heights.
     /// Empty if it is complete and canonical.

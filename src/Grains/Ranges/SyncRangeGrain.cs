@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
@@ -77,6 +78,8 @@ internal sealed partial class SyncRangeGrain(
 
     /// <summary>True from the start of the range until it ends.</summary>
     private bool IsOpen => Document.State != RangeState.Unknown && !Document.State.HasEnded();
+
+    private bool HasChainRank => Document.AnchorRank >= TrustRank.Signed;
 
     /// <summary>
     /// The reported state. An end is not reported before it is persisted, because the chain would permanently remove the range.
@@ -305,6 +308,7 @@ internal sealed partial class SyncRangeGrain(
             {
                 if (end is not null) text = await ResolveBranchConflictAsync(store, end);
                 if (_raiseRank) await store.RaiseRankAsync(document.ToTarget().Anchor, document.First, CancellationToken.None);
+                await RecordLastHashAsync(store);
             }
 
             if (!IsOpen) return;   // canceled in the meantime
@@ -329,6 +333,12 @@ internal sealed partial class SyncRangeGrain(
             Log.EndNotWritten(log, _key.RangeId, e);
             DeactivateOnIdle();
         }
+    }
+
+    private async Task RecordLastHashAsync(IBlockStore store)
+    {
+        if (HasChainRank || Document.AnchorNumber == Document.Last) return;
+        Document.LastHash = (await store.GetCanonicalAsync(Document.Last, CancellationToken.None))?.Hash;
     }
 
     private DateTimeOffset? FindReadDeadline(RangeResult result) => result == RangeResult.Complete && !Document.IsInternal
@@ -396,6 +406,7 @@ internal sealed partial class SyncRangeGrain(
     {
         (ulong chainId, string rangeId) = RangeGrainKey.Parse(this);
         RangeState written = WrittenState;
+        Hash32? lastHash = Document.AnchorNumber == Document.Last ? Document.AnchorHash : Document.LastHash;
         return new RangeReport
         {
             ChainId = chainId,
@@ -414,6 +425,8 @@ internal sealed partial class SyncRangeGrain(
             Ended = Document.Ended,
             ReadableUntil = written == RangeState.Complete ? Document.ReadableUntil : null,
             Priority = Document.Priority,
+            HasChainRank = HasChainRank,
+            LastBlock = !HasChainRank && lastHash is { } hash ? new BlockId(Document.Last, hash) : null,
         };
     }
 }
