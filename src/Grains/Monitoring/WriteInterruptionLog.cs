@@ -3,6 +3,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Grains.Monitoring;
 
 /// <summary>Carries the count of intermittent write failures through a restart.</summary>
+/// <remarks>The count moves with the health monitor, because all silos write to the same database.</remarks>
 internal sealed class WriteInterruptionLog
 {
     private readonly HealthMonitorDocument _document;

@@ -29,7 +29,7 @@ internal sealed class IntermittentFailureDetector
 
     /// <summary>Returns the start times of the interruptions that still count, oldest first.</summary>
     public IEnumerable<TimeSpan> GetInterruptions(TimeSpan clock) =>
-        _interruptions.Where(at => clock - at < Window).TakeLast(InterruptionsMin);
+        _interruptions.Where(at => IsUnstable(clock) || clock - at < Window).TakeLast(InterruptionsMin);
 
     /// <summary>Continues a count from before a restart, and requests probes, which show whether the fault remains.</summary>
     public static IntermittentFailureDetector Resume(IEnumerable<TimeSpan> interruptions, TimeSpan clock)
