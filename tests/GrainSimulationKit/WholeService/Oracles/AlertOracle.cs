@@ -71,6 +71,8 @@ internal sealed class AlertOracle(ServiceWorld world)
     /// <summary>The seconds for which an instance could observe a fault, its last start, and the last count.</summary>
     private readonly Dictionary<(object Fault, Replica?, Instance), (int Seconds, int StartedAt, int At)> _observed = [];
 
+    private readonly HashSet<(object Fault, Replica?, Instance)> _visible = [];
+
     /// <summary>The second in which each instance last accepted requests.</summary>
     private readonly Dictionary<Instance, int> _listenedAt = [];
 
@@ -83,12 +85,7 @@ internal sealed class AlertOracle(ServiceWorld world)
     public void OnSecond()
     {
         Exempts(Exemption.NoInstance, !world.Instances.Exists(static i => i.IsListening));
-        foreach (ServiceEvent e in world.Plan.Events.Where(e => e.IsActiveAt(world.Now) && Expected.ContainsKey(e.Kind)))
-        {
-            if (!e.TargetsReplica) CheckFault(e, replica: null);
-            foreach (Replica replica in world.Replicas.Where(r => r.Events.Contains(e))) CheckFault(e, replica);
-        }
-
+        CheckFaults();
         foreach ((Replica replica, Queue<long> lags) in _lags)
         {
             lags.Enqueue(replica.Lag);
@@ -120,26 +117,46 @@ internal sealed class AlertOracle(ServiceWorld world)
             world.Violations.FailAfter(RestartSeconds, "G9", "a stopped instance has no incident", instance, replica: null);
     }
 
-    /// <summary>Returns the first of several overlapping events that users see as one fault.</summary>
-    private ServiceEvent FindOnset(ServiceEvent fault, Replica? replica)
+    /// <summary>Events that overlap or follow each other are one fault, whose count ends when none of them is visible.</summary>
+    private void CheckFaults()
     {
-        IEnumerable<ServiceEvent> events = replica is null ? world.Plan.Events : replica.Events;
-        ServiceEvent? earlier = events.FirstOrDefault(e => e.At < fault.At && fault.At < e.End && Identify(e) == Identify(fault));
-        return earlier is null ? fault : FindOnset(earlier, replica);
-
-        (ServiceEventKind, int, int?, int?, int) Identify(ServiceEvent e)
+        _visible.Clear();
+        foreach (ServiceEvent e in world.Plan.Events.Where(e => e.IsActiveAt(world.Now) && Expected.ContainsKey(e.Kind)))
         {
-            ServiceEventKind kind = e.Kind is UncleanCrash or Restore ? Crash : e.Kind;
-            int opNode = e.Kind == OpNodeRestart ? e.Size % Math.Max(1, world.OpNodes.Length) : 0;
-            return (kind, e.Chain, e.Instance, e.Source, opNode);
+            if (!e.TargetsReplica) CheckFault(e, replica: null);
+            foreach (Replica replica in world.Replicas.Where(r => r.Events.Contains(e))) CheckFault(e, replica);
         }
+
+        foreach (var key in _observed.Keys)
+        {
+            if (key.Fault is Symptom && !_visible.Contains(key)) _observed.Remove(key);
+        }
+    }
+
+    private Symptom SymptomOf(ServiceEvent fault)
+    {
+        ServiceEventKind kind = fault.Kind switch
+        {
+            UncleanCrash or Restore => Crash,
+            PortFailing or PortHanging => PortClosed,
+            StoreHung or SiloIsolated => StoreOutage,
+            _ => fault.Kind,
+        };
+        int? target = kind == OpNodeRestart ? fault.Size % Math.Max(1, world.OpNodes.Length) : fault.Source;
+        return new Symptom(kind, fault.TargetsChain ? fault.Chain : null, target);
     }
 
     private void CheckFault(ServiceEvent fault, Replica? replica)
     {
         Instance[] observers = [.. world.Instances.Where(i => HasEffect(i, fault, replica) && !IsExempt(i, fault, replica))];
-        ServiceEvent onset = FindOnset(fault, replica);
-        int observedFor = world.Instances.Max(i => CountObservedSeconds(i, onset, replica, IsVisibleTo(i)));
+        Symptom symptom = SymptomOf(fault);
+        int observedFor = 0;
+        foreach (Instance instance in world.Instances.Where(i => IsVisibleTo(i) || IsInterrupted(i)))
+        {
+            _visible.Add((symptom, replica, instance));
+            observedFor = Math.Max(observedFor, CountObservedSeconds(instance, symptom, replica, isVisible: true));
+        }
+
         observers = Array.FindAll(observers, static i => i.IsListening);
         if (observers is []) return;
 
@@ -161,16 +178,18 @@ internal sealed class AlertOracle(ServiceWorld world)
         // A hidden fault needs at least the incident of the one that hides it.
         int startedAt = observers.Min(static i => i.StartedAt);
         if (related is [])
-            world.Violations.FailAfter(seconds, "G9", $"{fault.Kind} has no incident", (fault, startedAt), replica);
+            world.Violations.FailAfter(seconds, "G9", $"{symptom.Kind} has no incident", (symptom, startedAt), replica);
 
         // The rest of the deadline also limits how long an open incident can be missing, as after a takeover.
         bool isNamed = related.Any(w => codes.Contains(w.Code) && w.Node == node && (chain is null || w.ChainId == chain));
         if (!isNamed && observedFor > seconds - RestartSeconds)
-            world.Violations.FailAfter(RestartSeconds, "G9", $"{fault.Kind} lacks its own incident", onset, replica);
+            world.Violations.FailAfter(RestartSeconds, "G9", $"{symptom.Kind} lacks its own incident", symptom, replica);
 
         bool needsPeer = fault.Kind == SourceLost && codes is ["sourceSilent"] && observedFor > seconds - RestartSeconds;
         if (needsPeer && !related.Any(static w => w.Code is "peerUnreachable" or "noPeers" or "chainSilent"))
-            world.Violations.FailAfter(RestartSeconds, "G9", "a lost peer has no incident", fault, replica);
+            world.Violations.FailAfter(RestartSeconds, "G9", "a lost peer has no incident", symptom, replica);
+
+        bool IsInterrupted(Instance i) => !i.IsListening && fault.AffectsInstance(i.Index) != (fault.Kind == Kill);
 
         bool IsVisibleTo(Instance i) => observers.Contains(i) && !Exempts(
             Exemption.HiddenFault, replica is null ? IsHidden(i, fault, world.Chains[fault.Chain]) : IsHidden(i, fault, replica));
@@ -226,7 +245,12 @@ internal sealed class AlertOracle(ServiceWorld world)
         if (fault.Kind == Kill) return !fault.AffectsInstance(instance.Index);
         if (!fault.AffectsInstance(instance.Index)) return false;
         if (fault.Source is { } source) return world.Plan.Sources[source].IsUsedBy(instance.Index);
-        if (fault.Kind == FlakyStore) return instance.Host.Disk.FailedAt?.TotalSeconds >= fault.At;
+        if (fault.Kind == FlakyStore)
+        {
+            bool isCounted = _observed.ContainsKey((SymptomOf(fault), null, instance));
+            return isCounted || instance.Host.Disk.FailedAt?.TotalSeconds >= fault.At;
+        }
+
         if (replica is null) return fault.Kind != OpNodeRestart || world.OpNodes is not [];
 
         // OpSync keeps driving an unpublished pod that responds. G8 checks that it lists every other node.
@@ -368,4 +392,8 @@ internal sealed class AlertOracle(ServiceWorld world)
         if (!instance.Warnings.Any(w => w.Level == Severity.Critical && (w.ChainId ?? chain.Id) == chain.Id))
             world.Violations.FailAfter(RestartSeconds, "G9", "an outage has no critical incident", (instance, chain.Id), null);
     }
+
+    /// <summary>What users see of a fault, whichever event causes it.</summary>
+    /// <param name="Target">Index of the source or op-node.</param>
+    private sealed record Symptom(ServiceEventKind Kind, int? Chain, int? Target);
 }
