@@ -5,10 +5,25 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Block streams during a graceful stop of the gateway.</summary>
+/// <summary>Block streams that wait for their first block, and their end when the gateway stops.</summary>
 public sealed class StreamShutdownTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("identity")]
+    [InlineData("gzip")]
+    public async Task Following_stream_sends_its_headers_before_the_first_block(string encoding)
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        using HttpRequestMessage request = new(HttpMethod.Get, "/v1/chains/samples/blocks?from=1&follow=true&format=ssz");
+        request.Headers.AcceptEncoding.ParseAdd(encoding);
+
+        using HttpResponseMessage response =
+            await gateway.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
+
+        Assert.True(response.IsSuccessStatusCode);
+    }
 
     [Fact]
     public async Task Stopping_gateway_aborts_a_following_stream_only_if_it_has_a_last_height()

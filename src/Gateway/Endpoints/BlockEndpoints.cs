@@ -40,6 +40,7 @@ internal static class BlockEndpoints
                     + "409: the range is not complete, or conflicts with stored blocks. "
                     + "410: its blocks were pruned or reorged out, so post it again. 503: retry. "
                     + "An aborted stream is incomplete: resume with 'from' after the last complete block. "
+                    + "With format=json or format=header, each block is one line of JSON. "
                     + "Without range=ID, a stream omits blocks that only a range's own anchor verifies. "
                     + "It ends at the first missing block, or with follow=true waits for it, even if its range was canceled.");
     }
@@ -195,5 +196,5 @@ internal static class BlockEndpoints
 
     private static IResult NotProven() => Problem.Conflict(
         "range-not-complete",
-        "Blocks verified only by a range's own anchor are readable once the range is complete and has no hash conflicts.");
+        "Only a complete range without hash conflicts is readable. Check its state, and post it again if it was canceled.");
 }

@@ -42,11 +42,13 @@ internal static class RangeEndpoints
                 "Poll while the state is running or paused, and retry after a 503. "
                     + "If it is complete and 'stall' is null, stream the blocks with range=ID before readableUntil. "
                     + "Any other state is a final failure.");
-        group.MapDelete("/{id}", CancelAsync).RequireAuthorization(Policies.Sync).Produces<RangeReport>().WithProblems(404, 409)
+        group.MapDelete("/{id}", CancelAsync).RequireAuthorization(Policies.Sync)
+            .Produces<RangeReport>().WithProblems(404, 409, 503)
             .WithName("cancelRange").WithSummary("Cancels a range. Stored blocks are kept.")
             .WithDescription(
                 "The owners are the token names that posted the range. One of several owners only withdraws, and the range "
-                    + "continues. The last owner, or a caller that never posted it, cancels it. 409: it has already ended.");
+                    + "continues. The last owner, or a caller that never posted it, cancels it for all. "
+                    + "409: it has already ended, possibly by an earlier attempt that returned 503.");
         group.MapPost("/{id}/pause", PauseAsync).RequireAuthorization(Policies.Sync)
             .Produces<RangeReport>().WithProblems(404, 409)
             .WithName("pauseRange").WithSummary("Pauses a range. Other ranges that need its heights take them over.")

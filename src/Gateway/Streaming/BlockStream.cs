@@ -83,7 +83,9 @@ internal sealed class BlockStream(
         }
 
         // Flush the headers, so that a caller waiting for the first block sees that its request was accepted.
+        // With any Accept-Encoding, the writer wraps the body, and skips a flush without content.
         await target.FlushAsync(cancellationToken);
+        await context.Response.Body.FlushAsync(cancellationToken);
         IBlockReaderGrain reader = grains.GetReader(query.Chain.ChainId);
         ReorgWatcher? reorgs = query.Follow ? new ReorgWatcher(grains, heads, query.Chain.ChainId) : null;
         if (reorgs is not null) await reorgs.BeginAsync();
