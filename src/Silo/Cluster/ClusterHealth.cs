@@ -43,10 +43,6 @@ internal sealed record ClusterHealth
     /// <summary>True if this silo has lost the store and another has not.</summary>
     public bool MustEvacuate => Confirmations >= ConfirmationsMin;
 
-    /// <summary>True if the membership table is readable, and may have changes that no silo announces to this one.</summary>
-    public bool MustReadMembership =>
-        !HasMissedStoreProbe && (RecoveryRounds > 0 || Others.Any(static s => s.State == SiloState.Unreachable));
-
     private int RecoveryRounds { get; init; }
 
     private long StoreMisses { get; init; }
@@ -56,6 +52,11 @@ internal sealed record ClusterHealth
     private int IsolationRounds { get; init; }
 
     public SiloObservation? Find(SiloAddress silo) => Others.FirstOrDefault(s => s.Address.Equals(silo));
+
+    /// <summary>True if the membership table is readable, and may have changes that no silo announces to this one.</summary>
+    /// <param name="version">The version of the table that this silo has seen.</param>
+    public bool MustReadMembership(long version) => !HasMissedStoreProbe
+        && (RecoveryRounds > 0 || Others.Any(s => s.State == SiloState.Unreachable || s.Report?.MembershipVersion > version));
 
     /// <summary>True if a vote may be from a database outage, and the silo has responded to one of the last 2 probes.</summary>
     public bool IsVoteStale(SiloAddress suspect) => RecoveryRounds > 0 && Find(suspect) is { Responds: true, Misses: <= 1 };

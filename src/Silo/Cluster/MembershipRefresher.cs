@@ -4,11 +4,11 @@ using Microsoft.Extensions.Logging;
 
 namespace OpSync.Silo.Cluster;
 
-/// <summary>Makes Orleans read the membership table every second after a database outage and during a partition.</summary>
+/// <summary>Makes Orleans read the membership table every second while its copy may be outdated.</summary>
 /// <remarks>
 /// After a database outage, Orleans resumes its heartbeats and table reads only after a backoff of up to minutes. A silo that
 /// joins meanwhile does not notify members with a stale heartbeat, so both sides would activate the same grains. A silo
-/// that is cut off from the others learns of its eviction only from the table, and drives its former nodes until then.
+/// that was frozen or is cut off learns of its eviction only from the table, and drives its former nodes until then.
 /// </remarks>
 internal sealed class MembershipRefresher(
     ClusterMonitor cluster, IClusterMembershipService membership,
@@ -20,7 +20,7 @@ internal sealed class MembershipRefresher(
     private async Task RefreshAsync(CancellationToken stop)
     {
         // Other times need no reads, and a hung one would delay membership gossip.
-        if (!cluster.Current.MustReadMembership) return;
+        if (!cluster.Current.MustReadMembership(membership.CurrentSnapshot.Version.Value)) return;
 
         // The probes report an unavailable database, and the next round retries.
         Task refresh = membership.Refresh(cancellationToken: stop).AsTask();

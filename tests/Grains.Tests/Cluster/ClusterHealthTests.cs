@@ -57,7 +57,19 @@ public sealed class ClusterHealthTests
             health = health.After(own == '+', [silo]);
         }
 
-        Assert.Equal((readsMembership, isVoteStale), (health.MustReadMembership, health.IsVoteStale(silo.Address)));
+        Assert.Equal((readsMembership, isVoteStale), (health.MustReadMembership(version: 0), health.IsVoteStale(silo.Address)));
+    }
+
+    /// <summary>The other silos still respond to one that they evicted while it was frozen.</summary>
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(6, true)]
+    public void Silo_reads_the_membership_table_if_another_has_a_newer_one(long reported, bool reads)
+    {
+        SiloProbeReport report = new(HasStore: true, IsStarted: true, IsStopping: false, []) { MembershipVersion = reported };
+        SiloObservation other = new SiloObservation(SiloAddress.New(IPAddress.Loopback, 1, 1), "other").After(report);
+
+        Assert.Equal(reads, new ClusterHealth().After(hasStoreResponded: true, [other]).MustReadMembership(version: 5));
     }
 
     [Theory]
