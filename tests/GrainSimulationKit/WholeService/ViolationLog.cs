@@ -42,7 +42,7 @@ internal sealed class ViolationLog(ServiceWorld world)
     /// <summary>Only the health checks of a replica depend on the other replicas.</summary>
     private static bool IsRelevant(ServiceEvent e, string guarantee, object? where, Replica? replica)
     {
-        int? chain = replica?.Plan.Chain ?? (where as ServiceEvent)?.Chain;
+        int? chain = replica?.Plan.Chain ?? (where as Oracles.AlertOracle.Symptom)?.Chain;
         if (chain is null || !(e.TargetsChain || e.TargetsReplica)) return true;
         if (e.Chain != chain) return false;
         return e.TargetsChain || guarantee is "G4" or "G5" or "G12" || replica?.Events.Contains(e) == true;

@@ -395,5 +395,5 @@ internal sealed class AlertOracle(ServiceWorld world)
 
     /// <summary>What users see of a fault, whichever event causes it.</summary>
     /// <param name="Target">Index of the source or op-node.</param>
-    private sealed record Symptom(ServiceEventKind Kind, int? Chain, int? Target);
+    internal sealed record Symptom(ServiceEventKind Kind, int? Chain, int? Target);
 }
