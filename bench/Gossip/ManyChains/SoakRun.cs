@@ -38,9 +38,9 @@ internal static class SoakRun
         {
             string usage = await MeasureMinuteAsync(cluster);
             long receipts = await CountAsync(database, $"opsync_receipts WHERE number > {RecentBlocks.SkippedHeights}");
-            long oldReceipts = await CountAsync(database, $"opsync_receipts WHERE number <= {RecentBlocks.SkippedHeights}");
+            long unpruned = await CountAsync(database, $"opsync_receipts WHERE number <= {RecentBlocks.SkippedHeights}");
             long left = await CountAsync(database, $"opsync_canonical WHERE number <= {RecentBlocks.SkippedHeights}");
-            PrintLine($"| {minute} | {usage} | {receipts} | {oldBlocks - left}, {oldBlocks - oldReceipts} | {cluster.Warnings} |");
+            PrintLine($"| {minute} | {usage} | {receipts} | {oldBlocks - left}, {oldBlocks - unpruned} | {cluster.Warnings} |");
         }
     }
 
