@@ -85,6 +85,9 @@ internal sealed class Replica
     /// <summary>The end of a reorg that the client is executing. It handles no other write until then.</summary>
     public TimeSpan BusyUntil { get; set; }
 
+    /// <summary>True while the client is slower than the chain, because it has seconds of a deep reorg left.</summary>
+    public bool IsUnwinding => BusyUntil - _world.Scheduler.Now > TimeSpan.FromSeconds(5);
+
     public bool IsUp => _stops == 0;
 
     /// <summary>True if the port that users call responds.</summary>

@@ -359,10 +359,10 @@ internal sealed class AlertOracle(ServiceWorld world)
 
         bool isStale = !replica.IsOnCanonicalChain || replica.Lag > TrafficOracle.AllowedLag;
         bool isVisible = isStale && !Exempts(Exemption.HiddenFault, !CanSeeNewBlocks(instance, replica));
-        bool isReorged = isVisible && !replica.IsOnCanonicalChain;
+        bool isReorged = isVisible && !replica.IsOnCanonicalChain && !Exempts(Exemption.SlowClient, replica.IsUnwinding);
         Expect("reorged", isReorged, Deadline, "nodeDiverged", "nodeStopped", "nodeFinalityConflict");
 
-        bool isSlow = replica.Events.Any(e => Slowness.Contains(e.Kind) && e.IsActiveAt(world.Now));
+        bool isSlow = replica.IsUnwinding || replica.Events.Any(e => Slowness.Contains(e.Kind) && e.IsActiveAt(world.Now));
         bool isCatchingUp = isVisible
             && Exempts(Exemption.CatchUpNotice, replica.Lag + LagJitter < _lags[replica].Max() || replica.Model.IsStaged);
         Expect(

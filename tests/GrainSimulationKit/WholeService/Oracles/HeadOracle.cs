@@ -122,7 +122,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         if (Exempts(Exemption.DamagedClient, awaitsRepair)) return true;
 
         Instance[] fast = Array.FindAll(drivers, i => !replica.Has(SlowClient) && !replica.Has(SlowUpload, i));
-        if (Exempts(Exemption.SlowClient, fast is [])) return true;
+        if (Exempts(Exemption.SlowClient, fast is [] || replica.IsUnwinding)) return true;
 
         Instance[] supplied = Array.FindAll(fast, i => i.HasSourceAndStore(replica.Chain) || HasBlocksFor(i, replica));
         return Exempts(LackOf(fast[0], replica.Chain), supplied is [])

@@ -155,6 +155,10 @@ internal sealed class WarningOracle(ServiceWorld world)
         Replica? replica = _replicasByName.GetValueOrDefault(warning.Node ?? "");
         if (warning.Code == "nodeSecondDriver" && replica?.Plan is { Driver: NodeSetup.SoleDriver, HasOpNode: true }) return true;
 
+        // The conflict can only be found once OpSync has finalized that height, however long ago it arose.
+        bool hasDeadFinality = replica?.Model.Finalized is { } finalized && !replica.Chain.IsCanonical(finalized);
+        if (warning.Code == "nodeFinalityConflict" && hasDeadFinality) return true;
+
         ServiceEventKind[] causes = FindCauses(warning, replica);
         bool canFollowStop = causes.Contains(Crash) || causes.Contains(DeadOpNode);
         recent = Array.FindAll(recent, e => CanAffect(e, instance, warning, replica));
