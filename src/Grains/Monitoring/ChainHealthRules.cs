@@ -18,6 +18,9 @@ internal static class ChainHealthRules
     /// <summary>Grace period for a stall: a new or busy peer serves blocks within this time.</summary>
     private static readonly TimeSpan StallGracePeriod = TimeSpan.FromMinutes(1);
 
+    /// <summary>A missing block that is younger than this cannot have been missing for the grace period.</summary>
+    private static readonly TimeSpan FetchAgeMax = TimeSpan.FromSeconds(30);
+
     /// <summary>Maximum expected delay between a block's timestamp and its arrival.</summary>
     private static readonly TimeSpan PropagationDelayMax = TimeSpan.FromSeconds(4);
 
@@ -85,10 +88,14 @@ internal static class ChainHealthRules
             case FollowState.Behind when heads.Missing > 0:
                 RangeReport? filling = snapshot.Ranges.FirstOrDefault(
                     static r => r is { State: RangeState.Running, BlocksPerSecond: > 0 });
+
+                // With polled blocks and a fast clock, every evaluation can coincide with the fetch of the next block.
+                bool isCurrent = heads is { Missing: 1, Stored: { } stored }
+                    && now - snapshot.Spec.TimeOf(stored.Number + 1) < FetchAgeMax;
                 return filling is null
                     ? new HealthFinding(Conditions.ChainBehind, heads.Text)
                     {
-                        GracePeriod = StallGracePeriod,
+                        GracePeriod = isCurrent ? HealthFinding.KeepOpenOnly : StallGracePeriod,
                         IsDelay = true
                     }
                     : new HealthFinding(Conditions.ChainCatchingUp, string.Create(
