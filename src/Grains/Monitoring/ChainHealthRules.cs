@@ -92,10 +92,11 @@ internal static class ChainHealthRules
                 // With polled blocks and a fast clock, every evaluation can coincide with the fetch of the next block.
                 bool isCurrent = heads is { Missing: 1, Stored: { } stored }
                     && now - snapshot.Spec.TimeOf(stored.Number + 1) < FetchAgeMax;
+                TimeSpan gracePeriod = isCurrent ? HealthFinding.KeepOpenOnly : StallGracePeriod;
                 return filling is null
                     ? new HealthFinding(Conditions.ChainBehind, heads.Text)
                     {
-                        GracePeriod = isCurrent ? HealthFinding.KeepOpenOnly : StallGracePeriod,
+                        GracePeriod = gracePeriod,
                         IsDelay = true
                     }
                     : new HealthFinding(Conditions.ChainCatchingUp, string.Create(
