@@ -289,7 +289,16 @@ public sealed class WholeServiceTests
 
     [Long]
     [Fact]
-    public void Service_preset_keeps_the_guarantees_whatever_the_seed() => AssertNone(SeedRun.Play(usual: 40, RunSeed));
+    public void Service_preset_keeps_the_guarantees_whatever_the_seed() => AssertNone(SeedRun.Play(usual: 10, RunSeed));
+
+    /// <summary>On a busy machine, all 40 seeds in one test would exceed the timeout for a hung test.</summary>
+    [Long]
+    [Theory]
+    [InlineData(10)]
+    [InlineData(20)]
+    [InlineData(30)]
+    public void Service_preset_keeps_the_guarantees_for_further_seeds(int first) =>
+        AssertNone(SeedRun.Faults(first, count: 10, RunSeed));
 
     [Long]
     [Theory]
