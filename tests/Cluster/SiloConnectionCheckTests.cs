@@ -26,7 +26,7 @@ public sealed class SiloConnectionCheckTests(ClusterFixture fixture)
             .ExpectExit(0);
 
         Task UntilReportedAsync(bool expected) => TestTime.UntilAsync(
-            async () => (await deployment.SendAsync("/v1/checks")).ToJsonString(),
+            () => RunChecksAsync(deployment),
             checks => checks.Contains("P2P between silos", StringComparison.Ordinal) == expected, static checks => checks);
     }
 
@@ -35,13 +35,18 @@ public sealed class SiloConnectionCheckTests(ClusterFixture fixture)
     {
         await using Deployment deployment = await Deployment.StartAsync(
             fixture.Postgres, new SampleBlocks(10), peers: 0, silos: 2, isFast: false);
-        string before = (await deployment.SendAsync("/v1/checks")).ToJsonString();
+        string before = await RunChecksAsync(deployment);
         Assert.DoesNotContain("heartbeat of the silos", before, StringComparison.Ordinal);
 
         await deployment.Silos[1].StopAsync();
         deployment.Silos[1].ExtraArguments = ["--alerts-heartbeat", $"http://127.0.0.1:{deployment.HttpPort}/healthz"];
         await deployment.Silos[1].StartAsync();
 
-        await deployment.SaysAsync("/v1/checks", "lack alerts.heartbeat, which others have: silo-0.");
+        await TestTime.UntilAsync(
+            () => RunChecksAsync(deployment),
+            static checks => checks.Contains("lack alerts.heartbeat, which others have: silo-0.", StringComparison.Ordinal));
     }
+
+    private static async Task<string> RunChecksAsync(Deployment deployment) =>
+        (await deployment.SendAsync("/v1/checks")).ToJsonString();
 }
