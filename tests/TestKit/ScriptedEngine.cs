@@ -100,9 +100,15 @@ public sealed class ScriptedEngine : IAsyncDisposable
         get => _listener.IsListening;
         set
         {
-            if (value) _listener.Start();
-            else _listener.Stop();
-            if (value) _serving = Task.Run(ServeAsync);
+            if (value)
+            {
+                _listener.Start();
+                _serving = Task.Run(ServeAsync);
+            }
+            else
+            {
+                _listener.StopAndReleasePort(IPEndPoint.Parse(Url.Authority));
+            }
         }
     }
 
