@@ -188,6 +188,11 @@ internal sealed class HeadOracle(ServiceWorld world)
         ulong tip = replica.DueHeight;
         if (!replica.IsOnCanonicalChain) return false;
 
+        // Replacing a stored block is a reorg, even if this client has not executed it.
+        bool needsReorg = instance.Host.StoreOf(replica.Chain.Id).At(head + 1) is { } next
+            && !replica.Chain.IsCanonical(new BlockId(head + 1, next.Hash));
+        if (needsReorg && !instance.HasStoreOf(replica.Chain)) return false;
+
         // The tip itself may still be in flight.
         bool isStored = instance.HasStoreOf(replica.Chain);
         bool isGossiped = true;
