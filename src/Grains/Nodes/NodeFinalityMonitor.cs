@@ -30,6 +30,14 @@ internal sealed class NodeFinalityMonitor(NodeServices silo)
         BlockId? theirs = client.Number == height ? client : await ReadClientAsync(node, height, stop);
         BlockId? ours = own.Number == height ? own : await ReadStoreAsync(node.ChainId, target, height, stop);
         if (theirs is not { } clientBlock || ours is not { } ownBlock || clientBlock.Number != height) return;
+
+        // After a reorg, op-reth can report a replaced block as finalized until it is sent another finalized head.
+        if (clientBlock == client && client != ownBlock && await ReadClientAsync(node, height, stop) == ownBlock)
+        {
+            Result = null;
+            return;
+        }
+
         _inconclusiveAt = null;
         Result = new FinalityComparison(clientBlock, ownBlock);
     }

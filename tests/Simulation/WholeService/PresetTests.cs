@@ -56,6 +56,11 @@ public sealed class PresetTests
     public void Pair_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Pair));
 
     [Long]
+    [Theory]
+    [InlineData(20031)]   // op-reth reports a replaced block as finalized after it has left a dead branch
+    public void Nodes_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Nodes));
+
+    [Long]
     [Fact]
     public void Pair_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Pair, seeds: 20);
 

@@ -156,7 +156,8 @@ internal sealed class WarningOracle(ServiceWorld world)
         if (warning.Code == "nodeSecondDriver" && replica?.Plan is { Driver: NodeSetup.SoleDriver, HasOpNode: true }) return true;
 
         // The conflict can only be found once OpSync has finalized that height, however long ago it arose.
-        bool hasDeadFinality = replica?.Model.Finalized is { } finalized && !replica.Chain.IsCanonical(finalized);
+        bool hasDeadFinality = replica is { IsOnCanonicalChain: false, Model.Finalized: { } finalized }
+            && !replica.Chain.IsCanonical(finalized);
         if (warning.Code == "nodeFinalityConflict" && hasDeadFinality) return true;
 
         ServiceEventKind[] causes = FindCauses(warning, replica);
