@@ -35,8 +35,13 @@ public sealed class StateFollowingTests
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
-        await using SiloWorld world =
-            await StartAsync(new PostgresOptions { ConnectionString = await server.CreateDatabaseAsync() });
+        await using SiloWorld world = await StartAsync(new PostgresOptions
+        {
+            ConnectionString = await server.CreateDatabaseAsync(),
+
+            // The server aborts an append that pauses for 5 s, and such a pause also uses up the default retry time.
+            RetryTime = TimeSpan.FromMinutes(1),
+        });
         await MoveOnAsync(world);
     }
 
