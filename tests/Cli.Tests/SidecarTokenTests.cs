@@ -26,6 +26,7 @@ public sealed class SidecarTokenTests
             TokenFile = temp["token"],
         };
         SidecarGateways gateways = new(settings, null!, http, new SidecarLog(TimeProvider.System), TimeProvider.System);
+        http.Timeout = TestTime.Max;   // the constructor sets a timeout that a busy machine can exceed
 
         GatewayObservation? withoutFile = await gateways.ReadHealthAsync(stop);
         Assert.Equal("/v1/nodes/b/health", gateway.LastPath);

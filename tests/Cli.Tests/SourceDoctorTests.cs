@@ -40,7 +40,7 @@ public sealed class SourceDoctorTests : IDisposable
         values.AddFile(_temp["opsync.json"]);
 
         IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
-            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+            values, PatientTime.Instance, TimeSpan.Zero, sendsAlert: false, Token);
 
         CheckResult check = Assert.Single(checkResults, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
         Assert.Equal(isAdvised, check.FullText.Contains("--safedb.path", StringComparison.Ordinal));

@@ -8,6 +8,7 @@ using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Libp2p.Protocols.Identify;
 using OpSync.Libp2p.Swarms;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.ProcessKit;
@@ -28,7 +29,7 @@ internal sealed class GossipOpNode : IGossipHandler, ISwarmObserver, IAsyncDispo
         _key = new SampleSequencer(chain.ChainId);
         _reader = new GossipedBlockReader(chain);
         SwarmOptions options = new() { AgentVersion = "optimism" };
-        _swarm = new Swarm(options, _identity, NullLogger.Instance, TimeProvider.System, this);
+        _swarm = new Swarm(options, _identity, NullLogger.Instance, PatientTime.Instance, this);
         _gossip = new Gossipsub(_swarm, new GossipsubOptions(), this, TimeProvider.System, NullLogger.Instance);
     }
 

@@ -126,7 +126,7 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
                 Head = (tip, default),
             };
             Dictionary<Uri, ProbedNode> probed = new() { [source.Url] = source };
-            return Assert.Single(await ConfigCheckRunner.CheckBlockSupplyAsync(config, probed, TimeProvider.System, Token));
+            return Assert.Single(await ConfigCheckRunner.CheckBlockSupplyAsync(config, probed, PatientTime.Instance, Token));
         }
     }
 

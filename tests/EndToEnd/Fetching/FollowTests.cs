@@ -82,7 +82,7 @@ public sealed class FollowTests : IDisposable
 
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
         await using Swarm asker = new(
-            new SwarmOptions { AgentVersion = "optimism" }, identity, NullLogger.Instance, TimeProvider.System);
+            new SwarmOptions { AgentVersion = "optimism" }, identity, NullLogger.Instance, PatientTime.Instance);
         Assert.True(Multiaddr.TryParse($"/ip4/127.0.0.1/tcp/{port}", out Multiaddr? address));
         DialResult dialled = await asker.DialAsync(null, [address], Token);
         Assert.True(dialled.IsConnected, dialled.Detail);

@@ -3,6 +3,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Http;
 using OpSync.Sync.Heads;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Heads;
@@ -17,7 +18,7 @@ public sealed class SourceBlockReaderTests : IDisposable
 
     public SourceBlockReaderTests()
     {
-        _client = new JsonRpcClient(TimeProvider.System, handler: _endpoint);
+        _client = new JsonRpcClient(PatientTime.Instance, handler: _endpoint);
         _endpoint.ByMethod["eth_getBlockByNumber"] = new JsonObject { ["number"] = "0xc8", ["hash"] = $"{Block.Hash}" };
         _endpoint.ByMethod["optimism_outputAtBlock"] =
             new JsonObject { ["blockRef"] = new JsonObject { ["number"] = 200, ["hash"] = $"{Block.Hash}" } };

@@ -222,7 +222,7 @@ public sealed class DnsNodeDiscoveryTests
         Uri name = new($"{scheme}://replicas.example:{((IPEndPoint)listener.LocalEndpoint).Port}/"), url = PinnedUrl.Pin(
             name, IPAddress.Loopback);
         using JsonRpcClient rpc = new(
-            TimeProvider.System, new ServerHeaders([(name, "X-Api-Key", "k1")]), new SocketsHttpHandler
+            PatientTime.Instance, new ServerHeaders([(name, "X-Api-Key", "k1")]), new SocketsHttpHandler
             {
                 SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, _, _, _) => true },
             });

@@ -57,10 +57,10 @@ public sealed class L2HeadFinderRunnerTests : IDisposable
             chain.Spec.ChainId, static _ => null);
         ServedChain served = new(chain.Spec, store.Blocks) { Options = new() { Following = new FollowOptions { L1 = l1.Url } } };
         NodeAddress node = new(chain.Spec.ChainId, NodeKind.Engine, client.Url, null);
-        using JsonRpcClient rpc = new(TimeProvider.System);
+        using JsonRpcClient rpc = new(PatientTime.Instance);
         NodeStepResult reply = await L2HeadFinderRunner.FindAsync(
-            rpc, new NodeRpc(rpc, node, TimeProvider.System, Token), node, served, new NodeHeads(
-                newest), TimeProvider.System, Token);
+            rpc, new NodeRpc(rpc, node, PatientTime.Instance, Token), node, served, new NodeHeads(
+                newest), PatientTime.Instance, Token);
         NodeHeads found = Assert.IsType<NodeStepResult.Found>(reply).Heads;
         Assert.Equal((newest, chain.Spec.Genesis, chain.Spec.Genesis), (found.Unsafe, found.Safe, found.Finalized));
         Assert.Equal(0, client.Requests);
