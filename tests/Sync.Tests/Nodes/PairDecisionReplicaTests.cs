@@ -47,6 +47,36 @@ public sealed class PairDecisionReplicaTests
         Assert.Equal((counts, counts), (_a.State, _b.State));
     }
 
+    [Theory]
+    [InlineData("paused", "on")]
+    [InlineData("on", "paused")]
+    public void Later_command_wins_whatever_the_order_and_the_delays_of_the_messages(string first, string second)
+    {
+        Random random = new(7);
+        for (int round = 0; round < 300; round++)
+        {
+            _a.Command(first);
+            Pass(random.Next(7, 15));
+            _b.Command(second);
+            ExchangeWithDelays(random);
+            Assert.Equal((second, second), (_a.State, _b.State));
+        }
+    }
+
+    [Fact]
+    public void Delayed_resume_never_ends_a_later_pause()
+    {
+        Random random = new(7);
+        for (int round = 0; round < 300; round++)
+        {
+            _a.Command("on");
+            Pass(random.Next(5));
+            _b.Command("paused");
+            ExchangeWithDelays(random);
+            Assert.Equal(("paused", "paused"), (_a.State, _b.State));
+        }
+    }
+
     /// <summary>One instance is unreachable while the operator extends the pause.</summary>
     [Fact]
     public void Pause_that_expires_on_one_instance_does_not_end_a_longer_one_on_the_other()
@@ -105,6 +135,27 @@ public sealed class PairDecisionReplicaTests
         Assert.Equal(PairDecisionReplica.DecisionsMax, replica.All.Count);
     }
 
+    private void Pass(int seconds)
+    {
+        _a.Pass(seconds);
+        _b.Pass(seconds);
+    }
+
+    /// <summary>Two messages cross, and each is late or lost. The connection then recovers.</summary>
+    private void ExchangeWithDelays(Random random)
+    {
+        Action[] deliveries = [_a.SendTo(_b), _b.SendTo(_a)];
+        random.Shuffle(deliveries);
+        foreach (Action deliver in deliveries)
+        {
+            Pass(random.Next(3));
+            if (random.Next(3) > 0) deliver();
+        }
+
+        Meet();
+        Meet();
+    }
+
     private void Meet()
     {
         _a.SyncTo(_b);
@@ -131,20 +182,41 @@ public sealed class PairDecisionReplicaTests
             Look(seconds is { } length ? Now + TimeSpan.FromSeconds(length) : null);
         }
 
-        public void SyncTo(Service other)
+        public void Command(string state)
         {
-            other.Look();
-            if (_replica.Find("n") is not { } mine) return;
-            PairDecision seen = mine with
+            _replica.Decide("n", state, end: null, Now);
+            Apply();
+        }
+
+        public void SyncTo(Service other) => SendTo(other).Invoke();
+
+        /// <summary>Returns the action that delivers the message.</summary>
+        public Action SendTo(Service other)
+        {
+            PairDecision? sent = _replica.Find("n");
+            Instant sentAt = Now;
+            return () => other.Receive(sent, sentAt);
+        }
+
+        private void Receive(PairDecision? sent, Instant sentAt)
+        {
+            Look();
+            if (sent is null) return;
+            PairDecision seen = sent with
             {
-                Own = mine.Others,
-                Others = mine.Own,
-                At = other.Now + (mine.At - Now),
-                End = other.Now + (mine.End - Now),
+                Own = sent.Others,
+                Others = sent.Own,
+                At = Now + (sent.At - sentAt),
+                End = Now + (sent.End - sentAt),
             };
-            if (!other._replica.Merge(seen)) return;
-            (other.State, other._mark) = (other._replica.Find("n")!.Value, other._mark + 1);
-            other._replica.MarkApplied("n", $"{other._mark}");
+            if (_replica.Merge(seen)) Apply();
+        }
+
+        private void Apply()
+        {
+            State = _replica.Find("n")!.Value;
+            _mark++;
+            _replica.MarkApplied("n", $"{_mark}");
         }
 
         private void Look(Instant? end = null) => _replica.RecordLocal("n", $"{_mark}", State, end, Now);

@@ -12,20 +12,27 @@ namespace OpSync.Sync.Nodes.Pair;
 /// resumed    2 0     1 0     2 0 includes all changes of 1 0, so it wins
 /// </code>
 /// If both instances changed the same decision concurrently, the later change wins. Its time is transmitted as an age, because
-/// the clocks may differ.
+/// the clocks may differ. A delayed message makes a change look later, never earlier. For changes that are close together, only
+/// the instance that made the later one can therefore prove their order.
 /// </remarks>
 public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
 {
     /// <summary>Maximum number of decisions. Those that restore the default are evicted first, oldest first.</summary>
     public const int DecisionsMax = 4_096;
 
-    /// <summary>Ages are accurate to one round trip, so decisions within this interval are treated as simultaneous.</summary>
+    /// <summary>Ages are accurate to one round trip, so a received decision can look later by up to this much.</summary>
     private static readonly TimeSpan SameTime = TimeSpan.FromSeconds(10);
+
+    /// <summary>Tolerance for an age that spans a restart, and therefore depends on the wall clock.</summary>
+    private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(1);
 
     /// <summary>Tolerance for an end time that was persisted and read back.</summary>
     private static readonly TimeSpan SameEnd = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, PairDecision> _all = known.ToDictionary(static d => d.Key);
+
+    /// <summary>The time of each key's last local command. Unlike that of a received or reloaded decision, it is exact.</summary>
+    private readonly Dictionary<string, Instant> _commandTimes = [];
 
     /// <summary>All decisions.</summary>
     public IReadOnlyCollection<PairDecision> All => _all.Values;
@@ -58,12 +65,14 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     {
         PairDecision? last = Find(key);
         Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end });
+        _commandTimes[key] = now;
     }
 
     /// <summary>Undoes <see cref="Decide"/>. The decision must not have been applied or sent.</summary>
     public void Revert(string key, PairDecision? previous)
     {
         _all.Remove(key);
+        _commandTimes.Remove(key);
         Changes++;
         if (previous is not null) Set(previous);
     }
@@ -80,6 +89,19 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
 
         bool isNewer = theirs.Own >= ours.Own && theirs.Others >= ours.Others;
         bool isOlder = theirs.Own <= ours.Own && theirs.Others <= ours.Others;
+        bool isConflict = !isNewer && !isOlder && ours.Value != theirs.Value;
+
+        // The other instance resolves this conflict when it receives the unmerged local version.
+        if (isConflict && IsLaterButLosesTie(theirs, ours)) return ours.Mark is null;
+
+        bool isTimeExact = _commandTimes.TryGetValue(ours.Key, out Instant commandTime) && commandTime == ours.At;
+        if (isConflict && isTimeExact && IsLaterButLosesTie(ours, theirs))
+        {
+            // A new version also prevails on an instance of 0.5.0, which has resolved the conflict as a tie.
+            Set(ours with { Own = Math.Max(ours.Own, theirs.Own) + 1, Others = Math.Max(ours.Others, theirs.Others) });
+            return ours.Mark is null;
+        }
+
         PairDecision winner = (isNewer, isOlder) switch
         {
             (true, false) => theirs,
@@ -115,6 +137,9 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         return isFirst ? one : other;
     }
 
+    private static bool IsLaterButLosesTie(PairDecision one, PairDecision other) =>
+        one.At - other.At > ClockTolerance && Later(one, other) == other;
+
     private static bool IsSame(PairDecision one, PairDecision other) => one.Value == other.Value
         && (one.End, other.End) switch
         {
@@ -134,6 +159,7 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         {
             string evicted = _all.Values.MinBy(static d => (d.Value.Length > 0, d.At))!.Key;
             _all.Remove(evicted);
+            _commandTimes.Remove(evicted);
         }
 
         _all[decision.Key] = decision;
