@@ -359,7 +359,7 @@ internal sealed class AlertOracle(ServiceWorld world)
 
         bool isStale = !replica.IsOnCanonicalChain || replica.Lag > TrafficOracle.AllowedLag;
         bool isVisible = isStale && !Exempts(Exemption.HiddenFault, !CanSeeNewBlocks(instance, replica));
-        bool isReorged = isVisible && !replica.IsOnCanonicalChain && !Exempts(Exemption.SlowClient, replica.IsUnwinding);
+        bool isReorged = isVisible && !replica.IsOnCanonicalChain && !Exempts(Exemption.SlowReorg, replica.IsUnwinding);
         Expect("reorged", isReorged, Deadline, "nodeDiverged", "nodeStopped", "nodeFinalityConflict");
 
         bool isSlow = replica.IsUnwinding || replica.Events.Any(e => Slowness.Contains(e.Kind) && e.IsActiveAt(world.Now));
@@ -368,6 +368,12 @@ internal sealed class AlertOracle(ServiceWorld world)
         Expect(
             "lagging", isVisible && !isReorged && !IsInMaintenance(instance, replica), isSlow ? SlowDeadline + 30 : Deadline,
             "nodeBehind", "nodeTooSlow", "nodeStalled", "nodeStopped", isCatchingUp ? "nodeCatchingUp" : "");
+
+        // The start and the end of a slow reorg restart the two deadlines above, but not this one.
+        Expect(
+            "diverged", isVisible && !replica.IsOnCanonicalChain && !IsInMaintenance(instance, replica), SlowDeadline + 30,
+            "nodeDiverged", "nodeStopped", "nodeFinalityConflict", "nodeBehind", "nodeTooSlow", "nodeStalled",
+            isCatchingUp ? "nodeCatchingUp" : "");
 
         void Expect(string state, bool applies, int seconds, params string[] codes)
         {

@@ -113,6 +113,9 @@ internal enum Exemption
     [Description("a sidecar that is silent")]
     SilentSidecar,
 
+    [Description("or 6 for a slow client or link")]
+    SlowReorg,
+
     [Description("A client that gains on the chain, or runs its own sync, has a notice")]
     CatchUpNotice,
 
