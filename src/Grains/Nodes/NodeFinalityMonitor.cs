@@ -7,11 +7,11 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Compares a client's finalized chain with OpSync's, at the lower of the two finalized heads.</summary>
 internal sealed class NodeFinalityMonitor(NodeServices silo)
 {
-    /// <summary>Delay before a comparison that lacked a block is repeated with the same heads.</summary>
+    /// <summary>Delay before a comparison that lacked a block or found a conflict is repeated with the same heads.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
     private (BlockId Client, BlockId Own)? _heads;
-    private long? _inconclusiveAt;
+    private long? _unconfirmedAt;
 
     /// <summary>The latest conclusive comparison, or null.</summary>
     public FinalityComparison? Result { get; private set; }
@@ -21,10 +21,10 @@ internal sealed class NodeFinalityMonitor(NodeServices silo)
     {
         if (client.Number < Result?.Number) Result = null;   // the client was rewound
         if (target.Finalized is not { } own) return;
-        bool isRetryDue = _inconclusiveAt is { } at && silo.Time.GetElapsedTime(at) >= RetryInterval;
+        bool isRetryDue = _unconfirmedAt is { } at && silo.Time.GetElapsedTime(at) >= RetryInterval;
         if (_heads == (client, own) && !isRetryDue) return;
         _heads = (client, own);
-        _inconclusiveAt = silo.Time.GetTimestamp();
+        _unconfirmedAt = silo.Time.GetTimestamp();
 
         ulong height = Math.Min(client.Number, own.Number);
         BlockId? theirs = client.Number == height ? client : await ReadClientAsync(node, height, stop);
@@ -32,18 +32,27 @@ internal sealed class NodeFinalityMonitor(NodeServices silo)
         if (theirs is not { } clientBlock || ours is not { } ownBlock || clientBlock.Number != height) return;
 
         // After a reorg, op-reth can report a replaced block as finalized until it is sent another finalized head.
-        if (clientBlock == client && client != ownBlock && await ReadClientAsync(node, height, stop) == ownBlock)
+        if (clientBlock == client && client != ownBlock)
         {
-            Result = null;
-            return;
+            switch (await RequestBlockAsync(node, height, stop))
+            {
+                case NodeStepResult.Failed:
+                    return;
+                case NodeStepResult.Compared canonical when canonical.Theirs == ownBlock:
+                    Result = null;
+                    return;
+            }
         }
 
-        _inconclusiveAt = null;
+        if (clientBlock == ownBlock) _unconfirmedAt = null;
         Result = new FinalityComparison(clientBlock, ownBlock);
     }
 
     private async Task<BlockId?> ReadClientAsync(NodeAddress node, ulong height, CancellationToken stop) =>
-        (await silo.Links.DoAsync(node, new NodeStep.Compare(height), stop) as NodeStepResult.Compared)?.Theirs;
+        (await RequestBlockAsync(node, height, stop) as NodeStepResult.Compared)?.Theirs;
+
+    private Task<NodeStepResult> RequestBlockAsync(NodeAddress node, ulong height, CancellationToken stop) =>
+        silo.Links.DoAsync(node, new NodeStep.Compare(height) { Store = StoreAccess.None }, stop);
 
     /// <summary>Returns null unless the stored block is finalized: one below a gap may be on another branch.</summary>
     private async Task<BlockId?> ReadStoreAsync(ulong chainId, NodeSyncTarget target, ulong height, CancellationToken stop)
