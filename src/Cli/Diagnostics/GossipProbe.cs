@@ -42,7 +42,7 @@ internal sealed class GossipProbe(ChainSpec chain, Address signer, TimeProvider 
         // A temporary identity, because a second connection with the service's identity could replace the service's own.
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
         SwarmEventDispatcher events = new();
-        await using Swarm swarm = new(new SwarmOptions(), identity, NullLogger.Instance, TimeProvider.System, events);
+        await using Swarm swarm = new(new SwarmOptions(), identity, NullLogger.Instance, time, events);
         await using Gossipsub gossip = new(swarm, new GossipsubOptions(), this, TimeProvider.System, NullLogger.Instance);
         gossip.Start();
         events.Add(gossip);

@@ -26,7 +26,7 @@ public sealed class GossipProbeTests
     public async Task Peer_of_another_chain_fails_the_check()
     {
         await using GossipOpNode peer = await GossipOpNode.StartAsync(Networks.OpMainnet);
-        (bool? hasBlock, string text) = await RunAsync(new(Chain.Spec, default, TimeProvider.System), peer, TimeSpan.Zero);
+        (bool? hasBlock, string text) = await RunAsync(new(Chain.Spec, default, PatientTime.Instance), peer, TimeSpan.Zero);
         Assert.False(hasBlock);
         Assert.EndsWith("No connected peer subscribes to the chain's block topic.", text, StringComparison.Ordinal);
     }
@@ -42,7 +42,7 @@ public sealed class GossipProbeTests
         Multiaddr address = Multiaddr.FromEndPoint((IPEndPoint)full.LocalEndpoint);
         Assert.True(Multiaddr.TryParse(other.Address, out Multiaddr? otherAddress));
         Multiaddr[] peers = hasOtherPeer ? [address, otherAddress] : [address];
-        GossipProbe probe = new(Chain.Spec, default, TimeProvider.System);
+        GossipProbe probe = new(Chain.Spec, default, PatientTime.Instance);
 
         Task<(bool? HasBlock, string Text)> check = probe.RunAsync(peers, TimeSpan.Zero, TestContext.Current.CancellationToken);
         (await full.AcceptSocketAsync(TestContext.Current.CancellationToken)).Dispose();
@@ -99,7 +99,7 @@ public sealed class GossipProbeTests
     [Fact]
     public async Task Discovery_without_a_responding_bootnode_names_that_cause()
     {
-        GossipProbe probe = new(Chain.Spec, default, TimeProvider.System);
+        GossipProbe probe = new(Chain.Spec, default, PatientTime.Instance);
         (bool? hasBlock, string text) = await probe.RunAsync(Local, TimeSpan.Zero, TestContext.Current.CancellationToken);
         Assert.False(hasBlock);
         Assert.EndsWith("No discovery bootnode responded.", text, StringComparison.Ordinal);
