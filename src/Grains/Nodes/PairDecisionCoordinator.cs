@@ -37,7 +37,10 @@ internal sealed class PairDecisionCoordinator(
     {
         DecisionKey key = KeyOf(command);
         NodeChangeOutcome outcome = default;
-        await RunAsync(key, async () => outcome = await ExecuteAsync(key, command));
+
+        // A wait in the queue must not make a resume look later than a pause that the other instance confirms meanwhile.
+        Instant arrivedAt = clock.Now;
+        await RunAsync(key, async () => outcome = await ExecuteAsync(key, command, arrivedAt));
         return outcome;
     }
 
@@ -157,20 +160,22 @@ internal sealed class PairDecisionCoordinator(
             End = entry.Left is { } remaining ? receivedAt + TimeSpan.FromSeconds(remaining) : null,
         };
 
-        // Each new version of the fleet-wide pause ends the exemptions, even if its value is the same.
-        bool isNewFleetPause = entry.Key == DecisionKey.FleetPause.Text && theirs.Others > replica.Find(entry.Key)?.Others;
+        long? remoteChanges = replica.Find(entry.Key)?.Others;
         replica.Merge(theirs);
+
+        // Each new version of the fleet-wide pause ends the exemptions, even if its value is the same.
+        bool isNewFleetPause = entry.Key == DecisionKey.FleetPause.Text && replica.Find(entry.Key)?.Others > remoteChanges;
         if (isNewFleetPause) replica.MarkPending(entry.Key);
     }
 
-    private async Task<NodeChangeOutcome> ExecuteAsync(DecisionKey key, PairCommand command)
+    private async Task<NodeChangeOutcome> ExecuteAsync(DecisionKey key, PairCommand command, Instant arrivedAt)
     {
         if (command.Kind == PairCommandKind.Define) return await DefineAsync(key, command);
         if (await FindRejectionAsync(key, command.Kind) is { } rejection) return rejection;
 
         PairDecision? previous = replica.Find(key.Text);
         (string value, TimeSpan? duration) = ValueOf(command, previous);
-        replica.Decide(key.Text, value, clock.Now + duration, clock.Now);
+        replica.DecideCommand(key.Text, value, clock.Now + duration, arrivedAt);
         try
         {
             await store();

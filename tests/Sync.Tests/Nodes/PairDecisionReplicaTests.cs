@@ -184,7 +184,7 @@ public sealed class PairDecisionReplicaTests
 
         public void Command(string state)
         {
-            _replica.Decide("n", state, end: null, Now);
+            _replica.DecideCommand("n", state, end: null, Now);
             Apply();
         }
 

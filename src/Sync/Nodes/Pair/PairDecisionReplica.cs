@@ -65,7 +65,13 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     {
         PairDecision? last = Find(key);
         Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end });
-        _commandTimes[key] = now;
+    }
+
+    /// <summary>Like <see cref="Decide"/>, for a command whose time of arrival is known, and can decide a conflict.</summary>
+    public void DecideCommand(string key, string value, Instant? end, Instant arrivedAt)
+    {
+        Decide(key, value, end, arrivedAt);
+        _commandTimes[key] = arrivedAt;
     }
 
     /// <summary>Undoes <see cref="Decide"/>. The decision must not have been applied or sent.</summary>
