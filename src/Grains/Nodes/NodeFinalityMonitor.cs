@@ -36,7 +36,7 @@ internal sealed class NodeFinalityMonitor(NodeServices silo)
         {
             switch (await RequestBlockAsync(node, height, stop))
             {
-                case NodeStepResult.Failed:
+                case NodeStepResult.Failed or NodeStepResult.Compared { Theirs: null }:
                     return;
                 case NodeStepResult.Compared canonical when canonical.Theirs == ownBlock:
                     Result = null;
