@@ -371,7 +371,7 @@ internal sealed class AlertOracle(ServiceWorld world)
 
         // The start and the end of a slow reorg restart the two deadlines above, but not this one.
         Expect(
-            "diverged", isVisible && !replica.IsOnCanonicalChain && !IsInMaintenance(instance, replica), SlowDeadline + 30,
+            "stale", isVisible && !IsInMaintenance(instance, replica), SlowDeadline + 30,
             "nodeDiverged", "nodeStopped", "nodeFinalityConflict", "nodeBehind", "nodeTooSlow", "nodeStalled",
             isCatchingUp ? "nodeCatchingUp" : "");
 
