@@ -90,8 +90,8 @@ internal static class ChainHealthRules
                     static r => r is { State: RangeState.Running, BlocksPerSecond: > 0 });
 
                 // With polled blocks and a fast clock, every evaluation can coincide with the fetch of the next block.
-                bool isCurrent = heads.Stored is { } stored
-                    && (now - snapshot.Spec.TimeOf(stored.Number + 1)).Duration() < FetchAgeMax;
+                bool isCurrent = heads is { Missing: 1, Stored: { } stored }
+                    && now - snapshot.Spec.TimeOf(stored.Number + 1) < FetchAgeMax;
                 TimeSpan gracePeriod = isCurrent ? HealthFinding.KeepOpenOnly : StallGracePeriod;
                 return filling is null
                     ? new HealthFinding(Conditions.ChainBehind, heads.Text)
