@@ -29,6 +29,7 @@ internal sealed class ClientHeads
     private BlockId? _seen;
     private BlockId? _acceptedHead;
     private BlockId? _deadSafe;
+    private BlockId? _stuckAt;
     private int _unmoved;   // consecutive accepted updates after which the head had not moved
 
     /// <summary>The client's heads; null if unknown.</summary>
@@ -55,6 +56,9 @@ internal sealed class ClientHeads
     /// <summary>True if the client's safe block was reorged out, or is above its head.</summary>
     public bool IsSafeOffChain => Known?.Safe is { } safe && (safe == _deadSafe || safe.Number > Known.Unsafe.Number);
 
+    /// <summary>True if the client took the tags of an update but ignored its head, as op-geth can after a crash.</summary>
+    public bool IsStuckBelowSafeHead => _stuckAt is { } head && Known?.Safe?.Number > head.Number;
+
     /// <summary>Height of the client's finalized block; null if it has none, or if it is not on the client's chain.</summary>
     public ulong? FinalizedFloor =>
         Known?.Finalized is { } own && own != DeadFinalized && own.Number <= Known.Unsafe.Number ? own.Number : null;
@@ -77,6 +81,7 @@ internal sealed class ClientHeads
         BlockId? expected = blocks is null ? null : Known?.Unsafe;
         BlockId? before = _seen;
         _seen = heads.Unsafe;
+        if (_seen != before) _stuckAt = null;
         Relation = relation;
         Traits = ClientTraits.Of(heads.Client);
         if (heads.Unsafe == expected)
@@ -95,6 +100,7 @@ internal sealed class ClientHeads
         bool isNew = _acceptedHead?.Number > heads.Unsafe.Number || relation != HeadRelation.Canonical;
         bool hasIgnoredUpdate = isNew && _acceptedHead != heads.Unsafe && heads.Unsafe == before;
         if (HasAccepted) _unmoved = hasIgnoredUpdate ? _unmoved + 1 : 0;
+        if (HasAccepted && hasIgnoredUpdate) _stuckAt = heads.Unsafe;
         Reset();
         Known = heads;
         if (_unmoved < 2) return HeadsComparison.Changed;

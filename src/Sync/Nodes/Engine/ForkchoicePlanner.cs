@@ -105,6 +105,9 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
         bool mayHaveHigherTags = !heads.WereTagsKnown && now - _hasTagsSince < UnreadableTagsWait;
         if (mayHaveHigherTags && heads.Traits.ZeroHash != ZeroHashEffect.Stored) return default;
 
+        // Otherwise each retry would lower the tags to its head, and raise them again.
+        if (heads.IsStuckBelowSafeHead) return default;
+
         // A more recent driver may have set that block.
         if (tags.Safe?.Number < heads.FinalizedFloor) tags = tags with { Safe = null };
         if (tags.Finalized?.Number < heads.FinalizedFloor) tags = tags with { Finalized = null };
