@@ -59,6 +59,8 @@ public sealed class PresetTests
     [Long]
     [Theory]
     [InlineData(20031)]   // op-reth reports a replaced block as finalized after it has left a dead branch
+    [InlineData(40019)]   // after a crash, op-geth takes the tags of an update and ignores its head
+    [InlineData(40035)]   // after a deep reorg, the first missing block has the height of a former safe head
     public void Nodes_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Nodes));
 
     [Long]

@@ -211,6 +211,8 @@ public sealed class HeadReconciler(
         Record = Record.WithStart(head, chain, following.Depth);
         bool isCanonical = IsStillCanonical(choice, head, runs, now);
         CanonicalUpdate update = await UpdateCanonicalAsync(choice, head, isCanonical, now);
+        if (update.Branch.Missing is { } missing && missing.Number <= Record.ContiguousHead?.Number)
+            await _stored.RevokeSafeRankAsync(missing);
         await _stored.RankAsync(choice.Safe, choice.Finalized, head);
         bool isMoved = false;
         if (!isCanonical)

@@ -169,6 +169,15 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         return store.LowerAsync(new BlockRange(lowest, ulong.MaxValue), TrustRank.None);
     }
 
+    /// <summary>Revokes the safe rank of the branch that occupies the height of a missing block of the head's chain.</summary>
+    /// <remarks>A former safe head at that height is still an anchor, so a range for the block would be refused.</remarks>
+    public async ValueTask RevokeSafeRankAsync(BlockId missing)
+    {
+        if (!await IsAnyAsync(missing.Number, TrustRank.Safe) || await IsAnyAsync(missing.Number, TrustRank.Finalized)) return;
+        _ranked = default;
+        await store.LowerAsync(new BlockRange(missing.Number, ulong.MaxValue), TrustRank.Signed);
+    }
+
     /// <summary>Sets the ranks of the safe and finalized blocks, and lowers those above them.</summary>
     public async ValueTask RankAsync(BlockId? chosen, BlockId? finalized, BlockId head)
     {
