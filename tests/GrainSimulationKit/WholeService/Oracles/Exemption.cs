@@ -26,6 +26,9 @@ internal enum Exemption
     [Description("it and its link are faster than the chain")]
     SlowClient,
 
+    [Description("A client whose op-node has derived another branch waits until the sources reach that batch")]
+    DerivedBranch,
+
     [Description("if some peer, endpoint or node serves the missing blocks")]
     NoSource,
 

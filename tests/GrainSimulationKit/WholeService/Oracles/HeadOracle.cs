@@ -127,8 +127,15 @@ internal sealed class HeadOracle(ServiceWorld world)
         Instance[] supplied = Array.FindAll(fast, i => i.HasSourceAndStore(replica.Chain) || HasBlocksFor(i, replica));
         return Exempts(LackOf(fast[0], replica.Chain), supplied is [])
             || Exempts(Exemption.NoFinalityEvidence, Array.TrueForAll(supplied, i => i.AwaitsFinalityFor(replica)))
+            || Exempts(Exemption.DerivedBranch, Array.TrueForAll(supplied, i => AwaitsBatch(i, replica)))
             || Exempts(Exemption.HaltAfterReorg, Array.TrueForAll(supplied, i => AwaitsHigherBranch(i, replica.Chain)));
     }
+
+    /// <summary>True for a client that started on a derived branch, until the sources have derived its first height.</summary>
+    private static bool AwaitsBatch(Instance instance, Replica replica) =>
+        replica.Model.Finalized is { } first && !replica.Chain.IsCanonical(first)
+        && replica.Model.Safe == replica.Model.Head && !replica.IsOnCanonicalChain
+        && instance.SourcesOf(replica.Chain).Any(s => s.Node.Safe.Ref.Id.Number < first.Number);
 
     private bool Exempts(Exemption exemption, bool applies) => world.Coverage.Exempts("G2", exemption, applies);
 
