@@ -12,6 +12,7 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
 
     private (BlockId? Safe, BlockId? Final) _ranked;
     private (List<BlockId> NonCanonical, BlockId Next)? _walked;   // where the last pass ended its walk
+    private BlockId? _revokedFor;   // an operator's anchor keeps the rank, so each pass would write again
     private int _stepsLeft;
 
     /// <summary>The known parent links.</summary>
@@ -24,7 +25,11 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
     public void ResetBudget() => _stepsLeft = StepsMax;
 
     /// <summary>Forgets which ranks were set, after a reorg.</summary>
-    public void InvalidateRanks() => _ranked = default;
+    public void InvalidateRanks()
+    {
+        _ranked = default;
+        _revokedFor = null;
+    }
 
     /// <summary>Resolves the recorded ancestry queries from the store.</summary>
     /// <param name="queried">Queries that were already tried.</param>
@@ -173,9 +178,13 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
     /// <remarks>A former safe head at that height is still an anchor, so a range for the block would be refused.</remarks>
     public async ValueTask RevokeSafeRankAsync(BlockId missing)
     {
-        if (!await IsAnyAsync(missing.Number, TrustRank.Safe) || await IsAnyAsync(missing.Number, TrustRank.Finalized)) return;
+        if (missing == _revokedFor || !await IsAnyAsync(missing.Number, TrustRank.Safe)) return;
+
+        // A range may have stored the block since the walk.
+        if (await IsAnyAsync(missing.Number, TrustRank.Finalized) || await IsCanonicalAsync(missing)) return;
         _ranked = default;
         await store.LowerAsync(new BlockRange(missing.Number, ulong.MaxValue), TrustRank.Signed);
+        _revokedFor = missing;
     }
 
     /// <summary>Sets the ranks of the safe and finalized blocks, and lowers those above them.</summary>

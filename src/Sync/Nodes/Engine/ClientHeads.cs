@@ -57,7 +57,7 @@ internal sealed class ClientHeads
     public bool IsSafeOffChain => Known?.Safe is { } safe && (safe == _deadSafe || safe.Number > Known.Unsafe.Number);
 
     /// <summary>True if the client took the tags of an update but ignored its head, as op-geth can after a crash.</summary>
-    public bool IsStuckBelowSafeHead => _stuckAt is { } head && Known?.Safe?.Number > head.Number;
+    public bool IsStuckBelowSafeHead => Known?.Safe is { } safe && safe != _deadSafe && safe.Number > _stuckAt?.Number;
 
     /// <summary>Height of the client's finalized block; null if it has none, or if it is not on the client's chain.</summary>
     public ulong? FinalizedFloor =>
