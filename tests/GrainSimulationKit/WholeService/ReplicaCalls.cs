@@ -90,6 +90,7 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
 
     public async Task<NodeStepResult> DoAsync(NodeStep step)
     {
+        BlockId? safeAtCall = _replica?.Model.Safe;
         if (await BeginWriteAsync() is { } error) return new NodeStepResult.Failed(error);
 
         NodeStep.UpdateForkchoice update = (NodeStep.UpdateForkchoice)step;
@@ -100,7 +101,6 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         if (world.Plan.Sabotage == Sabotage.G3 && world.Now % 20 < 2) safe = Target.Model.Finalized;
 
         world.Drivers.OnForkchoiceUpdate(instance, Target, update, safe);
-        BlockId? safeAtCall = Target.Model.Safe;
         TimeSpan work = Target.CountReplaced(update.Head) * SimEngineCalls.Replacing;
         Target.BusyUntil = world.Scheduler.Now + work;
         await Client.Pass(work);

@@ -44,6 +44,9 @@ internal enum Exemption
     [Description("until most sources have left the old branch")]
     SourcesOnOldBranch,
 
+    [Description("once the blocks in between are stored")]
+    GapAboveClient,
+
     [Description("OpSync itself needs up to a minute after a start, a reorg or an outage")]
     CatchingUp,
 

@@ -18,6 +18,9 @@ internal sealed class HeadOracle(ServiceWorld world)
 
     private const int TagSeconds = 30;
 
+    /// <summary>The documented limit after a start of OpSync.</summary>
+    private const int StartSeconds = 60;
+
     /// <summary>The documented limit for a client that has pruned its safe block, and so cannot report it.</summary>
     private const int PrunedTagSeconds = 90;
 
@@ -43,7 +46,7 @@ internal sealed class HeadOracle(ServiceWorld world)
     public ulong HighestFinalized { get; private set; }
 
     /// <summary>Checks a forkchoice update from OpSync, and its effect.</summary>
-    /// <param name="safeAtCall">The client's safe head when the call arrived.</param>
+    /// <param name="safeAtCall">The client's safe head when the call was sent.</param>
     public NodeRpcResponse OnForkchoiceUpdate(
         Instance sender, Replica client, BlockId? finalized, BlockId? safeAtCall, Func<NodeRpcResponse> apply)
     {
@@ -54,7 +57,8 @@ internal sealed class HeadOracle(ServiceWorld world)
         if (finalized is { } block && !chain.IsFinalized(block))
             world.Violations.Fail("G1", "a block was finalized too early", $"{client.Name} got {block}");
 
-        bool isConcurrent = client.IsOpNodeRunning && safeAtCall != client.Model.Safe;
+        bool hasOtherDriver = client.IsOpNodeRunning || world.Has(Partition);
+        bool isConcurrent = hasOtherDriver && (safeAtCall?.Number ?? 0) < client.Model.Safe?.Number;
         BlockId? safeBefore =
             world.Coverage.Exempts("G3", Exemption.ConcurrentUpdate, isConcurrent) ? safeAtCall : client.Model.Safe;
         BlockId? finalizedBefore = client.Model.Finalized;
@@ -237,7 +241,8 @@ internal sealed class HeadOracle(ServiceWorld world)
         if (isOnlyDriver && lacksInputs) CheckTakeover(replica, working);
 
         bool areTagsDue = isOnlyDriver && !ExemptsTags(LackOf(drivers[0], replica.Chain), working is []);
-        if (!areTagsDue || lacksInputs || !replica.IsOnCanonicalChain)
+        if (!areTagsDue || lacksInputs || !replica.IsOnCanonicalChain
+            || ExemptsTags(Exemption.GapAboveClient, Array.TrueForAll(working, i => HasGapAbove(i, replica))))
         {
             due.Clear();
             return;
@@ -256,7 +261,11 @@ internal sealed class HeadOracle(ServiceWorld world)
 
         ulong safe = replica.Model.Safe?.Number ?? 0;
         ulong finalized = replica.Model.Finalized?.Number ?? 0;
-        if (due.All(d => safe < d.Safe) || due.All(d => finalized < d.Finalized))
+        bool isLate = due.All(d => safe < d.Safe) || due.All(d => finalized < d.Finalized);
+
+        // An instance that starts in a partition must outwait the other's last call, or it could lower a tag.
+        bool isStartingCutOff = world.Has(Partition) && world.Now - sender?.StartedAt < StartSeconds;
+        if (!ExemptsTags(Exemption.CatchingUp, isStartingCutOff) && isLate)
         {
             world.Violations.Fail(
                 "G2", "a client's tags do not follow OpSync's", $"{replica.Name} has {(safe, finalized)}, not {due.Peek()}");
@@ -264,6 +273,11 @@ internal sealed class HeadOracle(ServiceWorld world)
 
         due.Dequeue();
     }
+
+    /// <summary>True if the block after a client's head is not stored, so nothing links that head to the safe head.</summary>
+    private static bool HasGapAbove(Instance instance, Replica replica) =>
+        replica.Model.Head.Number < instance.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number
+        && instance.Host.StoreOf(replica.Chain.Id).At(replica.Model.Head.Number + 1) is null;
 
     /// <summary>Checks a client whose driver has lost its source or its store, while the other instance has both.</summary>
     private void CheckTakeover(Replica replica, Instance[] working)
