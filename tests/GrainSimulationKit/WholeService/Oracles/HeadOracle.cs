@@ -18,8 +18,8 @@ internal sealed class HeadOracle(ServiceWorld world)
 
     private const int TagSeconds = 30;
 
-    /// <summary>The documented limit after a start of OpSync.</summary>
-    private const int StartSeconds = 60;
+    /// <summary>The documented limit for a client on a derived branch.</summary>
+    private const int DerivedBranchSeconds = 3_600;
 
     /// <summary>The documented limit for a client that has pruned its safe block, and so cannot report it.</summary>
     private const int PrunedTagSeconds = 90;
@@ -136,9 +136,10 @@ internal sealed class HeadOracle(ServiceWorld world)
     }
 
     /// <summary>True for a client that started on a derived branch, until the sources have derived its first height.</summary>
-    private static bool AwaitsBatch(Instance instance, Replica replica) =>
+    private bool AwaitsBatch(Instance instance, Replica replica) =>
         replica.Model.Finalized is { } first && !replica.Chain.IsCanonical(first)
-        && replica.Model.Safe == replica.Model.Head && !replica.IsOnCanonicalChain
+        && replica.Model.Safe == replica.Model.Head && !replica.IsOnCanonicalChain && world.Now < DerivedBranchSeconds
+        && (instance.Process!.FindHeads(replica.Chain)?.Safe?.Id.Number ?? 0) < first.Number
         && instance.SourcesOf(replica.Chain).Any(s => s.Node.Safe.Ref.Id.Number < first.Number);
 
     private bool Exempts(Exemption exemption, bool applies) => world.Coverage.Exempts("G2", exemption, applies);
@@ -241,8 +242,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         if (isOnlyDriver && lacksInputs) CheckTakeover(replica, working);
 
         bool areTagsDue = isOnlyDriver && !ExemptsTags(LackOf(drivers[0], replica.Chain), working is []);
-        if (!areTagsDue || lacksInputs || !replica.IsOnCanonicalChain
-            || ExemptsTags(Exemption.GapAboveClient, Array.TrueForAll(working, i => HasGapAbove(i, replica))))
+        if (!areTagsDue || lacksInputs || !replica.IsOnCanonicalChain)
         {
             due.Clear();
             return;
@@ -254,18 +254,21 @@ internal sealed class HeadOracle(ServiceWorld world)
         if (isSending && !world.IsHalted(replica.Chain)) working = [sender!];
 
         ulong head = Math.Min(replica.Model.Head.Number, replica.DueHeight);
-        due.Enqueue((
-            Math.Min(head, working.Min(i => FindSafeHeight(i, replica.Chain))),
-            Math.Min(head, working.Min(i => i.Process!.FindHeads(replica.Chain)?.Finalized?.Id.Number ?? 0))));
+        ulong dueSafe = working.Min(i => FindSafeHeight(i, replica.Chain));
+        ulong dueFinalized = working.Min(i => i.Process!.FindHeads(replica.Chain)?.Finalized?.Id.Number ?? 0);
+        if (ExemptsTags(Exemption.GapAboveClient, Array.TrueForAll(working, i => HasGapAbove(i, replica))))
+        {
+            // Only a finalized block that the client has needs none of the missing blocks.
+            if (dueFinalized > replica.Model.Head.Number) dueFinalized = 0;
+            dueSafe = Math.Min(dueSafe, dueFinalized);
+        }
+
+        due.Enqueue((Math.Min(head, dueSafe), Math.Min(head, dueFinalized)));
         if (due.Count <= (replica.Model.Keeps is null ? TagSeconds : PrunedTagSeconds) + ViolationLog.PollDelay) return;
 
         ulong safe = replica.Model.Safe?.Number ?? 0;
         ulong finalized = replica.Model.Finalized?.Number ?? 0;
-        bool isLate = due.All(d => safe < d.Safe) || due.All(d => finalized < d.Finalized);
-
-        // An instance that starts in a partition must outwait the other's last call, or it could lower a tag.
-        bool isStartingCutOff = world.Has(Partition) && world.Now - sender?.StartedAt < StartSeconds;
-        if (!ExemptsTags(Exemption.CatchingUp, isStartingCutOff) && isLate)
+        if (due.All(d => safe < d.Safe) || due.All(d => finalized < d.Finalized))
         {
             world.Violations.Fail(
                 "G2", "a client's tags do not follow OpSync's", $"{replica.Name} has {(safe, finalized)}, not {due.Peek()}");
