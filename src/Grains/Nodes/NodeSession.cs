@@ -200,7 +200,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         _abandonCall = call.Cancel;
         try
         {
-            NodeStepResult reply = await silo.Links.DoAsync(_driven.Node, step, ownWaits, call.Token);
+            NodeStepResult reply = _isPaired && Driver is EngineDriver && step is NodeStep.GetHeads poll
+                ? await HedgedPoll.RunAsync(silo, _driven.Node, poll, ownWaits, call.Token)
+                : await silo.Links.DoAsync(_driven.Node, step, ownWaits, call.Token);
             FailedCalls += reply.FailedCalls;
             if (reply is NodeStepResult.Pushed { ExecutionTime.Ticks: > 0 } pushed)
             {

@@ -54,6 +54,7 @@ public sealed class PresetTests
     [InlineData(7902)]  // a restored client needs a backfill, and its owner has no store
     [InlineData(20021)]   // chainBehind opened although every block arrived
     [InlineData(30000)]   // an interrupted pause undid a resume that the other instance acknowledged 8 s later
+    [InlineData(60005)]   // a poll hangs after its link has returned, and a partition then delays the tags
     public void Pair_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Pair));
 
     [Long]
