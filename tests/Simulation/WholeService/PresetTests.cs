@@ -65,6 +65,11 @@ public sealed class PresetTests
     public void Nodes_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Nodes));
 
     [Long]
+    [Theory]
+    [InlineData(60028)]   // op-reth reaches the target of an abandoned EL sync during the first batch
+    public void Fleet_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Fleet));
+
+    [Long]
     [Fact]
     public void Pair_preset_keeps_the_invariants_whatever_the_seed() => Play(Preset.Pair, seeds: 20);
 

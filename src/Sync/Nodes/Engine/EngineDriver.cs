@@ -468,7 +468,9 @@ public sealed class EngineDriver : NodeDriver
         if (!tracker.IsTesting) return;
         if (pushed.Last is { } accepted)
         {
+            // Until it gets another head, op-reth can still move to its sync target, and so pass the next batch.
             FollowFrom(accepted);
+            Blocks!.RequireForkchoice();
         }
         else if (pushed.End == PushStopReason.Missing)
         {
