@@ -211,9 +211,7 @@ public sealed class HeadReconciler(
         Record = Record.WithStart(head, chain, following.Depth);
         bool isCanonical = IsStillCanonical(choice, head, runs, now);
         CanonicalUpdate update = await UpdateCanonicalAsync(choice, head, isCanonical, now);
-        if (update.Branch.Missing is { } missing && missing.Number <= Record.ContiguousHead?.Number)
-            await _stored.RevokeSafeRankAsync(missing);
-        await _stored.RankAsync(choice.Safe, choice.Finalized, head);
+        await UpdateRanksAsync(choice, head, update.Branch);
         bool isMoved = false;
         if (!isCanonical)
         {
@@ -236,6 +234,13 @@ public sealed class HeadReconciler(
 
         _isDirty = !update.Branch.IsDone || update.NeedsNextTarget || isMoved || isFirstHead;
         EndPass(choice, head, now);
+    }
+
+    private async ValueTask UpdateRanksAsync(ForkChoiceResult choice, BlockId head, HeadBranchStatus branch)
+    {
+        if (branch.Missing is { } missing && missing.Number <= Record.ContiguousHead?.Number)
+            await _stored.RevokeSafeRankAsync(missing);
+        await _stored.RankAsync(choice.Safe, choice.Finalized, head);
     }
 
     private void EndPass(ForkChoiceResult choice, BlockId head, Instant now)

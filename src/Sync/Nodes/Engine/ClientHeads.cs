@@ -97,10 +97,7 @@ internal sealed class ClientHeads
             return HeadsComparison.Kept;
         }
 
-        bool isNew = _acceptedHead?.Number > heads.Unsafe.Number || relation != HeadRelation.Canonical;
-        bool hasIgnoredUpdate = isNew && _acceptedHead != heads.Unsafe && heads.Unsafe == before;
-        if (HasAccepted) _unmoved = hasIgnoredUpdate ? _unmoved + 1 : 0;
-        if (HasAccepted && hasIgnoredUpdate) _stuckAt = heads.Unsafe;
+        if (HasAccepted) CountIgnoredUpdate(heads.Unsafe, before);
         Reset();
         Known = heads;
         if (_unmoved < 2) return HeadsComparison.Changed;
@@ -122,6 +119,15 @@ internal sealed class ClientHeads
     {
         Known = null;
         _acceptedHead = null;
+    }
+
+    /// <param name="before">The head at the previous poll.</param>
+    private void CountIgnoredUpdate(BlockId head, BlockId? before)
+    {
+        bool isNew = _acceptedHead?.Number > head.Number || Relation != HeadRelation.Canonical;
+        bool hasIgnoredUpdate = isNew && _acceptedHead != head && head == before;
+        _unmoved = hasIgnoredUpdate ? _unmoved + 1 : 0;
+        if (hasIgnoredUpdate) _stuckAt = head;
     }
 
     /// <summary>Records the polled tags, and returns the heads with the previous tag in place of a failed query.</summary>

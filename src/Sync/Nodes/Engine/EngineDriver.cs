@@ -471,6 +471,7 @@ public sealed class EngineDriver : NodeDriver
             // Until it gets another head, op-reth can still move to its sync target, and so pass the next batch.
             FollowFrom(accepted);
             Blocks!.RequireForkchoice();
+            _polls.Require();
         }
         else if (pushed.End == PushStopReason.Missing)
         {
