@@ -66,6 +66,9 @@ internal sealed class PeerGrain(
     private DateTimeOffset? _bannedUntil;
     private TimeSpan _flushedAt;
 
+    /// <summary>A new activation must write before it dials, so an unreliable store would keep the peer disconnected.</summary>
+    protected override bool SurvivesLostResponses => true;
+
     private PeerKey Key => new(this.GetPrimaryKeyString());
 
     private TimeSpan Now => time.GetElapsedTime(_start);
