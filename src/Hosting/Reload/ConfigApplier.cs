@@ -114,7 +114,10 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     /// <returns>True if the node was reconfigured.</returns>
     public async Task<bool> RenewAsync(string name, NodeSetup setup)
     {
-        if (await grains.GetNode(name).GetReport() is not { State: NodeState.Refusing, IsConfigured: true }) return false;
+        if (await grains.GetNode(name).GetReport() is not { IsConfigured: true } node) return false;
+
+        // The state of a paused node does not show a rejection.
+        if (node.State != NodeState.Refusing && !node.IsUnauthorized) return false;
         await SetAsync(name, setup);
         return true;
     }
