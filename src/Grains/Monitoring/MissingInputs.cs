@@ -10,8 +10,10 @@ namespace OpSync.Grains.Monitoring;
 internal sealed class MissingInputs(
     ChainSnapshot[] chains, (string Name, NodeReport? Report)[]? fleet, RollingRestartReport? restart, TimeSpan uptime)
 {
-    /// <summary>Each process reports its certificates at this interval.</summary>
-    private static readonly TimeSpan CertificateReportInterval = TimeSpan.FromMinutes(1);
+    /// <summary>Each process reports its certificates and its failing writes at this interval.</summary>
+    private static readonly TimeSpan ProcessReportInterval = TimeSpan.FromMinutes(1);
+
+    private static readonly Condition?[] ReportedByProcesses = [Conditions.CertificateEnds, Conditions.StoreUnstable];
 
     /// <summary>False if the registry or any node did not respond.</summary>
     public bool HasAllNodes { get; } = fleet?.All(static n => n.Report is not null) == true;
@@ -29,7 +31,7 @@ internal sealed class MissingInputs(
                 || (condition == Conditions.NodeUnreachable && report is { HasSlowCall: true, BlocksPerSecond: 0 });
         }
 
-        if (condition == Conditions.CertificateEnds) return uptime < CertificateReportInterval;
+        if (ReportedByProcesses.Contains(condition)) return uptime < ProcessReportInterval;
         if (HardforkReadinessRules.Opened(incident)) return !HasAllNodes;
         if (condition == Conditions.NoReplicaServing) return !HasAllNodes || restart is null;
         return chain is { IsComplete: false };
