@@ -5,7 +5,7 @@ namespace OpSync.Grains.Monitoring;
 /// <summary>Reports what the processes could not apply: configuration changes, DNS lookups and writes.</summary>
 internal sealed class ConfigReloadRules
 {
-    /// <summary>Each process reports every minute. A process that stops reporting is assumed to have exited.</summary>
+    /// <summary>Each process reports at least every minute. One that stops reporting is assumed to have exited.</summary>
     private static readonly TimeSpan ReportTtl = TimeSpan.FromMinutes(3);
 
     /// <summary>Discovery reports each failed lookup, which can take 30 s to time out.</summary>

@@ -10,7 +10,7 @@ namespace OpSync.Grains.Monitoring;
 internal sealed class MissingInputs(
     ChainSnapshot[] chains, (string Name, NodeReport? Report)[]? fleet, RollingRestartReport? restart, TimeSpan uptime)
 {
-    /// <summary>Each process reports its certificates and its failing writes at this interval.</summary>
+    /// <summary>Each process reports its certificates and its failing writes at least this often.</summary>
     private static readonly TimeSpan ProcessReportInterval = TimeSpan.FromMinutes(1);
 
     private static readonly Condition?[] ReportedByProcesses = [Conditions.CertificateEnds, Conditions.StoreUnstable];

@@ -35,7 +35,10 @@ internal sealed class ConfigReloader(
     private const int NodeConcurrencyMax = 16;
 
     internal static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>A new activation of the health monitor shows a problem only once it is reported again.</summary>
+    private static readonly TimeSpan StatusInterval = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan PeriodMin = TimeSpan.FromMilliseconds(100);
 
@@ -132,7 +135,7 @@ internal sealed class ConfigReloader(
 
             Read();
         }
-        else if (_status.Error is not null && time.GetElapsedTime(_readAt) >= ReportInterval)
+        else if (_status.Error is not null && time.GetElapsedTime(_readAt) >= RetryInterval)
         {
             Read(isRetry: true);   // some errors resolve over time, such as a not-yet-valid certificate
         }
@@ -326,7 +329,7 @@ internal sealed class ConfigReloader(
         _status = _status with { HasFailingWrites = isUnstable };
         if (_status.IsHealthy
             ? _lastReported is null
-            : _lastReported == _status && time.GetElapsedTime(_reportedAt) < ReportInterval)
+            : _lastReported == _status && time.GetElapsedTime(_reportedAt) < StatusInterval)
         {
             return;
         }

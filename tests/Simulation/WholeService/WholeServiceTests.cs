@@ -312,7 +312,7 @@ public sealed class WholeServiceTests
     [InlineData(11457, 520)] // a pod is replaced just after a restart of a pair in two networks
     [InlineData(60152, 400)] // an unreliable store kept the only peer disconnected
     [InlineData(60361, 460)] // a paused client restarts with a rotated secret
-    [InlineData(60375, 500)] // a restarted monitor resolved storeUnstable before the silo had reported again
+    [InlineData(60375, 500)] // storeUnstable was missing for a minute after a restart
     public void Service_seed_that_found_a_fault_holds(int seed, int seconds) =>
         Assert.Null(FailureReport.Of(PlanGenerator.FromSeed(seed) with { Seconds = seconds }));
 
