@@ -2,7 +2,7 @@ apiVersion: v2
 name: opsync
 description: Keeps a fleet of OP Stack nodes at the chain tip, as one instance or an HA pair.
 type: application
-version: 0.5.0
-appVersion: 0.5.0
+version: 0.6.0
+appVersion: 0.6.0
 kubeVersion: ">=1.30.0-0"
 keywords: [optimism, op-stack, op-reth, ethereum]
