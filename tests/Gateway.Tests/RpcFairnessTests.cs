@@ -56,13 +56,13 @@ public sealed class RpcFairnessTests
     [InlineData("/v1/ranges")]
     public async Task Slow_body_senders_time_out_and_do_not_block_other_requests(string path)
     {
-        TimeSpan timeout = TimeSpan.FromSeconds(1);
+        TimeSpan timeout = TimeSpan.FromSeconds(77);   // no other timer has this duration
+        FakeTime bodyTime = new();
         await using TestGateway gateway = await TestGateway.OpenAsync(
             new GatewayLimits { BodyTimeout = timeout }, rpc: new RpcLimits { BodyTimeout = timeout },
-            time: TimeProvider.System);
+            time: new RoutedTime(due => due == timeout ? bodyTime : PatientTime.ForAllWaits));
         TcpClient[] slow = [.. Enumerable.Range(0, 200).Select(_ => new TcpClient())];
 
-        // A large initial chunk satisfies the server's minimum data rate for a while.
         string head = $"POST {(path == "rpc" ? Path : path)} HTTP/1.1\r\nHost: localhost\r\n"
             + $"Authorization: Bearer {TestGateway.Syncer.Token}\r\nContent-Type: application/json\r\n"
             + $"Content-Length: 9000\r\n\r\n{new string(' ', 8_000)}";
@@ -72,9 +72,13 @@ public sealed class RpcFairnessTests
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(head), Token);
         }
 
+        await bodyTime.WhenArmedAsync(slow.Length, Token).WaitAsync(TestTime.Max, Token);
+
         // The same caller's other calls also succeed, because a body that is still arriving holds no slot.
         using HttpClient same = gateway.NewClient(TestGateway.Syncer);
         foreach (HttpClient client in new[] { gateway.Client, same }) Assert.NotNull((await PostAsync(client, Call))["result"]);
+
+        bodyTime.Advance(timeout);
         foreach (TcpClient client in slow)
         {
             using StreamReader answer = new(client.GetStream());

@@ -98,7 +98,8 @@ internal sealed class TestGateway : IAsyncDisposable
             Limits = PatientLimits.Of(limits ?? new GatewayLimits { AnonymousRate = new GatewayLimits().TokenRate }),
             RpcLimits = PatientLimits.Of(rpc ?? new RpcLimits()),
         });
-        if (time is null) builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Limits.MinRequestBodyDataRate = null);
+        if (time != TimeProvider.System)
+            builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Limits.MinRequestBodyDataRate = null);
         WebApplication app = builder.Build().UseOpSyncGateway();
         await app.StartAsync(Token);
         return new TestGateway(silo, app, mistakes);
