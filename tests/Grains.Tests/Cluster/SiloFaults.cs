@@ -5,6 +5,7 @@ using OpSync.Silo.Cluster;
 using OpSync.Silo.Nodes;
 using OpSync.SimulationKit;
 using OpSync.Sync.Nodes;
+using OpSync.TestKit;
 
 namespace OpSync.Grains.Tests.Cluster;
 
@@ -27,7 +28,10 @@ internal sealed class SiloFaults : IOutgoingGrainCallFilter
         services.AddSingleton(this);
         services.AddSingleton<IOutgoingGrainCallFilter>(this);
         services.AddSingleton<StoreProbe>(_ => Store.PassAsync());
-        services.AddSingleton(new NodeRouteProbe(new RouteHandler(Clients), TimeProvider.System));
+
+        // A probe that timed out on a working route would move the node to another silo.
+        RoutedTime probeTime = new(_ => Clients.IsActive ? TimeProvider.System : PatientTime.Instance);
+        services.AddSingleton(new NodeRouteProbe(new RouteHandler(Clients), probeTime));
         services.AddSingleton(s => StubProxy.Over<INodeLinks>(
             ActivatorUtilities.CreateInstance<NodeLinks>(s),
             (method, arguments) => method.Name == nameof(INodeLinks.DoAsync) && Clients.IsActive
