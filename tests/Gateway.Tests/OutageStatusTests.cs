@@ -205,9 +205,9 @@ public sealed class OutageStatusTests
         return default;
     }
 
-    /// <summary>The stubs respond immediately or never, so the real timeouts expire only when they should.</summary>
+    /// <summary>Opens a gateway whose timeouts are extended, except while the store hangs.</summary>
     private Task<TestGateway> OpenAsync() => TestGateway.OpenAsync(
-        time: TimeProvider.System,
+        time: new RoutedTime(_ => _storeFault is { IsCompleted: false } ? TimeProvider.System : PatientTime.ForAllWaits),
         grains: inner => StubProxy.Over(StubGrains.Over(inner), (method, args) => method.ReturnType.Name switch
         {
             nameof(INodeGrain) when args[0] is "engine-1" => StubProxy.Of<INodeGrain>((_, _) => _node),
