@@ -57,10 +57,11 @@ public sealed partial class RefusalTests
     public async Task Timeouts_oversized_headers_and_excess_connections_are_counted_in_metrics_by_limit_name()
     {
         TimeSpan soon = TimeSpan.FromSeconds(1);
-        // counters are process-wide, and this gateway has normal timeouts
-        await using TestGateway counting = await TestGateway.OpenAsync();
+        // Counters are process-wide. The timeouts are split between the gateways, so that they do not race for one request.
+        await using TestGateway counting = await TestGateway.OpenAsync(
+            new GatewayLimits { BodyTimeout = TimeSpan.FromMilliseconds(50) });
         await using TestGateway gateway = await TestGateway.OpenAsync(
-            new GatewayLimits { HeaderTimeout = soon, BodyTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 },
+            new GatewayLimits { HeaderTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 },
             time: TimeProvider.System);
         string head = $"Host: localhost\r\nAuthorization: Bearer {TestGateway.Admin.Token}\r\nContent-Type: application/json\r\n";
         CallerBudget room = (CallerBudget)gateway.Services.GetService(typeof(CallerBudget))!;
@@ -70,12 +71,12 @@ public sealed partial class RefusalTests
 
         string[] slow = await Task.WhenAll(
             AskAsync(gateway, "GET /v1/status HTTP/1.1\r\nHost: local"),
-            AskAsync(gateway, $"POST /v1/ranges HTTP/1.1\r\n{head}Content-Length: 900\r\n\r\n{{"),
+            AskAsync(counting, $"POST /v1/ranges HTTP/1.1\r\n{head}Content-Length: 900\r\n\r\n{{"),
             AskAsync(gateway, $"GET /v1/chains/{TestGateway.ChainName}/blocks/1 HTTP/1.1\r\n{head}\r\n"));
         Assert.Equal(["HTTP/1.1 408", "HTTP/1.1 408", "HTTP/1.1 504"], slow);
         Assert.Equal(
             "HTTP/1.1 431",
-            await AskAsync(gateway, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 20_000)}\r\n\r\n"));
+            await AskAsync(counting, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 20_000)}\r\n\r\n"));
 
         string counted = await CountedAsync(counting);
         Assert.Equal("BodyTimeout 1 HeaderBytesMax 1 HeaderTimeout 1 RequestTimeout 1", counted);
