@@ -37,8 +37,9 @@ public sealed class KillTests(SharedChains chains)
         Assert.Equal(blocks, (long)json["stored"]!);
         Assert.True(stored < blocks, "the kills came too late to show anything");
         long requests = (long)json["peers"]!.AsArray().Single()!["ok"]!;
-        // this run only: no durable block is requested again, with a margin for hedged requests
-        Assert.InRange(requests, 1, (blocks - stored) * 1.05);
+        // This run requests no durable block again. Late responses can use the whole budget of HedgingPolicy, 5% plus 25
+        // requests, which is less than half the number of durable blocks.
+        Assert.InRange(requests, 1, ((blocks - stored) * 1.05) + 25);
         (await Opsync.RunAsync(["blocks", "verify", .. chain.Names, "--data-dir", temp["target"], "--anchor", chain.Anchor]))
             .ExpectExit(0);
     }
