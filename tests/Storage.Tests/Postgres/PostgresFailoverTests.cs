@@ -105,11 +105,16 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
 
         await using PostgresDatabase database = await PostgresDatabase.OpenAsync(options, cancellationToken: Token);
         await using PostgresBlockStore store = await database.OpenBlocksAsync(TestChain.Identity, Token);
+
+        // Only the release run applies the deadline, so every run checks the settings that it depends on.
+        NpgsqlConnectionStringBuilder settings = new(database.Source.ConnectionString);
+        Assert.Equal((2, 60), (settings.Timeout, settings.HostRecheckSeconds));
+
         long began = TimeProvider.System.GetTimestamp();
         for (ulong group = 0; TimeProvider.System.GetElapsedTime(began) < TimeSpan.FromSeconds(5); group++)
         {
             database.Source.Clear();   // makes each call try the unresponsive host if it can
-            await AppendAsync(store, group).WaitAsync(TimeSpan.FromSeconds(12), Token);
+            await AppendAsync(store, group).WaitAsync(TestTime.Deadline(12), Token);
         }
     }
 
