@@ -92,7 +92,7 @@ internal enum Exemption
     [Description("A replica that is not ready, loses blocks or restarts its sidecar stays out")]
     LoneSidecar,
 
-    [Description("Health checks cannot see a sidecar fail")]
+    [Description("OpSync cannot see a sidecar fail")]
     SidecarFailure,
 
     [Description("A check can be a second old")]
