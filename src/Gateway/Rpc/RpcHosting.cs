@@ -65,7 +65,7 @@ public static class RpcHosting
     public static IApplicationBuilder UseOpSyncRpcSockets(this IApplicationBuilder app)
     {
         TimeSpan period = app.ApplicationServices.GetRequiredService<GatewaySettings>().RpcLimits.SocketPingPeriod;
-        app.UseWebSockets(new WebSocketOptions { KeepAliveInterval = period, KeepAliveTimeout = period / 2 });
+        app.UseWebSockets(new WebSocketOptions { KeepAliveInterval = period, KeepAliveTimeout = period });
         return app.UseMiddleware<SocketRouting>();
     }
 

@@ -115,7 +115,10 @@ public sealed record RpcLimits
     /// <summary>Time in which a WebSocket client must read 64 KiB before it is disconnected.</summary>
     public TimeSpan SocketSendTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Ping interval for an idle WebSocket. The pong must arrive within half of this time.</summary>
+    /// <summary>
+    /// Ping interval for an idle WebSocket, and the timeout for the pong, as in geth. A client responds only after it has
+    /// processed the notifications before the ping, and ethers does not reconnect.
+    /// </summary>
     public TimeSpan SocketPingPeriod { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Maximum ranges queried by <c>eth_syncing</c>, and peers queried by <c>opp2p_peers</c>.</summary>
