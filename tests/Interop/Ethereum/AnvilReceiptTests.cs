@@ -16,8 +16,6 @@ namespace OpSync.Interop.Ethereum;
 [Long]
 public sealed class AnvilReceiptTests
 {
-    private static CancellationToken Token => TestContext.Current.CancellationToken;
-
     [Fact]
     public async Task Receipts_and_logs_match_anvil_field_by_field_and_through_three_libraries()
     {
@@ -68,12 +66,9 @@ public sealed class AnvilReceiptTests
             await host.ResultAsync(Anvil.ChainId, "admin_postUnsafePayload", envelope, RpcHost.AdminToken);
         }
 
-        for (int tries = 0; (await host.Grains.GetChain(Anvil.ChainId).GetReport()).UsablePeerIds.Length == 0; tries++)
-        {
-            Assert.True(tries < 2_400, "The endpoint was not looked at.");
-            await Task.Delay(100, Token);
-        }
-
+        await TestTime.UntilAsync(
+            () => host.Grains.GetChain(Anvil.ChainId).GetReport(), static report => report.UsablePeerIds.Length > 0,
+            static _ => "The endpoint was not probed.");
         return host;
     }
 

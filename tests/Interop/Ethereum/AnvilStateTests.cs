@@ -57,11 +57,10 @@ public sealed class AnvilStateTests
         string height = (string)block["number"]!;
         await using RpcHost host = await StoreAsync(anvil, block, new BlockEndpoint(anvil.Url, PeerPreference.Usual, []));
         string query = JsonSerializer.Serialize(new object[] { contract, height });
-        for (int tries = 0; tries < 2_400; tries++)   // until the endpoint has been probed
-        {
-            if ((await host.CallAsync(Anvil.ChainId, "eth_getBalance", query)).ContainsKey("result")) break;
-            await Task.Delay(100, Token);
-        }
+
+        // The call fails until the endpoint has been probed.
+        await TestTime.UntilAsync(
+            () => host.CallAsync(Anvil.ChainId, "eth_getBalance", query), static response => response.ContainsKey("result"));
 
         await AssertSameAsync(anvil, host, "eth_getProof", contract, (string[])[Key(0), Key(1), Key(2)], height);
         await AssertSameAsync(anvil, host, "eth_getBalance", $"0x{new string('9', 40)}", height);   // does not exist

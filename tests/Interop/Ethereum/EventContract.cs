@@ -29,12 +29,14 @@ internal sealed class EventContract
         return new EventContract(anvil, (string)receipt["contractAddress"]!, senders);
     }
 
-    /// <summary>Mines blocks, each with an event for each of three callers.</summary>
-    public async Task MineAsync(int blocks)
+    /// <summary>Mines blocks with an event for each of three callers.</summary>
+    /// <param name="eventPeriod">One in this many blocks has events. The others are empty.</param>
+    public async Task MineAsync(int blocks, int eventPeriod = 1)
     {
         for (int block = 0; block < blocks; block++)
         {
-            foreach (string from in _senders)
+            bool hasEvents = (block + 1) % eventPeriod == 0;
+            foreach (string from in hasEvents ? _senders : [])
             {
                 string data = Word($"0x{block:x}") + Word($"0x{++_calls:x}")[2..];
                 await _anvil.CallAsync("eth_sendTransaction", new { from, to = Address, data, gas = "0xffff" });

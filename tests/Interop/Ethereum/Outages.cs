@@ -52,10 +52,11 @@ internal sealed class Outages : IAsyncDisposable
     }
 
     /// <summary>Disconnects the service from its client while blocks with events are mined and some are reorged.</summary>
-    public async Task LoseClientAsync(int blocks)
+    /// <param name="eventPeriod">One in this many blocks has events.</param>
+    public async Task LoseClientAsync(int blocks, int eventPeriod = 1)
     {
         _cable.Cut();
-        await Contract.MineAsync(blocks);
+        await Contract.MineAsync(blocks, eventPeriod);
         await Anvil.ReplaceAsync(5);
         await Contract.MineAsync(2);
         _cable.Reconnect();

@@ -33,7 +33,9 @@ public sealed class WatchTests
         await service.Contract.MineAsync(2);
         await UntilSameAsync(service.Anvil, watcher, first);
 
-        await service.LoseClientAsync(600);   // more than are announced individually
+        // More blocks than are announced individually. With events in all of them, ethers would block Node.js for several CPU
+        // seconds, and miss the service's ping on a busy machine.
+        await service.LoseClientAsync(600, eventPeriod: 6);
         await UntilSameAsync(service.Anvil, watcher, first);
 
         await service.RestartAsync(20);
@@ -63,11 +65,14 @@ public sealed class WatchTests
     private static async Task<int> MeetAsync(Anvil anvil, JsPeer watcher, EventContract contract, string library = "")
     {
         int before = await FindHeightAsync(anvil);
-        for (int tries = 0; ; tries++)
+        long started = TimeProvider.System.GetTimestamp();
+        while (true)
         {
             Dictionary<string, JsonObject> read = await ReadAsync(watcher, library);
             if (read.Values.All(l => l.Any(e => (int)e.Value! > before))) return await FindHeightAsync(anvil) + 1;
-            Assert.True(tries < 1_200, $"A client received no events: {JsonSerializer.Serialize(read)}");
+            Assert.True(
+                TimeProvider.System.GetElapsedTime(started) < TestTime.Max,
+                $"A client received no events: {JsonSerializer.Serialize(read)}");
             await contract.MineAsync(1);
             await Task.Delay(200, Token);
         }
@@ -91,11 +96,12 @@ public sealed class WatchTests
         JsonNode logs = await anvil.CallAsync("eth_getLogs", new { fromBlock = $"0x{first:x}" });
         Dictionary<string, int> expected = logs.AsArray().ToDictionary(
             static l => (string)l!["transactionHash"]!, static l => Convert.ToInt32((string)l!["blockNumber"]!, 16));
-        for (int tries = 0; ; tries++)
+        long started = TimeProvider.System.GetTimestamp();
+        while (true)
         {
             string[] wrong = [.. (await ReadAsync(watcher, library)).SelectMany(l => Compare(l.Key, l.Value))];
             if (wrong is []) return;
-            Assert.True(tries < 1_200, string.Join('\n', wrong));
+            Assert.True(TimeProvider.System.GetElapsedTime(started) < TestTime.Max, string.Join('\n', wrong));
             await anvil.CallAsync("evm_mine");   // ethers polls for events on each new block
             await Task.Delay(200, Token);
         }

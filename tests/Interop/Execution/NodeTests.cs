@@ -73,18 +73,17 @@ public sealed class NodeTests
 
     private static async Task UntilAsync(Service service, int head)
     {
-        string nodes = "";
-        for (int tries = 0; tries < 2_400; tries++)
+        await TestTime.UntilAsync(
+            () => service.Http.GetStringAsync("/v1/nodes", Token), AreAllAtHead,
+            nodes => $"Not all nodes reached block {head}: {nodes}");
+
+        bool AreAllAtHead(string nodes)
         {
-            nodes = await service.Http.GetStringAsync("/v1/nodes", Token);
             JsonArray all = JsonNode.Parse(nodes)!["items"]!.AsArray();
 
             // The chain is not advancing, so a fully synced node may be in the waiting state.
-            if (all.Count == 10 && all.All(n =>
-                (string)n!["state"]! is "atTip" or "waiting" && (int?)n["head"]?["number"] == head)) return;
-            await Task.Delay(100, Token);
+            return all.Count == 10
+                && all.All(n => (string)n!["state"]! is "atTip" or "waiting" && (int?)n["head"]?["number"] == head);
         }
-
-        throw new InvalidOperationException($"Not all nodes get to block {head}: {nodes}");
     }
 }

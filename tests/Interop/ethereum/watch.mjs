@@ -35,12 +35,16 @@ const ethers = provider => async on => {
   await contract.on('Transfer', (from, to, value, found) => on(found.log))
   if (past) (await contract.queryFilter('Transfer', 0)).forEach(on)
 }
+// ethers neither reports a closed socket nor reconnects.
+const ethersSocket = new WebSocketProvider(socketUrl)
+ethersSocket.websocket.onclose = ({ code, reason }) => faults.push(`The socket of ethers was closed with ${code} ${reason}`)
+
 await Promise.all([
   // The others can keep this process busy for longer than viem waits. It would then drop an answer that has come, with its logs.
   watch('viem over http', viem(http(url, { timeout: 240_000 }))),
   watch('viem over a socket', viem(webSocket(socketUrl))),
   watch('ethers over http', ethers(new JsonRpcProvider(url, undefined, { pollingInterval: 200 }))),
-  watch('ethers over a socket', ethers(new WebSocketProvider(socketUrl))),
+  watch('ethers over a socket', ethers(ethersSocket)),
   watch('web3 over a socket', async on => {
     const client = new Web3(socketUrl)
     const subscription = await client.eth.subscribe('logs', { address })
