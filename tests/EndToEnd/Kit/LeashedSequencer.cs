@@ -11,8 +11,14 @@ namespace OpSync.EndToEnd.Kit;
 /// A sequencer that produces one block per second, up to a height limit set by the test. Tests can then count blocks instead of
 /// time: a busy machine slows the chain, and a client that is not driven stalls it.
 /// </summary>
+/// <remarks>
+/// Peers reject gossip that is a minute old. If the limit has delayed the chain by <see cref="GossipAgeMax"/> and then rises, the
+/// sequencer therefore catches up with the clock before it applies the limit again.
+/// </remarks>
 internal sealed class LeashedSequencer : IAsyncDisposable
 {
+    private static readonly TimeSpan GossipAgeMax = TimeSpan.FromSeconds(30);
+
     private readonly SampleChain _chain = new(new SampleChainOptions
     {
         Profile = SampleProfile.Small,
@@ -74,14 +80,19 @@ internal sealed class LeashedSequencer : IAsyncDisposable
     private async Task MakeAsync(CancellationToken end)
     {
         using PeriodicTimer looks = new(TimeSpan.FromMilliseconds(20));
+        DateTimeOffset catchUpTo = DateTimeOffset.MinValue;
         foreach (SampleBlock block in _chain.Blocks(long.MaxValue))
         {
             ulong number = block.Facts.Number;
-            while (number > Leash() || _chain.Spec.TimeOf(number) > TimeProvider.System.GetUtcNow())
+            DateTimeOffset due = _chain.Spec.TimeOf(number);
+            while ((due > catchUpTo && number > Leash()) || due > TimeProvider.System.GetUtcNow())
                 await looks.WaitForNextTickAsync(end);
             await _directory.Blocks.AppendAsync([DemoSequencer.Sign(block, _key)], end);
-            await _node.Gossip!.PublishAsync(
-                BlockTopic.Name(_chain.Spec.ChainId, block.Facts.Version), _key.ToMessage(block), end);
+
+            DateTimeOffset now = TimeProvider.System.GetUtcNow();
+            string topic = BlockTopic.Name(_chain.Spec.ChainId, block.Facts.Version);
+            if (now - due > GossipAgeMax) catchUpTo = now;
+            else await _node.Gossip!.PublishAsync(topic, _key.ToMessage(block), end);
             Volatile.Write(ref _head, number);
         }
     }

@@ -25,8 +25,10 @@ public sealed class StateServiceTests
         string[] where = ["--gateway", service.Address];
         Assert.DoesNotContain("the state of block", (await Opsync.RunAsync(["status", "--wide", .. where])).ExpectExit(0).Output);
 
-        Opsync.Result fetch = await Opsync.RunAsync(
-            ["state", "fetch", "--block", DevnetBlocks.Anchor, "--timeout", "0.5", .. where]);
+        // The timeout also limits each request, so the command shows the progress only once the service responds that fast.
+        Opsync.Result fetch = await TestTime.UntilAsync(
+            () => Opsync.RunAsync(["state", "fetch", "--block", DevnetBlocks.Anchor, "--timeout", "0.5", .. where]),
+            static result => !result.ExpectExit(3).Error.Contains("did not respond within", StringComparison.Ordinal));
         Assert.Contains("The fetch continues at", fetch.ExpectExit(3).Error);
         string expected = $"0.0 % of the state of block {DevnetBlocks.Last}, 0 nodes/s";
         Assert.Contains(expected, fetch.Output);
