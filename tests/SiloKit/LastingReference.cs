@@ -12,7 +12,8 @@ internal static class LastingReference
     {
         Func<MethodInfo, object?[], object?> answer = (method, arguments) =>
         {
-            object grain = get.Invoke(now() ?? throw new SiloUnavailableException("No silo runs."), key)!;
+            IGrainFactory grains = now() ?? throw new SiloUnavailableException("No silo runs.");
+            object grain = get.Invoke(grains, BindingFlags.DoNotWrapExceptions, null, key, null)!;
             return method.Invoke(grain, BindingFlags.DoNotWrapExceptions, null, arguments, null);
         };
         return typeof(StubProxy).GetMethod(nameof(StubProxy.Of))!.MakeGenericMethod(get.ReturnType).Invoke(null, [answer]);

@@ -26,7 +26,7 @@ internal sealed class TestSilos
     public IGrainFactory Grains => Services[0].GetRequiredService<IGrainFactory>();
 
     /// <summary>A grain factory whose references survive silo restarts.</summary>
-    public IGrainFactory LastingGrains => LastingReference.Factory(() => _cluster is null ? null : Grains);
+    public IGrainFactory LastingGrains => LastingReference.Factory(FindGrains);
 
     /// <summary>Services of each silo that runs.</summary>
     public IReadOnlyList<IServiceProvider> Services => [.. Cluster.Silos.Where(s => s.IsActive).Select(s => s.SiloHost.Services)];
@@ -105,6 +105,10 @@ internal sealed class TestSilos
         _cluster = new InProcessTestCluster(builder.Options, new PortNames());
         await _cluster.DeployAsync();
     }
+
+    /// <summary>Returns null if no silo runs. Reads the cluster once, because a test may kill it concurrently.</summary>
+    private IGrainFactory? FindGrains() =>
+        _cluster?.Silos.FirstOrDefault(static s => s.IsActive)?.SiloHost.Services.GetRequiredService<IGrainFactory>();
 
     /// <summary>These silos open no ports; the numbers only identify them.</summary>
     private sealed class PortNames : ITestClusterPortAllocator

@@ -117,7 +117,7 @@ public sealed class GrainWithDocumentTests
                 await _mayWrite.Task;
                 IGrainState<StateBlob> state = (IGrainState<StateBlob>)args[2]!;
                 string? etag = state.ETag;
-                await (Task)method.Invoke(storage, args)!;
+                await (Task)method.Invoke(storage, BindingFlags.DoNotWrapExceptions, null, args, null)!;
                 if (!Interlocked.Exchange(ref _losesNextResponse, false)) return;
 
                 state.ETag = etag;
