@@ -116,23 +116,27 @@ public sealed class LogFeedTests : IAsyncDisposable
     public async Task Filter_poll_that_fails_for_lack_of_response_memory_loses_no_logs()
     {
         const long room = 1 << 20;
-        await _host.StartAsync(
+        const ulong last = 4;
+
+        // A slow poll can return a single block's logs, so each log must exceed the size that needs no budget.
+        LoggedChain chain = LoggedChain.Make(last, dataBytes: BudgetedBuffer.UnbudgetedBytes);
+        await using LogHost host = new(chain, chain, splitAt: last);
+        await host.StartAsync(
             1,
             new RpcLimits { AnswersBytesMax = room, CallerAnswersBytesMax = room, QueueTimeout = TimeSpan.FromMilliseconds(1) });
-        string filter = await _host.NewFilterAsync(Query);
-        string heads = (string)(await _host.Rpc.ResultAsync(Chain, "eth_newBlockFilter", "[]"))!;
-        await _host.GrowAsync(2, Last);
-        await _host.ReadAsync(heads, (int)Last - 1);   // a few logs would fit in any response
-        CallerBudget answers = _host.Rpc.Services.GetRequiredService<RpcBudgets>().Responses;
+        string filter = await host.NewFilterAsync(Query);
+        await host.GrowAsync(2, last);
+        CallerBudget answers = host.Rpc.Services.GetRequiredService<RpcBudgets>().Responses;
         Caller other = new(-1);
         Assert.True(answers.TryTake(other, room));
-        while (await _host.Rpc.CallAsync(Chain, "eth_getFilterChanges", $"[\"{filter}\"]") is var answer
-            && answer["error"] is null)
-            Assert.Empty(answer["result"]!.AsArray());   // the client has not served the receipts yet
+        JsonNode answer = await TestTime.UntilAsync(
+            () => host.Rpc.CallAsync(Chain, "eth_getFilterChanges", $"[\"{filter}\"]"),
+            static a => a["result"] is not JsonArray { Count: 0 });
+        Assert.NotNull(answer["error"]);
         answers.Return(other, room);
 
-        AssertAre(Left, 2, Last, await _host.ReadAsync(filter, Count(Left, 2, Last)));
-        Assert.Empty(await _host.ChangesAsync(filter));
+        AssertAre(chain, 2, last, await host.ReadAsync(filter, Count(chain, 2, last)));
+        Assert.Empty(await host.ChangesAsync(filter));
     }
 
     [Fact]

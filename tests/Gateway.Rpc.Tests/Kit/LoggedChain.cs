@@ -32,9 +32,10 @@ internal sealed class LoggedChain
     /// <summary>
     /// Builds the chain up to a height. <paramref name="noLogsAt"/> selects heights without logs, and the chain diverges from
     /// <paramref name="splitAt"/>. With <paramref name="milliseconds"/>, each block carries a millisecond timestamp as on Base.
+    /// Each log has <paramref name="dataBytes"/> bytes of data.
     /// </summary>
     public static LoggedChain Make(
-        ulong last, Func<ulong, bool>? noLogsAt = null, ulong? splitAt = null, int? milliseconds = null)
+        ulong last, Func<ulong, bool>? noLogsAt = null, ulong? splitAt = null, int? milliseconds = null, int dataBytes = 0)
     {
         SampleChain samples = new(new SampleChainOptions { Profile = SampleProfile.Small, SplitAt = splitAt, SplitSeed = 5 });
         LoggedChain chain = new(samples.Spec);
@@ -48,7 +49,7 @@ internal sealed class LoggedChain
                 payload.Transactions.Insert(1, time);
             }
 
-            return Execute(payload, (i) => i == 0 || !hasLogs ? default : Log(payload.BlockNumber));
+            return Execute(payload, (i) => i == 0 || !hasLogs ? default : Log(payload.BlockNumber, dataBytes));
         })) chain.Add(payload, version, receipts);
         return chain;
     }
@@ -143,6 +144,7 @@ internal sealed class LoggedChain
         return ExecutionPayload.From(view);
     }
 
-    private static byte[] Log(ulong number) => Log(
-        Convert.FromHexString(Contract[2..]), [], Convert.FromHexString(Topic[2..]), Convert.FromHexString($"{number:x64}"));
+    private static byte[] Log(ulong number, int dataBytes) => Log(
+        Convert.FromHexString(Contract[2..]), new byte[dataBytes],
+        Convert.FromHexString(Topic[2..]), Convert.FromHexString($"{number:x64}"));
 }
