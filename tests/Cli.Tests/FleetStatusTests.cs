@@ -46,6 +46,28 @@ public sealed class FleetStatusTests
     }
 
     [Theory]
+    [InlineData(null, null, "OpSync (failover)")]
+    [InlineData(null, PairDriver.ThisInstance, "this instance (failover)")]
+    [InlineData("opsync", null, "OpSync")]
+    [InlineData("opsync", PairDriver.ThisInstance, "this instance")]
+    public void Driver_column_shows_a_takeover_as_a_failover_unless_OpSync_is_the_sole_driver(
+        string? driver, PairDriver? drivenBy, string expected)
+    {
+        NodeReport node = new()
+        {
+            Name = "a",
+            ChainId = 10,
+            Address = "http://a",
+            Kind = NodeKind.Engine,
+            State = NodeState.AtTip,
+            Driver = driver,
+            DrivenBy = drivenBy,
+            Failover = new FailoverReport { Count = 1, IsFromPair = false },
+        };
+        Assert.Equal(expected, NodeColumns.DriverOf(node));
+    }
+
+    [Theory]
     [InlineData(ServingStatus.Serving, 2, true)]
     [InlineData(ServingStatus.Behind, 100, false)]
     public void Node_on_standby_is_in_sync_only_while_its_head_is_current(ServingStatus serving, double lag, bool expected)

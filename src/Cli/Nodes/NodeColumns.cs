@@ -73,15 +73,17 @@ internal static class NodeColumns
         { Kind: NodeKind.OpNode } or { IsObserved: true, State: NodeState.Standby } => "op-node",
         { IsObserved: true } => "-",
         { Driver: NodeSetup.Supernode } => NodeSetup.Supernode,
-        { DrivenBy: PairDriver.ThisInstance, Failover: { FailbackAt: null, IsFromPair: false } } => "this instance (failover)",
+        { DrivenBy: PairDriver.ThisInstance, Failover.IsFromPair: false } when IsInFailover(node) => "this instance (failover)",
         { DrivenBy: PairDriver.ThisInstance } => "this instance",
         { DrivenBy: PairDriver.OpNode } => "its op-node",
         { DrivenBy: PairDriver.Unknown } => "-",
         { State: NodeState.Standby } => "op-node",
         { State: not (NodeState.AtTip or NodeState.Syncing or NodeState.Waiting) } => "-",
-        { Failover: { FailbackAt: null } } => "OpSync (failover)",
-        _ => "OpSync",
+        _ => IsInFailover(node) ? "OpSync (failover)" : "OpSync",
     };
+
+    /// <summary>A sole driver's takeover is planned, and no failback follows it.</summary>
+    private static bool IsInFailover(NodeReport node) => node is { Failover.FailbackAt: null, Driver: not NodeSetup.SoleDriver };
 
     /// <summary>Returns the stage of a node that a rolling restart has taken out of service; otherwise null.</summary>
     public static string? RestartStageOf(NodeReport node, RollingRestartReport? rollout)

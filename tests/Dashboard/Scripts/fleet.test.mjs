@@ -65,6 +65,13 @@ test('The driver follows failover and failback', () => {
   assert.equal(driverOf({ state: 'paused' }), '');
 });
 
+test("A sole driver's takeover from an op-node is not shown as a failover", () => {
+  const node = { state: 'atTip', failover: { fromPair: false } };
+  assert.equal(driverOf({ ...node, drivenBy: 'thisInstance' }), 'this instance (failover)');
+  assert.equal(driverOf({ ...node, driver: 'opsync', drivenBy: 'thisInstance' }), 'this instance');
+  assert.equal(driverOf({ ...node, driver: 'opsync' }), 'OpSync');
+});
+
 test('The Serves column follows the health check, and shows no verdict for a node that takes no traffic', () => {
   const nodes = [{ serving: 'serving' }, { serving: 'behind' }, { serving: 'drained' }, { serving: 'unknown' }, {},
     { serving: 'serving', takesNoTraffic: true }];

@@ -30,19 +30,24 @@ export function servesOf(node) {
 
 const pairDrivers = { thisInstance: 'this instance', otherInstance: 'other instance', opNode: 'its op-node' };
 
+/** A sole driver's takeover is planned, and no failback follows it. */
+function isInFailover(node) {
+  return Boolean(node.failover) && !node.failover.failbackAt && node.driver !== 'opsync';
+}
+
 /** Returns the program that advances the node now, or an empty string if that is unknown. */
 export function driverOf(node) {
   if (node.kind === 'opNode') return 'op-node';
   if (node.driver === 'observe' && !node.drivenBy) return node.state === 'standby' ? 'op-node' : '';
   if (node.driver === 'op-supernode') return node.driver;
-  if (node.drivenBy === 'thisInstance' && node.failover?.fromPair === false && !node.failover.failbackAt) {
+  if (node.drivenBy === 'thisInstance' && isInFailover(node) && node.failover.fromPair === false) {
     return 'this instance (failover)';
   }
 
   if (node.drivenBy) return pairDrivers[node.drivenBy] ?? '';
   if (node.state === 'standby') return 'op-node';
   if (['starting', 'unreachable', 'refusing', 'stopped', 'paused', 'ahead'].includes(node.state)) return '';
-  return node.failover && !node.failover.failbackAt ? 'OpSync (failover)' : 'OpSync';
+  return isInFailover(node) ? 'OpSync (failover)' : 'OpSync';
 }
 
 /** Returns the tone, label and detail of a node. During its restart, the stage replaces the sync state. */
