@@ -74,8 +74,11 @@ public sealed class BackgroundServiceTests : IDisposable
 
         await using Running silo = await Running.StartAsync(values, Role.Silo);
         using HttpClient client = new();
-        ended = await EndEachAsync(values, Role.Gateway, static _ => true, async () =>
-            Assert.Equal(HttpStatusCode.OK, (await client.GetAsync($"http://127.0.0.1:{http}/v1/status", Token)).StatusCode));
+
+        // A gateway returns 503 until a silo has responded to it.
+        ended = await EndEachAsync(values, Role.Gateway, static _ => true, () => TestTime.UntilAsync(
+            async () => (await client.GetAsync($"http://127.0.0.1:{http}/v1/status", Token)).StatusCode,
+            static status => status == HttpStatusCode.OK));
         Assert.True(ended > 1, $"{ended} parts");
     }
 
