@@ -123,6 +123,23 @@ public sealed class DriverTests
     }
 
     [Fact]
+    public void Standby_that_froze_while_the_client_lacked_a_block_polls_before_it_fails_over()
+    {
+        EngineWorld world = Start();
+        for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
+        world.Top++;
+        world.RunFor(TimeSpan.FromSeconds(1.5));
+        world.Freeze(TimeSpan.FromSeconds(20));
+        world.Top += 10;
+        Drive(world, world.Top);
+
+        for (int n = 0; n < 5; n++) Produce(world, isDriven: true);
+
+        Assert.Null(world.Driver.LatestFailover);
+        Assert.DoesNotContain(world.Steps, static s => s is NodeStep.Push or NodeStep.UpdateForkchoice);
+    }
+
+    [Fact]
     public void Driver_that_froze_during_a_poll_returns_on_standby_without_a_write()
     {
         EngineWorld world = Start(isAlone: true);

@@ -333,6 +333,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
                 return Activate(now);
             case Stage.Starting when stalledFor >= StartDelay(isFar) && (hasAll || newer >= UsualDelay):
                 return Activate(now);
+            case Stage.Standby when now - _contactAt >= UsualDelay:   // only a recent poll shows that the head has stalled
+                return false;
             case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
                 return FailOver(now);
             default:
