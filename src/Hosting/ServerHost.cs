@@ -33,15 +33,17 @@ internal static class ServerHost
 
     /// <summary>Runs until <paramref name="cancellationToken"/> is canceled.</summary>
     /// <param name="onStarted">Called with the application once it has started.</param>
+    /// <param name="endClock">Measures <see cref="EndTimeout"/>. The default is the system's clock.</param>
     /// <exception cref="IOException">A component failed and forced a shutdown.</exception>
     public static async Task RunAsync(
-        ServiceConfig config, IHostConsole console, CancellationToken cancellationToken, Action<WebApplication>? onStarted = null)
+        ServiceConfig config, IHostConsole console, CancellationToken cancellationToken, Action<WebApplication>? onStarted = null,
+        TimeProvider? endClock = null)
     {
         TaskCompletionSource<string> failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Task run = RunAsync(config, console, onStarted, failed, cancellationToken);
         if (await Task.WhenAny(run, failed.Task) == failed.Task)
         {
-            await Task.WhenAny(run, Task.Delay(EndTimeout, CancellationToken.None));
+            await Task.WhenAny(run, Task.Delay(EndTimeout, endClock ?? TimeProvider.System, CancellationToken.None));
             throw new IOException(await failed.Task);
         }
 

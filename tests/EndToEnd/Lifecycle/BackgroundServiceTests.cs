@@ -160,8 +160,11 @@ public sealed class BackgroundServiceTests : IDisposable
             Assert.True(config is not null, string.Join('\n', values.FormatErrors()));
             CancellationTokenSource stop = new();
             TaskCompletionSource<WebApplication> begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            Task run = Task.Run(
-                () => ServerHost.RunAsync(config, OpSync.Cli.Server.HostConsole.Instance, stop.Token, begun.SetResult));
+
+            // A process that abandons a slow shutdown releases its locks by exiting. This one does not exit, so its clock stands
+            // still, and the shutdown runs to its end.
+            Task run = Task.Run(() => ServerHost.RunAsync(
+                config, OpSync.Cli.Server.HostConsole.Instance, stop.Token, begun.SetResult, endClock: new FakeTime()));
             if (await Task.WhenAny(run, begun.Task).WaitAsync(TestTime.Max, Token) == run) await run;
             return new Running(run, await begun.Task, stop);
         }
