@@ -35,6 +35,12 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
             await tab.SeeAsync($"[data-peer='{server.PeerId}'] .chip", "ok");
         }
 
+        // The rate is shown only while the range runs, so the page records it in case the steps below take longer.
+        await tab.Page.EvaluateAsync("""
+            () => new MutationObserver(() => {
+              window.hasShownRate ||= document.querySelector('.range header')?.textContent.includes('blocks/s');
+            }).observe(document.body, { subtree: true, childList: true, characterData: true })
+            """);
         ulong middle = demo.Last - 399;
         await tab.PostRangeAsync(middle, demo.Last, demo.Last, demo.LastHash);
         await tab.SeeNotAsync("#action-dialog");
@@ -43,7 +49,7 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
         await tab.WatchShiftsAsync();
         await Assertions.Expect(range.Locator("[role=progressbar]")).Not.ToHaveAttributeAsync(
             "aria-valuenow", "0", new LocatorAssertionsToHaveAttributeOptions { Timeout = Browser.TimeoutMs });
-        await tab.SeeAsync(".range header", "blocks/s");
+        await tab.Page.WaitForFunctionAsync("() => window.hasShownRate");
         await tab.ShootAsync("running");
         await tab.SeeAsync(".range .chip", "complete");
         await tab.SeeAsync("#past", "ended: complete");

@@ -45,22 +45,22 @@ public sealed class SequencerTests : IDisposable
         foreach (JsPeer peer in (JsPeer[])[js, forger])
             await peer.CallAsync(new { op = "subscriber", topic = Topic, peer = await PeerIdAsync(near) });
         await using Service far = await StartAsync(rollup, "far", sequencer, await AddressAsync(near));
-        await UntilAsync(far, c => !((string?)c["note"] ?? "").Contains("No peer", StringComparison.Ordinal));
+        await far.UntilChainAsync(c => !((string?)c["note"] ?? "").Contains("No peer", StringComparison.Ordinal));
 
         // From here, each block is published at its timestamp. At one height the sequencer abandons the first branch and
         // continues on the second.
         ulong first = spec.ExpectedNumberAt((ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds())!.Value + 2;
         ulong forkAt = first + 11, last = first + 19;
         ulong[] keptBack = [first + 3, first + 4, forkAt + 3], late = [first + 8, forkAt + 6];
-        SampleBlock[] left = [.. Chain(forkAt, splitSeed: 2).Blocks(last)], taken = [.. Chain(forkAt).Blocks(last + 30)];
+        SampleBlock[] left = [.. Chain(forkAt, splitSeed: 2).Blocks(last)];
+        SampleBlock[] taken = [.. Chain(forkAt).Blocks(last + (ulong)TestTime.Max.TotalSeconds)];
 
         // A rejected message stays rejected for a minute, so the premature messages use separate blocks.
         SampleBlock[] early = [.. Chain(forkAt, splitSeed: 3).Blocks(last + 301)];
         for (ulong number = first; number <= last; number++)
         {
             SampleBlock block = taken[number - 1];
-            await UntilDueAsync(block);
-            await File.WriteAllBytesAsync(Path.Combine(blocks, $"{number}.bin"), block.ToWire(), Token);
+            await ProduceAsync(block, blocks);
             bool isForked = number == forkAt || number == forkAt + 1;
             if (isForked) await SendAsync(js, sequencer.ToMessage(left[number - 1]));
             await SendAsync(forger, untrusted.ToMessage(taken[number]));
@@ -76,21 +76,30 @@ public sealed class SequencerTests : IDisposable
 
         foreach (Service service in (Service[])[near, far])
         {
-            JsonNode chainNow = (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!;
-            Assert.Equal("live", (string?)chainNow["state"]);
+            JsonNode chainNow = await service.UntilChainAsync(static c => c["from"] is not null);
             for (ulong number = (ulong)chainNow["from"]!; number <= last; number++)
             {
-                JsonNode stored = (
-                    await service.Http.GetFromJsonAsync<JsonNode>(
-                        $"/v1/chains/{spec.ChainId}/blocks/{number}?format=json", Token))!;
+                JsonNode stored = await service.GetAsync($"/v1/chains/{spec.ChainId}/blocks/{number}?format=json");
                 Assert.Equal(taken[number - 1].Facts.Hash.ToString(), (string?)stored["executionPayload"]!["blockHash"]);
             }
         }
 
-        JsonArray peers = (await near.Http.GetFromJsonAsync<JsonNode>("/v1/peers", Token))!["items"]!.AsArray();
-        double ScoreOf(JsPeer peer) => (double)Assert.Single(peers, p => (string?)p!["peerId"] == peer.PeerId)!["score"]!;
+        // A forgery is proven only by a block whose timestamp is 5 s after its arrival, and a chain is live only with a recent
+        // head. If the loop above was delayed, its blocks were too old for both, so the sequencer and the forger continue.
+        JsonNode peers = await near.GetAsync("/v1/peers");
+        for (ulong number = last + 1; ScoreOf(forger) >= -20 || !await IsLiveAsync(near) || !await IsLiveAsync(far); number++)
+        {
+            Assert.True(number < (ulong)taken.Length, $"The forger is not penalized, or a chain is not live. Peers: {peers}");
+            await ProduceAsync(taken[number - 1], blocks);
+            await SendAsync(forger, untrusted.ToMessage(taken[number]));
+            await SendAsync(js, sequencer.ToMessage(taken[number - 1]));
+            peers = await near.GetAsync("/v1/peers");
+        }
+
         Assert.True(ScoreOf(js) >= 0, peers.ToJsonString());
-        Assert.True(ScoreOf(forger) < -20, peers.ToJsonString());
+
+        double ScoreOf(JsPeer peer) =>
+            (double)Assert.Single(peers["items"]!.AsArray(), p => (string?)p!["peerId"] == peer.PeerId)!["score"]!;
     }
 
     private SampleChain Chain(ulong? splitAt = null, ulong splitSeed = 1) => new(new SampleChainOptions
@@ -127,25 +136,23 @@ public sealed class SequencerTests : IDisposable
         return address.Contains("/p2p/", StringComparison.Ordinal) ? address : $"{address}/p2p/{id}";
     }
 
-    /// <summary>Waits until a block's timestamp, as a sequencer does.</summary>
-    private static async Task UntilDueAsync(SampleBlock block)
+    /// <summary>Waits until a block's timestamp, as a sequencer does, and adds the block to those served by number.</summary>
+    private static async Task ProduceAsync(SampleBlock block, string servedDirectory)
     {
         TimeSpan wait = DateTimeOffset.FromUnixTimeSeconds((long)block.Facts.Timestamp) - TimeProvider.System.GetUtcNow();
         if (wait > TimeSpan.Zero) await Task.Delay(wait, Token);
+        await File.WriteAllBytesAsync(Path.Combine(servedDirectory, $"{block.Facts.Number}.bin"), block.ToWire(), Token);
     }
 
     private static async Task HaveAsync(SampleBlock block, params Service[] services)
     {
         foreach (Service service in services)
-            await UntilAsync(
-                service, c =>
-                    (string?)c["stored"]?["hash"] == block.Facts.Hash.ToString() && (long)c["missing"]! == 0
-                        && (string?)c["state"] == "live");
+        {
+            await service.UntilChainAsync(
+                c => (string?)c["stored"]?["hash"] == block.Facts.Hash.ToString() && (long?)c["missing"] == 0);
+        }
     }
 
-    private static async Task UntilAsync(Service service, Func<JsonNode, bool> condition)
-    {
-        await TestTime.UntilAsync(
-            async () => (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!, condition);
-    }
+    private static async Task<bool> IsLiveAsync(Service service) =>
+        (string?)(await service.UntilChainAsync(static _ => true))["state"] == "live";
 }

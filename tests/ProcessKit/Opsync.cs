@@ -36,13 +36,15 @@ internal static class Opsync
     }
 
     /// <summary>Runs a command to completion through a wrapper, as <see cref="StartBehind"/> does.</summary>
-    public static async Task<Result> RunBehindAsync(string[] launcher, string[] arguments)
+    /// <param name="timeLimit">The default is <see cref="TestTime.Max"/>.</param>
+    public static async Task<Result> RunBehindAsync(string[] launcher, string[] arguments, TimeSpan? timeLimit = null)
     {
+        timeLimit ??= TestTime.Max;
         using Process process = StartBehind(launcher, arguments);
         process.StandardInput.Close();
         Task<string> output = process.StandardOutput.ReadToEndAsync();
         Task<string> error = process.StandardError.ReadToEndAsync();
-        using CancellationTokenSource timeout = new(TestTime.Max);
+        using CancellationTokenSource timeout = new(timeLimit.Value);
         try
         {
             await process.WaitForExitAsync(timeout.Token);
@@ -50,7 +52,8 @@ internal static class Opsync
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            Assert.Fail($"opsync {string.Join(' ', arguments)} did not end within {TestTime.Max}. stderr: {await error}");
+            string command = $"opsync {string.Join(' ', arguments)}";
+            Assert.Fail($"{command} did not end within {timeLimit}.\nstdout: {await output}\nstderr: {await error}");
         }
 
         return new Result(process.ExitCode, await output, await error);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.TestKit;
@@ -77,27 +78,31 @@ internal sealed class Service : IAsyncDisposable
     /// <summary>Posts a range anchored at its last block, by default to the first chain. Returns the range ID.</summary>
     public async Task<string> PostRangeAsync(ulong first, ulong last, string hash, string? name = null)
     {
-        name ??= $"{(await Http.GetFromJsonAsync<JsonNode>("/v1/chains"))!["items"]![0]!["chainId"]}";
-        using HttpResponseMessage posted = await Http.PostAsJsonAsync(
-            "/v1/ranges", new { chain = name, first, last, anchor = new { number = last, hash } });
-        JsonNode body = (await posted.Content.ReadFromJsonAsync<JsonNode>())!;
-        Assert.True(posted.IsSuccessStatusCode, body.ToJsonString());
+        name ??= $"{(await GetAsync("/v1/chains"))["items"]![0]!["chainId"]}";
+        object range = new { chain = name, first, last, anchor = new { number = last, hash } };
+        (HttpStatusCode status, JsonNode body) = await TestTime.UntilAsync(
+            PostAsync, static response => response.Status != HttpStatusCode.ServiceUnavailable);
+        Assert.True(status == HttpStatusCode.Accepted, body.ToJsonString());
         return (string)body["id"]!;
-    }
 
-    /// <summary>Waits until a range's report meets the condition.</summary>
-    public async Task<JsonNode> UntilAsync(string range, Func<JsonNode, bool> condition)
-    {
-        long started = TimeProvider.System.GetTimestamp();
-        using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(50));
-        while (true)
+        async Task<(HttpStatusCode Status, JsonNode Body)> PostAsync()
         {
-            JsonNode report = (await Http.GetFromJsonAsync<JsonNode>($"/v1/ranges/{range}"))!;
-            if (condition(report)) return report;
-            Assert.True(TimeProvider.System.GetElapsedTime(started) < TestTime.Max, report.ToJsonString());
-            await timer.WaitForNextTickAsync();
+            using HttpResponseMessage posted = await Http.PostAsJsonAsync("/v1/ranges", range);
+            return (posted.StatusCode, (await posted.Content.ReadFromJsonAsync<JsonNode>())!);
         }
     }
+
+    /// <summary>Gets a JSON response, and retries after a 503 as the API asks clients to.</summary>
+    public Task<JsonNode> GetAsync(string path) => PollAsync(path, static _ => true);
+
+    /// <summary>Waits until a range's report meets the condition.</summary>
+    public Task<JsonNode> UntilAsync(string range, Func<JsonNode, bool> condition) => PollAsync($"/v1/ranges/{range}", condition);
+
+    /// <summary>Waits until the first chain's status meets the condition.</summary>
+    /// <remarks>A status without a state is ignored, because it lacks the fields of a grain that responded too late.</remarks>
+    public Task<JsonNode> UntilChainAsync(Func<JsonNode, bool> condition) => TestTime.UntilAsync(
+        async () => (await GetAsync("/v1/chains"))["items"]![0]!, chain => chain["state"] is not null && condition(chain),
+        static chain => chain.ToJsonString());
 
     /// <summary>Sends a signal, such as <c>-HUP</c>.</summary>
     public Task SignalAsync(string signal) => Opsync.SignalAsync(Process, signal);
@@ -128,6 +133,10 @@ internal sealed class Service : IAsyncDisposable
         _command?.Dispose();
         _process?.Dispose();
     }
+
+    private Task<JsonNode> PollAsync(string path, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
+        async () => (await Http.GetFromJsonAsync<JsonNode>(path, TestContext.Current.CancellationToken))!, condition,
+        static json => json.ToJsonString());
 
     private static InvalidOperationException NoProcess() => new("This test needs a separate process. Remove its [InProcess].");
 

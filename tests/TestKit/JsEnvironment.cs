@@ -23,11 +23,14 @@ internal static class JsEnvironment
     /// <param name="project">Test project folder under tests.</param>
     public static async Task<string> RequireAsync(string folder = "js", string project = "Interop")
     {
-        (string? directory, string? missing) = await Ready.GetOrAdd(
-            (project, folder), k => new(() => PrepareAsync(k.Project, k.Folder))).Value;
+        (string? directory, string? missing) = await InstallAsync(folder, project);
         Assert.SkipUnless(directory is not null, missing ?? "");
         return directory!;
     }
+
+    /// <summary>Installs the packages of a folder. Returns their directory, or the reason why they are missing.</summary>
+    public static Task<(string? Directory, string? Missing)> InstallAsync(string folder, string project = "Interop") =>
+        Ready.GetOrAdd((project, folder), k => new(() => PrepareAsync(k.Project, k.Folder))).Value;
 
     private static async Task<(string? Directory, string? Missing)> PrepareAsync(string project, string folder)
     {

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Runtime.CompilerServices;
 
 namespace OpSync.TestKit;
@@ -44,20 +45,31 @@ internal static class TestTime
     }
 
     /// <summary>Polls until the result is as expected, and returns that result.</summary>
+    /// <remarks>A 503 does not end the wait: a busy machine can cause one, and the API asks clients to retry.</remarks>
     /// <param name="ask">Polls once.</param>
     /// <param name="isSo">Returns whether a result is as expected.</param>
     /// <param name="tell">Formats the last result for the timeout message.</param>
     public static async Task<T> UntilAsync<T>(Func<Task<T>> ask, Func<T, bool> isSo, Func<T, string>? tell = null)
     {
         long started = TimeProvider.System.GetTimestamp();
-        for (T answer = await ask(); ; answer = await ask())
+        while (true)
         {
-            if (isSo(answer)) return answer;
-            TimeSpan waited = TimeProvider.System.GetElapsedTime(started);
-            if (waited >= Max) Xunit.Assert.Fail(tell?.Invoke(answer) ?? $"{answer}");
+            try
+            {
+                T answer = await ask();
+                if (isSo(answer)) return answer;
+                if (Waited() >= Max) Xunit.Assert.Fail(tell?.Invoke(answer) ?? $"{answer}");
+            }
+            catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.ServiceUnavailable && Waited() < Max)
+            {
+                Xunit.TestContext.Current.TestOutputHelper?.WriteLine($"A poll got a 503 after {Waited().TotalSeconds:F0} s.");
+            }
 
             // Back off over time: polling a service 50 times a second costs it a quarter of a core.
-            await Task.Delay((int)Math.Clamp(waited.TotalMilliseconds / 8, 20, 200), Xunit.TestContext.Current.CancellationToken);
+            int pause = (int)Math.Clamp(Waited().TotalMilliseconds / 8, 20, 200);
+            await Task.Delay(pause, Xunit.TestContext.Current.CancellationToken);
         }
+
+        TimeSpan Waited() => TimeProvider.System.GetElapsedTime(started);
     }
 }

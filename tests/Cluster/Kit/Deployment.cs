@@ -142,8 +142,10 @@ internal sealed class Deployment : IAsyncDisposable
         Assert.True(added.IsSuccessStatusCode, await added.Content.ReadAsStringAsync(Token));
     }
 
-    /// <summary>Gets a JSON response from the gateway.</summary>
-    public async Task<JsonNode> GetAsync(string path) => (await _http.GetFromJsonAsync<JsonNode>(path, Token))!;
+    /// <summary>Gets a JSON response from the gateway, and retries after a 503 as the API asks clients to.</summary>
+    public Task<JsonNode> GetAsync(string path) => TestTime.UntilAsync(() => GetOnceAsync(path), static _ => true);
+
+    private async Task<JsonNode> GetOnceAsync(string path) => (await _http.GetFromJsonAsync<JsonNode>(path, Token))!;
 
     /// <summary>Waits until the gateway's response contains the text, regardless of the status code.</summary>
     public async Task SaysAsync(string path, string expected)
@@ -184,7 +186,7 @@ internal sealed class Deployment : IAsyncDisposable
         {
             try
             {
-                await GetAsync(path);
+                await GetOnceAsync(path);
                 return TimeProvider.System.GetElapsedTime(since);
             }
             catch (HttpRequestException) when (TimeProvider.System.GetElapsedTime(since) < TestTime.Max)
@@ -212,7 +214,7 @@ internal sealed class Deployment : IAsyncDisposable
             {
                 try
                 {
-                    report = await GetAsync($"/v1/ranges/{range}");
+                    report = await GetOnceAsync($"/v1/ranges/{range}");
                     return (string?)report["state"] != "running";
                 }
                 catch (HttpRequestException)
@@ -260,7 +262,8 @@ internal sealed class Deployment : IAsyncDisposable
         string report;
         try
         {
-            report = (await GetAsync($"/v1/ranges/{range}")).ToJsonString() + (await GetAsync("/v1/peers")).ToJsonString();
+            report = (await GetOnceAsync($"/v1/ranges/{range}")).ToJsonString()
+                + (await GetOnceAsync("/v1/peers")).ToJsonString();
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
         {

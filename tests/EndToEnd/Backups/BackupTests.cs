@@ -65,7 +65,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         string[] prune = ["blocks", "prune", "--gateway", service.Address, "--below", $"{chain.First + 400}", "--json"];
         Assert.Contains("--force", (await Opsync.RunAsync(prune)).ExpectExit(2).Error, StringComparison.Ordinal);
         Assert.Equal(400, (long)(await Opsync.RunAsync([.. prune, "--force"])).ExpectExit(0).Json["pruned"]!);
-        JsonNode store = (await service.Http.GetFromJsonAsync<JsonNode>($"/v1/chains/{7735701}/store", Token))!;
+        JsonNode store = await service.GetAsync($"/v1/chains/{7735701}/store");
         Assert.Equal((long)(chain.Last - chain.First + 1) - 400, (long)store["blocks"]!);
         Assert.True((long)store["freeBytes"]! > 0);
         Assert.True((await service.Http.GetFromJsonAsync<JsonNode>("/readyz", Token))!["ok"]!.GetValue<bool>());
@@ -253,8 +253,8 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
 
         async Task<string> AnswersAsync(Service service)
         {
-            JsonNode found = (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!;
-            JsonNode detail = (await service.Http.GetFromJsonAsync<JsonNode>($"/v1/chains/{found["chainId"]}", Token))!;
+            JsonNode found = (await service.GetAsync("/v1/chains"))["items"]![0]!;
+            JsonNode detail = await service.GetAsync($"/v1/chains/{found["chainId"]}");
             byte[] block = await service.Http.GetByteArrayAsync($"/v1/chains/{found["chainId"]}/blocks/{chain.Last}", Token);
             return $"{detail["islands"]!.ToJsonString()} {chain.LastHash} {Convert.ToHexString(block)}";
         }

@@ -138,7 +138,7 @@ public sealed class RestoredServiceTests : IAsyncDisposable
 
         async Task<string> GetAsync(string path, params string[] members)
         {
-            JsonNode report = (await service.Http.GetFromJsonAsync<JsonNode>(path, Token))!;
+            JsonNode report = await service.GetAsync(path);
             Assert.True(members.All(m => report[m] is not null), report.ToJsonString());
             return string.Join(' ', members.Select(m => report[m]!.ToJsonString()));
         }

@@ -35,8 +35,7 @@ public sealed class OddBlockTests
         (await Opsync.RunAsync(["export", temp["out"], .. names, "--data-dir", directory, "--first", "1", "--last", "1"]))
             .ExpectExit(0);
         await using Service service = await Service.StartAsync([.. names, "--data-dir", temp["d"]]);
-        JsonNode rest = (await service.Http.GetFromJsonAsync<JsonNode>(
-            $"/v1/chains/{chain.ChainId}/blocks/1?format=json", Token))!;
+        JsonNode rest = await service.GetAsync($"/v1/chains/{chain.ChainId}/blocks/1?format=json");
         JsonNode full = await CallAsync(service, chain, withTransactions: true),
             hashes = await CallAsync(service, chain, withTransactions: false);
 

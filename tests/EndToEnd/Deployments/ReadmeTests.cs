@@ -86,7 +86,11 @@ public sealed class ReadmeTests : IDisposable
         await UntilAsync(() => replica.Head > lost && replica.Model.Finalized?.Number >= Tip);
 
         using HttpClient http = new();
-        string metrics = await http.GetStringAsync(new Uri($"http://{_listen}/metrics"), Token);
+
+        // A scrape omits the chain's metrics if its grains respond too late.
+        string metrics = await TestTime.UntilAsync(
+            () => http.GetStringAsync(new Uri($"http://{_listen}/metrics"), Token),
+            static text => text.Contains("opsync_chain_gossip_mesh_peers{", StringComparison.Ordinal));
         Assert.Matches("""opsync_gossip_blocks\w*\{[^}]*"accepted"[^}]*\} [1-9]""", metrics);
         Assert.Matches("""opsync_chain_gossip_mesh_peers\{[^}]*\} 1""", metrics);
         Assert.Matches("""opsync_chain_new_blocks_total\{[^}]*"fetch"[^}]*\} \d""", metrics);

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.EndToEnd.Kit;
 using OpSync.Libp2p.Identity;
@@ -38,7 +37,7 @@ public sealed class DamagedPeerTests(SharedChains chains)
         await using Service service = await Service.StartAsync(
             [.. chain.Names, "--config", temp["opsync.json"], "--data-dir", temp["data"], .. peers]);
 
-        JsonNode known = (await service.Http.GetFromJsonAsync<JsonNode>("/v1/peers", TestContext.Current.CancellationToken))!;
+        JsonNode known = await service.GetAsync("/v1/peers");
         Assert.Equal([ids[1]], known["items"]!.AsArray().Select(static p => (string)p!["peerId"]!));
         Assert.Equal(0, await service.StopAsync());
         Assert.Contains(ids[0], await service.Errors, StringComparison.Ordinal);

@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-using System.Text.Json.Nodes;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
@@ -33,8 +31,8 @@ public sealed class FinalityProofTests : IDisposable
 
         await using (Service withoutProof = await StartAsync())
         {
-            await UntilChainAsync(
-                withoutProof, static c => $"{c["finalityWait"]}".Contains("--safedb.path", StringComparison.Ordinal));
+            await withoutProof.UntilChainAsync(
+                static c => $"{c["finalityWait"]}".Contains("--safedb.path", StringComparison.Ordinal));
             await TestTime.UntilAsync(() => Task.FromResult(client.Model.Safe), static safe => safe?.Number == Batched);
             ulong later = chain.Head + BlocksToFinalize;
             await TestTime.UntilAsync(() => Task.FromResult(client.Head), head => head >= later);
@@ -54,8 +52,8 @@ public sealed class FinalityProofTests : IDisposable
         Assert.True(TimeProvider.System.GetElapsedTime(startedAt) < TestTime.Deadline(30));
         Assert.Equal((string?)chain.L2Block(Batched)["hash"], $"{client.Model.Finalized!.Value.Hash}");
         Assert.Empty(client.Model.Mistakes);
-        await UntilChainAsync(
-            service, static c => (string?)c["sources"]?[0]?["evidence"] == "proof" && c["finalityWait"] is null);
+        await service.UntilChainAsync(
+            static c => (string?)c["sources"]?[0]?["evidence"] == "proof" && c["finalityWait"] is null);
         string status = await ReadStatusAsync(service);
         Assert.Contains($"finality by proof from {source.Url.Authority}.", status, StringComparison.Ordinal);
         Assert.DoesNotContain("--safedb.path", status, StringComparison.Ordinal);
@@ -67,8 +65,4 @@ public sealed class FinalityProofTests : IDisposable
 
     private static async Task<string> ReadStatusAsync(Service service) =>
         (await Opsync.RunAsync("status", "--gateway", service.Address)).Output;
-
-    private static Task<JsonNode> UntilChainAsync(Service service, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
-        async () => (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!, condition,
-        static chain => chain.ToJsonString());
 }

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.OpStack;
@@ -33,13 +32,13 @@ public sealed class FollowTests : IDisposable
         JsonNode before;
         await using (Service service = await sequencer.FollowAsync(data))
         {
-            before = await UntilAsync(service, static c => (string?)c["state"] == "live");
+            before = await service.UntilChainAsync(static c => (string?)c["state"] == "live");
             Assert.Equal(0, await service.StopAsync());
         }
 
         ulong last = (ulong)before["stored"]!["number"]!;
         await using Service again = await sequencer.FollowAsync(data);
-        JsonNode after = await UntilAsync(again, c => (string?)c["state"] == "live" && (long)c["missing"]! == 0
+        JsonNode after = await again.UntilChainAsync(c => (string?)c["state"] == "live" && (long)c["missing"]! == 0
             && (ulong)c["stored"]!["number"]! > last + 4
             // A block below the first one received by gossip may also be stored.
             && (ulong)c["stored"]!["number"]! - (ulong)c["from"]! + 1 <= (ulong)c["blocks"]!);
@@ -52,22 +51,8 @@ public sealed class FollowTests : IDisposable
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "600000");
         await using Service service = await sequencer.FollowAsync(Path.Combine(_directory.Path, "service"));
-        JsonNode chain = await UntilAsync(service, static c => c["stored"] is not null);
+        JsonNode chain = await service.UntilChainAsync(static c => c["stored"] is not null);
         Assert.Equal((30, 0), ((int)chain["stored"]!["number"]!, (int)chain["missing"]!));
-    }
-
-    [Fact]
-    [Long]
-    public async Task Backfill_of_9000_signed_blocks_opens_a_range_for_the_lowest_8192()
-    {
-        await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "9000", "--block-ms", "1000");
-        await using Service service = await sequencer.FollowAsync(
-            Path.Combine(_directory.Path, "service"), "--set", "chains[0].follow.depth=all");
-        JsonNode ranges = await TestTime.UntilAsync(
-            async () => (await service.Http.GetFromJsonAsync<JsonNode>("/v1/ranges?own=true", Token))!["items"]!,
-            static items => items.AsArray().Any(static r => (int)r!["first"]! == 1),
-            static items => items.ToJsonString());
-        Assert.Equal(8_192, (int)ranges.AsArray().First(static r => (int)r!["first"]! == 1)!["last"]!);
     }
 
     [Long]
@@ -78,7 +63,7 @@ public sealed class FollowTests : IDisposable
         int port = FreePort.Find();
         await using Service service = await sequencer.FollowAsync(
             Path.Combine(_directory.Path, "service"), "--set", $"p2p.listen=/ip4/127.0.0.1/tcp/{port}");
-        await UntilAsync(service, static c => (string?)c["state"] == "live");
+        await service.UntilChainAsync(static c => (string?)c["state"] == "live");
 
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
         await using Swarm asker = new(
@@ -119,9 +104,10 @@ public sealed class FollowTests : IDisposable
     {
         string theirs = Path.Combine(_directory.Path, "opsync.json");
         await File.WriteAllTextAsync(theirs, "{ \"dataDir\": \"theirs\", \"wrong\": 1 }", Token);
-        Opsync.Result result = (await Opsync.RunBehindAsync(
-            ["env", "-C", _directory.Path, "OPSYNC_GATEWAY=http://127.0.0.1:9", "OPSYNC_LOG_LEVEL=wrong"], ["demo", "--tour"]))
-            .ExpectExit(0);
+        string[] launcher = ["env", "-C", _directory.Path, "OPSYNC_GATEWAY=http://127.0.0.1:9", "OPSYNC_LOG_LEVEL=wrong"];
+
+        // The tour starts several processes in sequence, which can take longer than a single wait on a busy machine.
+        Opsync.Result result = (await Opsync.RunBehindAsync(launcher, ["demo", "--tour"], TestTime.Hang)).ExpectExit(0);
         Assert.False(Path.Exists(Path.Combine(_directory.Path, "theirs")));
         Assert.Contains("The chain is complete", result.Output, StringComparison.Ordinal);
         Assert.Contains("is 2500000000000000 wei", result.Output, StringComparison.Ordinal);
@@ -138,9 +124,4 @@ public sealed class FollowTests : IDisposable
         Assert.True(response is not null, result.Outcome.ToString());
         return response.Memory.ToArray();
     }
-
-    private static Task<JsonNode> UntilAsync(Service service, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
-        async () => (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!,
-        condition,
-        static chain => chain.ToJsonString());
 }

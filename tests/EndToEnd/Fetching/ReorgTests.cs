@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
@@ -38,13 +37,13 @@ public sealed class ReorgTests
         await UntilAsync("/v1/chains", IsAtTip);
 
         bool IsAtTip(JsonNode chain) =>
-            (string?)chain["stored"]?["hash"] == $"{sequencer.Head.Hash}" && (int)chain["missing"]! == 0;
+            (string?)chain["stored"]?["hash"] == $"{sequencer.Head.Hash}" && (int?)chain["missing"] == 0;
 
         Task UntilAsync(string path, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
             async () =>
             {
                 await sequencer.AdvanceAsync();
-                return (await service.Http.GetFromJsonAsync<JsonNode>(path, TestContext.Current.CancellationToken))!["items"]!;
+                return (await service.GetAsync(path))["items"]!;
             },
             items => items.AsArray().Any(item => condition(item!)), static items => items.ToJsonString());
     }

@@ -41,6 +41,9 @@ internal sealed class ReplicaFleet : IAsyncDisposable
         Service = await Chain.FollowAsync(_temp["service"]);
         foreach (string name in names) await ConfigureAsync(name, this[name].Rpc.Url);
         foreach (string name in names) await UntilAsync($"/v1/nodes/{name}", HttpStatusCode.OK, "\"standby\"");
+
+        // The RPC port is polled separately, and a port that has never responded does not affect the node's health.
+        foreach (string name in names) await UntilAsync($"/v1/nodes/{name}", HttpStatusCode.OK, "\"rpcPort\":\"responding\"");
     }
 
     public async Task ConfigureAsync(string name, Uri rpc)

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -63,7 +62,7 @@ public sealed class StreamTests
         Assert.Equal("complete", (string?)report["state"]);
         Assert.InRange(await most, 1, (long)StreamMib << 20);
         Assert.InRange(service.MemoryPeak, 1, ((long)(MemoryMib + StreamMib) << 20) + OverheadMax);
-        long timeouts = (long)(await service.Http.GetFromJsonAsync<JsonNode>("/v1/peers", Token))!["items"]![0]!["timeouts"]!;
+        long timeouts = (long)(await service.GetAsync("/v1/peers"))["items"]![0]!["timeouts"]!;
         Assert.Equal(0, await service.StopAsync());
         Assert.Equal(0, await server.StopAsync());
 

@@ -12,6 +12,11 @@ namespace OpSync.EndToEnd.Monitoring;
 /// <summary>What Grafana, Prometheus, Alertmanager and the log show for healthy and broken fleets.</summary>
 public sealed class FleetMonitoringTests
 {
+    /// <summary>All alerts, except the two that a scrape or a commit of more than a second makes pending.</summary>
+    private const string Alerts = """
+        ALERTS unless ALERTS{alertname=~"OpSyncDown|OpSyncSlowStore", alertstate="pending"}
+        """;
+
     private const string None = "none", Positive = "1e-9..1e15";
 
     /// <summary>
@@ -73,14 +78,13 @@ public sealed class FleetMonitoringTests
         {
             using Prometheus other = await Prometheus.StartAsync(temp["driven"], driving.EndPoint);
             await UntilDashboardAsync(other, static e => e.Driven);
-            Assert.Empty(await other.AskAsync("ALERTS"));
+            Assert.Empty(await other.AskAsync(Alerts));
             Assert.DoesNotMatch("warning|critical", await driving.Http.GetStringAsync("/v1/incidents", Token));
         }
 
         await UntilDashboardAsync(prometheus, static e => e.Standby);
-        Assert.Empty(await prometheus.AskAsync("ALERTS"));
-        Assert.Single(
-            await prometheus.AskAsync("""opsync_build_info{version=~"[0-9]+[.].+", commit=~"[0-9a-f]{40}|unknown"} == 1"""));
+        Assert.Empty(await prometheus.AskAsync(Alerts));
+        await UntilSeriesAsync("""opsync_build_info{version=~"[0-9]+[.].+", commit=~"[0-9a-f]{40}|unknown"} == 1""");
 
         opNode.IsUp = false;
         await TestTime.UntilAsync(alertmanager.GetFiringAsync, static f => f == "nodeFailover warning", static f => f);

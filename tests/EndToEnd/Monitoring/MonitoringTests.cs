@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using OpSync.Codec.OpStack;
@@ -39,7 +38,7 @@ public sealed partial class MonitoringTests : IDisposable
         await using (Service first = await sequencer.FollowAsync(_directory["service"]))
         {
             await TestTime.UntilAsync(
-                async () => (await first.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!,
+                async () => (await first.GetAsync("/v1/chains"))["items"]![0]!,
                 static chain => (int)chain["blocks"]! > 0);
             await first.StopAsync();
         }

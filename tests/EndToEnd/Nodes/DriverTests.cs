@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
@@ -191,8 +190,10 @@ public sealed class DriverTests : IDisposable
     private static Task UntilAsync(ScriptedEngine engine, ulong head) => TestTime.UntilAsync(
         () => Task.FromResult(engine.Head), h => h >= head, static h => $"The client stands at {h}.");
 
-    private static async Task<string?> StateAsync(Service service) => (string?)JsonNode.Parse(
-        await service.Http.GetStringAsync("/v1/nodes", Token))!["items"]!.AsArray().Single()!["state"];
+    /// <summary>The list shows a node as starting if its grain responds too late.</summary>
+    private static Task<string?> StateAsync(Service service) => TestTime.UntilAsync(
+        async () => (string?)(await service.GetAsync("/v1/nodes"))["items"]!.AsArray().Single()!["state"],
+        static state => state != "starting");
 
     private static async Task<ScriptedEngine> EngineAsync(Sequencer sequencer)
     {

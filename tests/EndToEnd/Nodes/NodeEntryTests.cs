@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
@@ -57,14 +56,14 @@ public sealed class NodeEntryTests : IDisposable
 
         // The next deployment writes the template again.
         await ConfigureAsync(Config, entry);
-        await TestTime.UntilAsync(() => GetAsync("a"), static a => (string?)a!["syncMode"] == "consensus-layer");
-        Assert.False((bool)(await GetAsync("b"))!["configured"]!);
+        await TestTime.UntilAsync(() => GetAsync("a"), static a => (string?)a["syncMode"] == "consensus-layer");
+        Assert.False((bool)(await GetAsync("b"))["configured"]!);
 
         (await service.Http.PostAsync("/v1/nodes/a/pause", null, Token)).EnsureSuccessStatusCode();
         (await service.Http.PostAsync("/v1/fleet/pause?seconds=3600", null, Token)).EnsureSuccessStatusCode();
         (await Opsync.RunAsync("nodes", "resume", "--all", "--fleet-only", "--gateway", service.Address)).ExpectExit(0);
-        Assert.Equal("paused", (string?)(await GetAsync("a"))!["state"]);
-        Assert.NotEqual("paused", (string?)(await GetAsync("b"))!["state"]);
+        Assert.Equal("paused", (string?)(await GetAsync("a"))["state"]);
+        Assert.NotEqual("paused", (string?)(await GetAsync("b"))["state"]);
 
         // The other instance of an HA pair would miss a change to this file.
         string paired = template.Replace("\"http\":", $$"""
@@ -74,7 +73,7 @@ public sealed class NodeEntryTests : IDisposable
         Assert.Contains("HA pair", (await RunAsync(Config, change)).ExpectExit(1).Error, StringComparison.Ordinal);
         Assert.Equal(paired, await File.ReadAllTextAsync(Config, Token));
 
-        Task<JsonNode?> GetAsync(string name) => service.Http.GetFromJsonAsync<JsonNode>($"/v1/nodes/{name}", Token);
+        Task<JsonNode> GetAsync(string name) => service.GetAsync($"/v1/nodes/{name}");
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
@@ -65,6 +64,6 @@ public sealed class ObserveModeTests
             Opsync.RunBehindAsync(["env", $"OPSYNC_CONFIG={config}"], command);
 
         Task<JsonNode> UntilAsync(string path, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
-            async () => (await service.Http.GetFromJsonAsync<JsonNode>(path, Token))!, condition, static n => n.ToJsonString());
+            () => service.GetAsync(path), condition, static n => n.ToJsonString());
     }
 }

@@ -140,10 +140,10 @@ public sealed class OneChainTests : IDisposable
     }
 
     private static async Task<bool> IsAtTipAsync(Service service) =>
-        (string?)(await service.Http.GetFromJsonAsync<JsonNode>("/v1/nodes", Token))!["items"]![0]!["state"] == "atTip";
+        (string?)(await service.GetAsync("/v1/nodes"))["items"]![0]!["state"] == "atTip";
 
     private static async Task<JsonNode> ChainAsync(Service service) =>
-        (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!;
+        (await service.GetAsync("/v1/chains"))["items"]![0]!;
 
     /// <summary>Returns the canonical block's hash, or an empty string if there is none.</summary>
     private static async Task<string> HashAsync(Service service, ulong height)

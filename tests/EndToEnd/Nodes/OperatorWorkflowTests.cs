@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.Hosting.Configuration;
 using OpSync.ProcessKit;
@@ -183,7 +182,7 @@ public sealed class OperatorWorkflowTests : IAsyncLifetime
         return result.Output + result.Error;
     }
 
-    private async Task<JsonNode> GetAsync(string path) => (await _service.Http.GetFromJsonAsync<JsonNode>(path, Token))!;
+    private Task<JsonNode> GetAsync(string path) => _service.GetAsync(path);
 
     private async Task UntilAtTipAsync(string name) => await TestTime.UntilAsync(
         () => GetAsync($"/v1/nodes/{name}"), static n => (string?)n["state"] == "atTip", static n => $"Not at the tip: {n}");

@@ -223,7 +223,7 @@ public sealed class PairTests : IDisposable
         UntilAnswerAsync(services, $"/v1/nodes/{node}", n => n["state"] is not null && holds(n));
 
     private static Task UntilStatusAsync(Service[] services, Func<JsonNode, bool> holds) =>
-        UntilAnswerAsync(services, "/v1/status", holds);
+        UntilAnswerAsync(services, "/v1/status", s => s["verdict"] is not null && holds(s));
 
     private static async Task UntilAnswerAsync(Service[] services, string path, Func<JsonNode, bool> holds)
     {

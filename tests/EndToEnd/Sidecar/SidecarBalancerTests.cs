@@ -172,7 +172,8 @@ public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
         {
             using StringContent call = new("""{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber","params":[]}""");
             using HttpResponseMessage response = await _users.PostAsync("/", call);
-            nodes.UnionWith(response.EnsureSuccessStatusCode().Headers.GetValues("Node"));
+            Assert.True(response.IsSuccessStatusCode, $"A request failed with {response.StatusCode}.");
+            nodes.UnionWith(response.Headers.GetValues("Node"));
             _serversUp = response.Headers.GetValues("Up").Single();
             Assert.True(await replica.PassesAsync("/livez"));
         }

@@ -49,9 +49,8 @@ public sealed class SidecarTests : IAsyncLifetime
             else AssertBlock(key.Contains("unsafe", StringComparison.Ordinal) ? Head : Safe, status[key]!);
         }
 
-        JsonNode config = await _replica.CallAsync("optimism_rollupConfig");
-        Assert.True(JsonNode.DeepEquals(Recorded("optimism_rollupConfig"), config["result"]));
-        Assert.Equal(1, (int)(await _replica.CallAsync("opp2p_peerStats"))["result"]!["connected"]!);
+        Assert.True(JsonNode.DeepEquals(Recorded("optimism_rollupConfig"), await UntilResultAsync("optimism_rollupConfig")));
+        Assert.Equal(1, (int)(await UntilResultAsync("opp2p_peerStats"))["connected"]!);
         Assert.Equal(-32601, (int)(await _replica.CallAsync("optimism_outputAtBlock"))["error"]!["code"]!);
         Assert.Equal(-32700, (int)(await _replica.PostAsync("{"))["error"]!["code"]!);
         JsonNode batch = await _replica.PostAsync("""[{"id":"x","method":"optimism_version"},{"method":"a"},7]""");
@@ -134,7 +133,9 @@ public sealed class SidecarTests : IAsyncLifetime
         ];
         foreach ((string query, int series) in queries)
         {
-            JsonArray result = await prometheus.AskAsync(query);
+            // A target has no series after a scrape that took longer than the interval.
+            JsonArray result = await TestTime.UntilAsync(
+                () => prometheus.AskAsync(query), r => SeriesOf(r, recording.Url).Any() && SeriesOf(r, _replica.Metrics).Any());
             Assert.Equal(series, SeriesOf(result, recording.Url).Count());
             Assert.Equal(SeriesOf(result, recording.Url), SeriesOf(result, _replica.Metrics));
         }
@@ -144,6 +145,10 @@ public sealed class SidecarTests : IAsyncLifetime
             .Select(s => $"{s!["metric"]} {s["value"]![1]}".Replace(target.Authority, "", StringComparison.Ordinal))
             .Order(StringComparer.Ordinal);
     }
+
+    /// <summary>The sidecar gets each result by a separate call to the service, which can time out.</summary>
+    private async Task<JsonNode> UntilResultAsync(string method) =>
+        (await TestTime.UntilAsync(() => _replica.CallAsync(method), static r => r["result"] is not null))["result"]!;
 
     /// <summary>Returns a recorded result. The sync status gets the L1 heights of the metrics, from another run.</summary>
     private static JsonNode Recorded(string method)

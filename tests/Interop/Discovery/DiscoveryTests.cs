@@ -55,7 +55,14 @@ public sealed class DiscoveryTests
 
     private static DiscoveryService Start(NodeKey key, params Bootnode[] bootnodes)
     {
-        DiscoveryOptions options = new() { Listen = new(IPAddress.Loopback, 0), TcpPort = 9222, Bootnodes = bootnodes };
+        DiscoveryOptions options = new()
+        {
+            Listen = new(IPAddress.Loopback, 0),
+            TcpPort = 9222,
+            Bootnodes = bootnodes,
+            HandshakeTimeout = PatientTime.TimeoutMin,
+            ReplyTimeout = PatientTime.TimeoutMin,
+        };
         NodeRecordBuilder entries = new NodeRecordBuilder().SetOpStack(10);
         return DiscoveryService.Start(key, entries, options, static _ => true, TimeProvider.System, NullLogger.Instance);
     }

@@ -11,7 +11,9 @@ const address = multiaddr(`/ip4/127.0.0.1/udp/${await freePort()}`)
 const privateKey = await generateKeyPair('secp256k1')
 const enr = SignableENR.createFromPrivateKey(privateKey)
 enr.setLocationMultiaddr(address)
-const node = Discv5.create({ enr, privateKey, bindAddrs: { ip4: address }, config: { enrUpdate: false } })
+// The default timeout of 1 s can expire on a busy machine.
+const config = { enrUpdate: false, requestTimeout: 30_000 }
+const node = Discv5.create({ enr, privateKey, bindAddrs: { ip4: address }, config })
 await node.start()
 
 const commands = {

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Globalization;
-using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -65,19 +64,10 @@ public sealed class AnvilTests
             "--rollup", rollup, "--source", url, "--set", "chains[0].sourceKind=execution", "--endpoint", url,
             "--set", "chains[0].follow.depth=all",
             "--data-dir", Path.Combine(directory.Path, "service"));
-        JsonNode before = await UntilAsync(service, static c => c["stored"] is { } stored && (int)stored["number"]! > 64);
-        JsonNode after = await UntilAsync(
-            service, c => (int)c["stored"]!["number"]! > (int)before["stored"]!["number"]! + 4 && (int)c["missing"]! == 0);
+        JsonNode before = await service.UntilChainAsync(static c => (int?)c["stored"]?["number"] > 64);
+        JsonNode after = await service.UntilChainAsync(
+            c => (int?)c["stored"]?["number"] > (int)before["stored"]!["number"]! + 4 && (int?)c["missing"] == 0);
         Assert.Equal((int)after["stored"]!["number"]!, (int)after["blocks"]!);
-    }
-
-    /// <summary>Waits until the status of the service's chain meets a condition.</summary>
-    internal static async Task<JsonNode> UntilAsync(Service service, Func<JsonNode, bool> condition)
-    {
-        return await TestTime.UntilAsync(GetChainAsync, condition);
-
-        async Task<JsonNode> GetChainAsync() =>
-            (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", TestContext.Current.CancellationToken))!["items"]![0]!;
     }
 
     private static void AssertSame(JsonObject expected, JsonObject ours)

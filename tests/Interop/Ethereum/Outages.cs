@@ -46,8 +46,8 @@ internal sealed class Outages : IAsyncDisposable
         await File.WriteAllBytesAsync(
             started._directory["rollup.json"], RollupConfig.Write(chain), TestContext.Current.CancellationToken);
         started._service = await Service.StartAsync(started._arguments);
-        await AnvilTests.UntilAsync(
-            started._service, c => c["stored"] is not null && (int)c["blocks"]! > blocks && (int)c["missing"]! == 0);
+        await started._service.UntilChainAsync(
+            c => c["stored"] is not null && (int?)c["blocks"] > blocks && (int?)c["missing"] == 0);
         return started;
     }
 

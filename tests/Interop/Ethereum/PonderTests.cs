@@ -6,7 +6,7 @@ namespace OpSync.Interop.Ethereum;
 
 /// <summary>An indexer builds its tables with our service as its only RPC endpoint.</summary>
 [Long]
-public sealed class PonderTests
+public sealed class PonderTests : IClassFixture<EthereumPackages>, IClassFixture<PonderPackages>
 {
     /// <summary>Ponder fetches the latest 30 blocks individually and uses log queries for older ones.</summary>
     private const int BlocksBefore = 50;

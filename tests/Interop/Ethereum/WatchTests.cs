@@ -7,7 +7,7 @@ namespace OpSync.Interop.Ethereum;
 
 /// <summary>Common client libraries are notified by the service of new and removed events.</summary>
 [Long]
-public sealed class WatchTests
+public sealed class WatchTests : IClassFixture<EthereumPackages>
 {
     /// <summary>The library that creates a new filter when the old one is not found.</summary>
     private const string NewFilter = "viem over http";

@@ -43,7 +43,7 @@ public sealed class NodeTests
             await UntilAsync(service, 50);
             Assert.Equal(await HeadAsync(builder), await HeadAsync(first));
             Assert.All(others, static o => Assert.Equal((50UL, 0), (o.Head, o.Model.Mistakes.Count)));
-            JsonArray sources = JsonNode.Parse(await service.Http.GetStringAsync("/v1/peers", Token))!["items"]!.AsArray();
+            JsonArray sources = (await service.GetAsync("/v1/peers"))["items"]!.AsArray();
 
             // Blocks are downloaded once for all nodes (ten downloads would be 500). On a busy machine, some blocks are requested
             // twice.

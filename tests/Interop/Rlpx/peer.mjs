@@ -77,7 +77,8 @@ const rlpx = new RLPx(randomBytes(32), {
   common: new Common({ chain: Mainnet }),
   capabilities: [{ name: 'eth', version: 69, length: 18, constructor: Eth69 }],
   clientId: utf8ToBytes('ethereumjs'),
-  listenPort: null
+  listenPort: null,
+  timeout: 60_000   // the default of 10 s can expire on a busy machine
 })
 rlpx.events.on('error', () => {})
 rlpx.events.on('peer:error', () => {})

@@ -10,7 +10,7 @@ const transfer = 'event Transfer(address indexed from, address indexed to, uint2
 
 const libraries = {
   async viem (url) {
-    const client = createPublicClient({ transport: http(url) })
+    const client = createPublicClient({ transport: http(url, { timeout: 240_000 }) })
     const logs = await client.getLogs({ address, event: parseAbiItem(transfer), fromBlock: 0n })
     return { logs, receipts: await Promise.all(logs.map(log => client.getTransactionReceipt({ hash: log.transactionHash }))) }
   },

@@ -17,13 +17,25 @@ import { gossip, gossipCommands } from './gossip.mjs'
 const [key, ...extras] = process.argv[2].split('+')
 const keyType = key === 'ed25519' ? 'Ed25519' : 'secp256k1'
 const hasGossip = extras.includes('gossip')
+// The defaults of 5 to 10 s can expire on a busy machine.
+const timeout = 60_000
 const node = await createLibp2p({
   privateKey: await (extras.includes('fixedKey') ? generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(1)) : generateKeyPair(keyType)),
   addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
   transports: [tcp()],
   connectionEncrypters: [noise()],
   streamMuxers: [yamux()],
-  services: { identify: identify({ maxOutboundStreams: 4 }), ping: ping(), ...(hasGossip && { gossip: gossip(extras.includes('signed')) }) },
+  services: {
+    identify: identify({ maxOutboundStreams: 4, timeout }),
+    ping: ping({ timeout }),
+    ...(hasGossip && { gossip: gossip(extras.includes('signed')) })
+  },
+  connectionManager: {
+    dialTimeout: timeout,
+    inboundUpgradeTimeout: timeout,
+    inboundStreamProtocolNegotiationTimeout: timeout,
+    outboundStreamProtocolNegotiationTimeout: timeout
+  },
   connectionMonitor: { enabled: false }
 })
 
