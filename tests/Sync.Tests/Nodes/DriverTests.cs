@@ -140,6 +140,23 @@ public sealed class DriverTests
     }
 
     [Fact]
+    public void Standby_that_waits_for_a_slow_store_after_each_poll_still_fails_over()
+    {
+        EngineWorld world = Start();
+        for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
+        world.Top++;
+
+        for (int polls = 0; polls < 5; polls++)
+        {
+            world.Steps.Clear();
+            world.RunUntil(() => world.Steps.Count > 0);
+            world.Freeze(TimeSpan.FromSeconds(4));
+        }
+
+        Assert.NotNull(world.Driver.LatestFailover);
+    }
+
+    [Fact]
     public void Driver_that_froze_during_a_poll_returns_on_standby_without_a_write()
     {
         EngineWorld world = Start(isAlone: true);

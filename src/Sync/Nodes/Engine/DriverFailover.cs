@@ -333,13 +333,18 @@ internal sealed class DriverFailover(EngineDriverOptions options)
                 return Activate(now);
             case Stage.Starting when stalledFor >= StartDelay(isFar) && (hasAll || newer >= UsualDelay):
                 return Activate(now);
-            case Stage.Standby when now - _contactAt >= UsualDelay:   // only a recent poll shows that the head has stalled
-                return false;
-            case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
+            case Stage.Standby when HasOtherDriverStalled(now):
                 return FailOver(now);
             default:
                 return false;
         }
+    }
+
+    /// <summary>After an old poll, as after a freeze, the stall counts only up to that poll.</summary>
+    private bool HasOtherDriverStalled(Instant now)
+    {
+        Instant? observedUntil = now - _contactAt >= UsualDelay ? _contactAt : now;
+        return observedUntil - _movedAt >= FailoverDelay(now) && observedUntil - _newerAt >= UsualDelay;
     }
 
     private bool FailOver(Instant now)
