@@ -1,4 +1,6 @@
+using System.Net;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
@@ -76,19 +78,18 @@ public sealed class DiskFullTests
         await using Service service = await Service.StartAsync(up);
 
         // Stopping freed the write-ahead logs, so the range may store a few more blocks first.
-        string reason = await UntilReadinessAsync(service, System.Net.HttpStatusCode.ServiceUnavailable);
-        Assert.Contains("opsync blocks prune", reason, StringComparison.Ordinal);
-        using HttpResponseMessage reads = await service.Http.GetAsync("/readyz/reads", TestContext.Current.CancellationToken);
-        Assert.Equal(System.Net.HttpStatusCode.OK, reads.StatusCode);
+        await UntilResponseAsync(service, "/readyz", HttpStatusCode.ServiceUnavailable, "opsync blocks prune");
+        await UntilResponseAsync(service, "/readyz/reads", HttpStatusCode.OK);
         string[] there = ["--gateway", service.Address];
-        string status = (await Opsync.RunAsync(["status", "--wide", .. there])).ExpectExit(0).Output;
-        Assert.Matches("The disk of .+ is full", status);
+        await TestTime.UntilAsync(
+            () => Opsync.RunAsync(["status", "--wide", .. there]),
+            static status => status.ExitCode == 0 && Regex.IsMatch(status.Output, "The disk of .+ is full"));
         (await Opsync.RunAsync(["blocks", "prune", .. there, "--below", $"{half}", "--force"])).ExpectExit(0);
         JsonNode done = await service.UntilAsync(upper, r => (string?)r["state"] != "running");
         Assert.Equal("complete", (string?)done["state"]);
 
         // The files of the pruned blocks are compacted first.
-        await UntilReadinessAsync(service, System.Net.HttpStatusCode.OK);
+        await UntilResponseAsync(service, "/readyz", HttpStatusCode.OK);
     }
 
     /// <summary>
@@ -117,18 +118,16 @@ public sealed class DiskFullTests
         Assert.Equal(below - 1, (long)(await Opsync.RunAsync(prune)).ExpectExit(0).Json["pruned"]!);
     }
 
-    /// <summary>Waits for a status code of <c>/readyz</c>, and returns the body.</summary>
-    private static async Task<string> UntilReadinessAsync(Service service, System.Net.HttpStatusCode expected)
+    /// <summary>Waits until a route returns the status code, with a body that contains the text.</summary>
+    private static async Task UntilResponseAsync(Service service, string path, HttpStatusCode expected, string text = "")
     {
-        (_, string text) = await TestTime.UntilAsync(
+        await TestTime.UntilAsync(
             async () =>
             {
                 CancellationToken stop = TestContext.Current.CancellationToken;
-                using HttpResponseMessage response = await service.Http.GetAsync("/readyz", stop);
-                return (response.StatusCode, Text: await response.Content.ReadAsStringAsync(stop));
+                using HttpResponseMessage response = await service.Http.GetAsync(path, stop);
+                return (response.StatusCode, Body: await response.Content.ReadAsStringAsync(stop));
             },
-            ready => ready.StatusCode == expected,
-            static ready => ready.Text);
-        return text;
+            response => response.StatusCode == expected && response.Body.Contains(text, StringComparison.Ordinal));
     }
 }

@@ -63,6 +63,8 @@ public sealed class FinalityProofTests : IDisposable
             "--engine-jwt", _directory["jwt.hex"]);
     }
 
-    private static async Task<string> ReadStatusAsync(Service service) =>
-        (await Opsync.RunAsync("status", "--gateway", service.Address)).Output;
+    /// <summary>The status omits the line on finality if the head grain responds too late.</summary>
+    private static Task<string> ReadStatusAsync(Service service) => TestTime.UntilAsync(
+        async () => (await Opsync.RunAsync("status", "--gateway", service.Address)).Output,
+        static status => status.Contains("finality by", StringComparison.Ordinal));
 }

@@ -131,6 +131,7 @@ public sealed class FleetSourceTests : IDisposable
         async () =>
         {
             using HttpResponseMessage response = await service.Http.GetAsync(path, Token);
+            if (response.StatusCode == System.Net.HttpStatusCode.ServiceUnavailable) response.EnsureSuccessStatusCode();
             return (await response.Content.ReadFromJsonAsync<JsonNode>(Token))!;
         },
         condition);

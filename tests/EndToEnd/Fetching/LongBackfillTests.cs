@@ -15,7 +15,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fetching;
 
 /// <summary>A silo backfills a long gap from a sequencer in another process.</summary>
-/// <remarks>The silo runs on <see cref="PatientTime"/>, because it splits a gap only if a peer responds within a second.</remarks>
+/// <remarks>The silo runs on <see cref="PatientTime"/>, because it splits a gap only if a peer responds within 1 s.</remarks>
 [Long]
 public sealed class LongBackfillTests
 {

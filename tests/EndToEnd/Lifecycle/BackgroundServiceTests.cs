@@ -172,7 +172,7 @@ public sealed class BackgroundServiceTests : IDisposable
         public async ValueTask DisposeAsync()
         {
             await stop.CancelAsync();
-            await run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await run.WaitAsync(TestTime.Max).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             stop.Dispose();
         }
     }

@@ -72,7 +72,9 @@ public sealed class FileLimitTests(SharedChains chains)
             string request = $"GET /readyz HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\n\r\n";
             await caller.GetStream().WriteAsync(Encoding.ASCII.GetBytes(request), Token);
             int size = await caller.GetStream().ReadAsync(answer, Token).AsTask().WaitAsync(TestTime.Max, Token);
-            return Encoding.ASCII.GetString(answer, 0, size).StartsWith("HTTP/1.1 200", StringComparison.Ordinal);
+
+            // A 503 after a slow readiness check also shows that the connection was accepted.
+            return Encoding.ASCII.GetString(answer, 0, size).Split(' ') is ["HTTP/1.1", "200" or "503", ..];
         }
         catch (Exception e) when (e is IOException or SocketException)
         {

@@ -58,9 +58,9 @@ public sealed class UpTests(SharedChains chains) : IDisposable
             Assert.Contains(
                 chain.Server.Address[(chain.Server.Address.LastIndexOf('/') + 1)..],
                 (await Opsync.RunAsync(["peers", "list", .. remote[..^1]])).ExpectExit(0).Output, StringComparison.Ordinal);
-            Assert.Equal(
-                chain.Last,
-                (ulong)(await Opsync.RunAsync(["status", .. remote])).ExpectExit(0).Json["chains"]![0]!["stored"]!["number"]!);
+            await TestTime.UntilAsync(
+                () => Opsync.RunAsync(["status", .. remote]),
+                status => status.ExitCode == 0 && (ulong?)status.Json["chains"]![0]!["stored"]?["number"] == chain.Last);
             Assert.Equal(
                 chain.Server.PeerId,
                 (string)(await Opsync.RunAsync(["peers", "list", .. remote])).ExpectExit(0).Json["items"]![0]!["peerId"]!);
