@@ -17,7 +17,7 @@ internal sealed class ClusterMonitor(
 {
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.5);
+    public static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>A late database probe runs on for this long, so that it can fail over to another database host.</summary>
     private static readonly TimeSpan StoreCallTimeout = TimeSpan.FromSeconds(3);

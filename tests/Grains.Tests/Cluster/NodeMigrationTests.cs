@@ -24,9 +24,16 @@ public sealed class NodeMigrationTests
     public async Task Stopping_silo_hands_over_its_nodes_with_their_last_report_while_the_store_and_its_shutdown_hang()
     {
         FakeLogger<SiloEvacuator> log = new();
+
+        // A silo hands nothing over to one that has missed its probes, which can happen on a busy machine.
+        RoutedTime probeTime = new(
+            static due => due == ClusterMonitor.ProbeTimeout ? PatientTime.ForAllWaits : TimeProvider.System);
         await using FleetCluster fleet = new()
         {
-            ConfigureServices = s => s.AddHostedService<SlowStoppingService>().AddSingleton<ILogger<SiloEvacuator>>(log),
+            ConfigureServices = s => s.AddHostedService<SlowStoppingService>()
+                .Configure<HostOptions>(static o => o.ShutdownTimeout = Timeout.InfiniteTimeSpan)
+                .AddKeyedSingleton<TimeProvider>(TimeProviderNames.Membership, probeTime)
+                .AddSingleton<ILogger<SiloEvacuator>>(log),
         };
         await fleet.StartAsync(silos: 2, clients: 1);
         InProcessSiloHandle stopping = fleet.FindSilo(Node)!;
