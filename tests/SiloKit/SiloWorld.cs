@@ -242,7 +242,7 @@ internal sealed class SiloWorld : IAsyncDisposable
     {
         if (_options.Postgres is { } postgres)
         {
-            _database = await PostgresDatabase.OpenAsync(postgres, null, Token);
+            _database = await PostgresDatabase.OpenAsync(postgres, _options.PostgresRetryClock, Token);
             _blocks = await _database.OpenBlocksAsync(Identity, Token);
         }
         else if (_other is null)
@@ -314,6 +314,9 @@ internal sealed record WorldOptions
 
     /// <summary>The database to use; null for a data directory.</summary>
     public PostgresOptions? Postgres { get; init; }
+
+    /// <summary>Measures the retry time of PostgreSQL calls; null for the system clock.</summary>
+    public TimeProvider? PostgresRetryClock { get; init; }
 
     /// <summary>Key that encrypts stored secrets.</summary>
     public byte[] SecretKey { get; init; } = new byte[32];

@@ -23,6 +23,7 @@ public sealed class PostgresServer : IAsyncDisposable
 
     private readonly string _binaries, _data;
     private readonly string[] _settings;
+    private readonly PausableTime _frozenTime = new();
     private Process? _guard;
     private int _databases;
 
@@ -40,6 +41,12 @@ public sealed class PostgresServer : IAsyncDisposable
 
     /// <summary>Connection string of its superuser.</summary>
     public string ConnectionString => $"{Endpoint};Username=postgres;Database=postgres";
+
+    /// <summary>
+    /// A clock that advances only while the server is frozen. A store that measures its retry time with it retries until a call
+    /// succeeds at all other times, so a short timeout does not fail the test on a busy machine.
+    /// </summary>
+    public TimeProvider FrozenTime => _frozenTime;
 
     private string Endpoint => Port == DefaultPort ? $"Host={Directory}" : $"Host={Directory};Port={Port}";
 
@@ -137,6 +144,9 @@ public sealed class PostgresServer : IAsyncDisposable
     /// <summary>Suspends or resumes all server processes. A suspended server neither responds nor closes connections.</summary>
     public async Task FreezeAsync(bool on)
     {
+        if (on) _frozenTime.Resume();
+        else _frozenTime.Pause();
+
         string postmaster = File.ReadLines(Path.Combine(_data, "postmaster.pid")).First();
         await RunAsync("kill", on ? "-STOP" : "-CONT", postmaster);
         foreach (string path in System.IO.Directory.GetDirectories("/proc"))

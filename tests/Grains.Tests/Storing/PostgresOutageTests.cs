@@ -27,7 +27,8 @@ public sealed class PostgresOutageTests
             RetryTime = TimeSpan.FromSeconds(1),
             PageLength = 250,
         };
-        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Postgres = postgres });
+        WorldOptions options = new() { Postgres = postgres, PostgresRetryClock = outage == "freeze" ? server.FrozenTime : null };
+        await using SiloWorld world = await SiloWorld.StartAsync(options);
         ScriptedPeer[] peers = [ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2")];
         ResponseGate tap = new(Last - 100);
         foreach (ScriptedPeer peer in peers) peer.Tap = tap;

@@ -79,9 +79,9 @@ public sealed class PostgresFaultTests : IAsyncLifetime
         await AppendAsync(0, 4);
         await _database.DisposeAsync();
         PostgresOptions patient = _options;
-        _options = _options with { CommandTimeout = TimeSpan.FromSeconds(2), RetryTime = TimeSpan.Zero };
-        await OpenAsync();
-        await _server!.FreezeAsync(on: true);
+        _options = _options with { CommandTimeout = TimeSpan.FromSeconds(2), RetryTime = TimeSpan.FromSeconds(1) };
+        await OpenAsync(_server!.FrozenTime);
+        await _server.FreezeAsync(on: true);
         try
         {
             StoreUnavailableException failed = await Assert.ThrowsAsync<StoreUnavailableException>(() => AppendAsync(4, 5));
@@ -92,18 +92,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
             await _server.FreezeAsync(on: false);
         }
 
-        // The first commands may be blocked by remnants of the frozen ones.
-        for (int attempt = 1, groups = 4; groups < 8; attempt++)
-        {
-            try
-            {
-                await AppendAsync(groups, groups + 1);
-                groups++;
-            }
-            catch (StoreUnavailableException) when (attempt < 60)
-            {
-            }
-        }
+        await AppendAsync(4, 8);
         await _database.DisposeAsync();
         _options = patient;
         await OpenAsync();
@@ -215,9 +204,9 @@ public sealed class PostgresFaultTests : IAsyncLifetime
         }
     }
 
-    private async Task OpenAsync()
+    private async Task OpenAsync(TimeProvider? retryClock = null)
     {
-        _database = await PostgresDatabase.OpenAsync(_options, null, Token);
+        _database = await PostgresDatabase.OpenAsync(_options, retryClock, Token);
         _store = await _database.OpenBlocksAsync(TestChain.Identity, Token);
     }
 
