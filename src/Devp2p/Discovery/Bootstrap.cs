@@ -34,13 +34,22 @@ internal sealed class Bootstrap
         }
     }
 
-    /// <summary>Records a response. If the node is a bootnode, postpones its next request.</summary>
+    /// <summary>Records a response to an ENR request. If the node is a bootnode, postpones its next request.</summary>
     public void OnResponse(Hash32 node, TimeSpan now)
     {
         if (_nodes.Find(n => n.Node.Key.Id == node) is not { } entry) return;
         entry.IsLive = true;
         entry.Backoff = BackoffMin;
         entry.NextRequestAt = now + BackoffMax;
+    }
+
+    /// <summary>
+    /// Records a timeout of any request. The routing table may drop the node for it, and only its ENR can add it again.
+    /// </summary>
+    public void OnTimeout(Hash32 node, TimeSpan now)
+    {
+        if (_nodes.Find(n => n.Node.Key.Id == node) is not { } entry) return;
+        if (entry.NextRequestAt > now + entry.Backoff) entry.NextRequestAt = now + entry.Backoff;
     }
 
     private sealed class Entry(NodeContact node)

@@ -189,11 +189,12 @@ internal sealed class DiscoveryCore : IDisposable
         if (hasResponse)
         {
             _table.MarkVerified(node.SessionKey, isChecked: call.Purpose == CallPurpose.Check, now);
-            _bootstrap.OnResponse(node.Key.Id, now);
+            if (call.Purpose == CallPurpose.Record) _bootstrap.OnResponse(node.Key.Id, now);
         }
         else
         {
             _table.Fail(node.SessionKey, now);
+            _bootstrap.OnTimeout(node.Key.Id, now);
         }
 
         if (call.Purpose == CallPurpose.Lookup) _lookup?.End(node.Key.Id, hasResponse);

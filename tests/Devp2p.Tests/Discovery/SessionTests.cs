@@ -70,6 +70,21 @@ public class SessionTests
         Assert.Equal([0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 811, 1111], asked);
     }
 
+    [Fact]
+    public void Bootnode_returns_to_the_routing_table_after_an_outage()
+    {
+        using CoreNode a = new(1, "20.0.0.1:30303"), bootnode = new(2, "20.1.0.1:30303");
+        TimeSpan outageStart = TimeSpan.FromSeconds(10), outageEnd = TimeSpan.FromSeconds(30);
+        a.Core.AddBootnode(bootnode.Contact);
+        Run(a, bootnode, default, outageStart);
+        for (TimeSpan now = outageStart; now < outageEnd; now += Beat) a.Tick(now);
+        Assert.Empty(a.Core.TableRecords);
+
+        Run(a, bootnode, outageEnd, outageEnd + TimeSpan.FromMinutes(1));
+
+        Assert.Equal(bootnode.Record.Id, Assert.Single(a.Core.TableRecords).Id);
+    }
+
     private static void Run(CoreNode a, CoreNode b, TimeSpan from, TimeSpan until)
     {
         for (TimeSpan now = from; now < until; now += Beat)
