@@ -2,6 +2,7 @@ using System.CommandLine;
 using Microsoft.Extensions.Logging;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
+using OpSync.Cli.Server;
 using OpSync.Devp2p.Eth;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
@@ -50,7 +51,7 @@ internal static class ServeCommand
         {
             network, rollup, dataDir, listen, key, rate, genesis, blocks, verbose,
         };
-        command.SetAction(async (parsed, cancellationToken) =>
+        command.SetServerAction(async (parsed, cancellationToken) =>
         {
             await Task.Yield();   // the command must have started before a signal arrives, or the signal just kills it
             List<Multiaddr> addresses =

@@ -23,7 +23,7 @@ internal static class RoleCommand
             _ => new("up", "Run the service in one process: fetch, store and serve blocks, and serve HTTP, until SIGTERM."),
         };
         options.AddTo(command);
-        command.SetAction(async (parsed, cancellationToken) =>
+        command.SetServerAction(async (parsed, cancellationToken) =>
         {
             SettingValues values = options.Read(parsed);
             using StartLog log = new(values.Get(Settings.LogJson));
@@ -39,11 +39,7 @@ internal static class RoleCommand
                 config = config with { Source = source, CreateChecker = static services => new InServiceChecker(services) };
                 await ServerHost.RunAsync(config, HostConsole.Instance, cancellationToken);
             }
-            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-            {
-                // A stop was requested before startup; there is nothing to shut down.
-            }
-            catch (Exception e) when (log.TryFail(e))
+            catch (Exception e) when (!ServerAction.IsStop(e, cancellationToken) && log.TryFail(e))
             {
                 return ExitCode.Of(e);
             }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Remote;
+using OpSync.Cli.Server;
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
@@ -45,7 +46,7 @@ internal sealed class SidecarCommand
         {
             _rpc, _gateways, _nodes, _token, _maxLag, _listen, _opNodeListen, _metricsListen,
         };
-        command.SetAction((parsed, stop) => SidecarHost.RunAsync(Read(parsed), TimeProvider.System, stop));
+        command.SetServerAction((parsed, stop) => SidecarHost.RunAsync(Read(parsed), TimeProvider.System, stop));
         return command;
     }
 

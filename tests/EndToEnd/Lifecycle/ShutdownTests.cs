@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
@@ -87,6 +88,20 @@ public sealed class ShutdownTests : IAsyncDisposable
         await CallAndHangAsync(port, [0x13]);   // the first byte of libp2p
 
         await server.AssertStopsAsync(0);
+    }
+
+    [Fact]
+    public async Task Serve_exits_successfully_if_it_is_stopped_during_its_startup()
+    {
+        await DevnetStore.MakeAsync(_temp["data"]);
+        string[] arguments =
+            ["serve", "--listen", "/ip4/127.0.0.1/tcp/0", "--rollup", DevnetBlocks.Rollup, "--data-dir", _temp["data"]];
+
+        int exitCode = await Cli.Program.CreateRoot().Parse(arguments).InvokeAsync(
+            new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null },
+            new CancellationToken(canceled: true));
+
+        Assert.Equal(0, exitCode);
     }
 
     /// <summary>A read from a FIFO blocks like one from a hung disk.</summary>
