@@ -197,6 +197,7 @@ internal static class ServerHost
 
         if (stores is not null)
         {
+            DrainLimitedServer.AddTo(builder.Services);
             builder.Services.AddSingleton<ConfigApplier>();
             builder.Services.AddHostedService<StartupConfigService>();
             builder.Services.AddSingleton<NodeFinders>();
