@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
@@ -34,6 +35,24 @@ public sealed class MiddlewareTests
 
         Assert.Equal(started, connection.IsCut);
         if (!started) Assert.Equal(StatusCodes.Status503ServiceUnavailable, context.Response.StatusCode);
+    }
+
+    [Fact]
+    public async Task Request_that_the_stopping_server_aborts_is_not_logged_as_an_error()
+    {
+        Connection connection = new();
+        DefaultHttpContext context = new();
+        context.Features.Set<IHttpRequestLifetimeFeature>(connection);
+        using CallerMetrics metrics = new();
+        FakeLogger<ProblemMiddleware> log = new();
+        ProblemMiddleware middleware = new(
+            _ => throw new TaskCanceledException("The request was aborted", new ConnectionAbortedException()), metrics,
+            new Outages(TimeProvider.System), log);
+
+        await middleware.InvokeAsync(context);
+
+        Assert.Empty(log.Collector.GetSnapshot());
+        Assert.True(connection.IsCut);
     }
 
     [Theory]

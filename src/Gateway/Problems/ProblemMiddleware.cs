@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
@@ -15,9 +16,11 @@ internal sealed class ProblemMiddleware(
         {
             await next(context);
         }
-        catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
+        catch (OperationCanceledException e) when (
+            context.RequestAborted.IsCancellationRequested || e.GetBaseException() is ConnectionAbortedException)
         {
-            // The client has disconnected.
+            // The client has disconnected, or the server is stopping. A read of the body fails before the token is canceled.
+            context.Abort();
             return;
         }
         catch (BadHttpRequestException e)
