@@ -48,7 +48,7 @@ public sealed class DemoProcess : IDisposable
     {
         string? line = await _process.StandardOutput.ReadLineAsync(cancellationToken)
             .AsTask().WaitAsync(StartTimeout, cancellationToken);
-        return line ?? throw new IOException("A demo process exited before it was ready.");
+        return line ?? throw new IOException("A demo process exited unexpectedly.");
     }
 
     public async Task<(int ExitCode, string Output)> FinishAsync(CancellationToken cancellationToken)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
 using OpSync.Libp2p.Identity;
@@ -20,7 +21,9 @@ public static class DemoSequencer
     /// <summary>Runs until the parent process closes stdin.</summary>
     /// <param name="rollup">Path to write the rollup config to.</param>
     /// <param name="past">Number of blocks that exist at startup.</param>
-    /// <param name="withhold">Number of blocks not gossiped after the first 8.</param>
+    /// <param name="withhold">
+    /// Number of blocks not gossiped after the first 8. The number of the block that follows them is printed when it is gossiped.
+    /// </param>
     /// <param name="milliseconds">Block time.</param>
     /// <param name="splitAt">
     /// Height at which to fork from the chain of an earlier sequencer, whose rollup config already exists; null for a new chain.
@@ -84,6 +87,8 @@ public static class DemoSequencer
                 if (sinceSubscribed > 0 || node.Gossip!.StatusOf(topic).Subscribers.Count > 0) sinceSubscribed++;
                 if (sinceSubscribed > GossipedFirst && sinceSubscribed <= GossipedFirst + withhold) continue;
                 await node.Gossip!.PublishAsync(topic, sequencer.ToMessage(block), ended.Token);
+                if (withhold > 0 && sinceSubscribed == GossipedFirst + withhold + 1)
+                    await Console.Out.WriteLineAsync(facts.Number.ToString(CultureInfo.InvariantCulture));
             }
         }
         catch (OperationCanceledException)

@@ -42,14 +42,14 @@ public static class DemoTour
             throw new IOException($"The demo sequencer wrote an invalid rollup config: {error}.");
 
         string service = Path.Combine(directory, "service");
-        return await FollowAsync(service, chain, signer, fields[0], logTo, cancellationToken) is { } synced
+        return await FollowAsync(service, chain, sequencer, signer, fields[0], logTo, cancellationToken) is { } synced
             && await DemoRpcAct.PlayAsync(directory, rollup, chain, synced, cancellationToken)
             && await DemoEngineAct.PlayAsync(directory, rollup, chain, synced, cancellationToken)
             && await DemoStateAct.PlayAsync(directory, cancellationToken);
     }
 
     private static async Task<HeadsReport?> FollowAsync(
-        string directory, ChainSpec chain, Address signer, string address, Action<ILoggingBuilder> logTo,
+        string directory, ChainSpec chain, DemoProcess sequencer, Address signer, string address, Action<ILoggingBuilder> logTo,
         CancellationToken cancellationToken)
     {
         Print("Act 1: backfill a gap automatically");
@@ -72,7 +72,7 @@ public static class DemoTour
         {
             IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
             await grains.GetChain(chain.ChainId).AddPeer(address.Split('/')[^1], [address], configured: true);
-            return await CloseGapAsync(grains.GetHeads(chain.ChainId), cancellationToken);
+            return await CloseGapAsync(grains.GetHeads(chain.ChainId), sequencer, cancellationToken);
         }
         finally
         {
@@ -80,18 +80,20 @@ public static class DemoTour
         }
     }
 
-    private static async Task<HeadsReport?> CloseGapAsync(IHeadGrain heads, CancellationToken cancellationToken)
+    private static async Task<HeadsReport?> CloseGapAsync(
+        IHeadGrain heads, DemoProcess sequencer, CancellationToken cancellationToken)
     {
-        if (await UntilAsync(heads, static h => h.State == FollowState.Live, cancellationToken) is not { } live) return null;
-        ulong first = live.Unsafe!.Value.Id.Number;
-        Print($"  Received, verified and stored block {first}. The service follows the chain by gossip alone.");
-        if (await UntilAsync(heads, static h => h.Missing > 0, cancellationToken) is not { } behind) return null;
-        long noticed = Stopwatch.GetTimestamp();
-        ulong headNumber = behind.Unsafe!.Value.Id.Number;
-        Print($"  Received block {headNumber}, but the {behind.Missing} blocks before it were never gossiped.");
+        if (await UntilAsync(heads, static h => h is { Stored: not null, From: not null }, cancellationToken) is not { } first)
+            return null;
+        Print($"  Received, verified and stored block {first.From}. The service follows the chain by gossip alone.");
+
+        // The sequencer reports the gap, because the service can close it between two polls.
+        ulong headNumber = ulong.Parse(await sequencer.ReadLineAsync(cancellationToken), CultureInfo.InvariantCulture);
+        long gossiped = Stopwatch.GetTimestamp();
+        Print($"  The sequencer gossiped block {headNumber}, but not the {BlocksWithheld} blocks before it.");
         if (await UntilAsync(heads, h => h.Stored?.Number >= headNumber, cancellationToken) is not { } synced)
             return null;
-        string seconds = Stopwatch.GetElapsedTime(noticed).TotalSeconds.ToString("F1", CultureInfo.InvariantCulture);
+        string seconds = Stopwatch.GetElapsedTime(gossiped).TotalSeconds.ToString("F1", CultureInfo.InvariantCulture);
         Print($"  Backfilled them from a peer and linked them by hash to the signed block in {seconds} s.");
         Print($"  The chain is complete from block {synced.From} to {synced.Stored!.Value.Number}.");
         return synced;
