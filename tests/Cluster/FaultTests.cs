@@ -82,9 +82,8 @@ public sealed class FaultTests(ClusterFixture fixture)
     /// </summary>
     private static async Task TerminateAsync(Member silo)
     {
-        const int TimedOut = 143;
         int exitCode = await silo.TerminateAsync();
-        Assert.True(exitCode is 0 or TimedOut, $"Exit code {exitCode}:\n{silo.Said}");
+        Assert.True(exitCode is 0 or Member.TimedOut, $"Exit code {exitCode}:\n{silo.Said}");
     }
 
     private async Task RestartAsync(Member silo, Func<Task> end)

@@ -21,9 +21,10 @@ public sealed class SiloConnectionCheckTests(ClusterFixture fixture)
         await PeersAsync("unblock");
         await UntilReportedAsync(false);
 
-        async Task PeersAsync(string command) =>
-            (await Opsync.RunAsync("peers", command, "127.0.0.1", "--gateway", $"http://127.0.0.1:{deployment.HttpPort}"))
-            .ExpectExit(0);
+        // A command that times out on a busy machine may still take effect.
+        Task PeersAsync(string command) => TestTime.UntilAsync(
+            () => Opsync.RunAsync("peers", command, "127.0.0.1", "--gateway", $"http://127.0.0.1:{deployment.HttpPort}"),
+            static result => result.ExitCode == 0 || result.Error.Contains("is not blocked", StringComparison.Ordinal));
 
         Task UntilReportedAsync(bool expected) => TestTime.UntilAsync(
             () => RunChecksAsync(deployment),

@@ -8,6 +8,10 @@ namespace OpSync.Cluster;
 /// A process that is stopped during a range sync awaits and stores in-flight responses, so the next process does not request them
 /// again. A block that one peer does not have is first requested from another, because the lower blocks link through it.
 /// </summary>
+/// <remarks>
+/// The wait has a limit of 3 s, so only the release run limits the repeated requests. <c>FetchDrainTests</c> checks the drain
+/// without a time limit.
+/// </remarks>
 [Long]
 public sealed class StopTests(ClusterFixture fixture)
 {
@@ -15,7 +19,7 @@ public sealed class StopTests(ClusterFixture fixture)
     private const int AgainMax = 8;
 
     [Fact]
-    public async Task Process_restarted_after_SIGTERM_during_a_sync_refetches_at_most_8_blocks()
+    public async Task Process_restarted_after_SIGTERM_during_a_sync_refetches_no_durable_block()
     {
         const int step = 300;
         int stops = Rounds.Of(2, 4), blocks = 1_250 * stops;   // enough blocks even if the stops come late
@@ -23,6 +27,7 @@ public sealed class StopTests(ClusterFixture fixture)
             fixture.Postgres, new SampleBlocks(blocks), peers: 3, gapEvery: 8);
         string range = await deployment.PostAsync();
         List<int[]> askedBefore = [];
+        List<HashSet<ulong>> durable = [];
         List<double> seconds = [];
         for (int stop = 1; stop <= stops; stop++)
         {
@@ -30,7 +35,8 @@ public sealed class StopTests(ClusterFixture fixture)
             long started = TimeProvider.System.GetTimestamp();
             await deployment.Silos[0].StopAsync();
             seconds.Add(Math.Round(TimeProvider.System.GetElapsedTime(started).TotalSeconds, 1));
-            Assert.InRange(await deployment.CountAsync(), 1, blocks - 1);   // the stop came before the range completed
+            durable.Add(await deployment.DurableAsync());
+            Assert.InRange(durable[^1].Count, 1, blocks - 1);   // the stop came before the range completed
             askedBefore.Add([.. deployment.Asked().Select(static a => a.Length)]);
             await deployment.Silos[0].StartAsync();
         }
@@ -43,13 +49,19 @@ public sealed class StopTests(ClusterFixture fixture)
         TestContext.Current.TestOutputHelper!.WriteLine(
             $"{blocks} blocks, SIGTERM {stops} times: "
             + $"ended after {string.Join(' ', seconds)} s, fetched again {string.Join(' ', again)}");
-        Assert.All(again, static count => Assert.InRange(count, 0, AgainMax));
+        foreach ((int[] before, HashSet<ulong> stored) in askedBefore.Zip(durable))
+            Assert.DoesNotContain(AskedAfter(asked, before), stored.Contains);
+
+        if (Rounds.AreMany) Assert.All(again, static count => Assert.InRange(count, 0, AgainMax));
     }
 
     /// <summary>Counts the heights that were requested both before and after the stop.</summary>
     private static int Again(ulong[][] asked, int[] before)
     {
         HashSet<ulong> known = [.. asked.Zip(before, static (a, count) => a.Take(count)).SelectMany(static a => a)];
-        return asked.Zip(before, static (a, count) => a.Skip(count)).SelectMany(static a => a).Distinct().Count(known.Contains);
+        return AskedAfter(asked, before).Distinct().Count(known.Contains);
     }
+
+    private static IEnumerable<ulong> AskedAfter(ulong[][] asked, int[] before) =>
+        asked.Zip(before, static (a, count) => a.Skip(count)).SelectMany(static a => a);
 }

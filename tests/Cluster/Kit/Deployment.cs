@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Npgsql;
@@ -137,9 +138,15 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>Adds a node that never responds.</summary>
     public async Task AddNodeAsync(string name)
     {
-        using HttpResponseMessage added = await _http.PostAsJsonAsync(
-            "/v1/nodes", new { name, chain = $"{_blocks.Spec.ChainId}", opNode = $"http://127.0.0.1:{FreePort.Find()}" }, Token);
-        Assert.True(added.IsSuccessStatusCode, await added.Content.ReadAsStringAsync(Token));
+        object node = new { name, chain = $"{_blocks.Spec.ChainId}", opNode = $"http://127.0.0.1:{FreePort.Find()}" };
+        try
+        {
+            await SendAsync("/v1/nodes", node);
+        }
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.Conflict)
+        {
+            // An attempt that ended with a 503 has added the node.
+        }
     }
 
     /// <summary>Gets a JSON response from the gateway, and retries after a 503 as the API asks clients to.</summary>
@@ -196,13 +203,15 @@ internal sealed class Deployment : IAsyncDisposable
         }
     }
 
-    /// <summary>Posts an operator command.</summary>
-    public async Task<JsonNode> SendAsync(string path)
+    /// <summary>Posts an operator command, and retries after a 503 as the API asks clients to.</summary>
+    public Task<JsonNode> SendAsync(string path, object? request = null) =>
+        TestTime.UntilAsync(() => SendOnceAsync(path, request ?? new { }), static _ => true);
+
+    private async Task<JsonNode> SendOnceAsync(string path, object request)
     {
-        using HttpResponseMessage answer = await _http.PostAsJsonAsync(path, new { }, Token);
+        using HttpResponseMessage answer = await _http.PostAsJsonAsync(path, request, Token);
         JsonNode body = (await answer.Content.ReadFromJsonAsync<JsonNode>(Token))!;
-        Assert.True(answer.IsSuccessStatusCode, body.ToJsonString());
-        return body;
+        return answer.IsSuccessStatusCode ? body : throw new HttpRequestException(body.ToJsonString(), null, answer.StatusCode);
     }
 
     /// <summary>Waits until the range has ended, ignoring gateway errors.</summary>

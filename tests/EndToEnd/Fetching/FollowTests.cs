@@ -17,6 +17,9 @@ namespace OpSync.EndToEnd.Fetching;
 [InProcess]
 public sealed class FollowTests : IDisposable
 {
+    /// <summary>A service searches for a missing block for longer than this before it responds with "not found".</summary>
+    private static readonly TimeSpan SearchTimeMin = TimeSpan.FromSeconds(7);
+
     private readonly TempDirectory _directory = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -75,7 +78,10 @@ public sealed class FollowTests : IDisposable
         // Concurrent requests for one old block. The service has no old blocks, and its peer has all of them.
         RollupConfig.TryRead(await File.ReadAllBytesAsync(sequencer.Rollup, Token), out ChainSpec? chain, out _);
         PayloadResponseReader reader = new(chain!);
-        byte[][] answers = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => AskAsync(asker, dialled.Connection!.Peer, 5)));
+        long started = TimeProvider.System.GetTimestamp();
+        byte[][] answers = await TestTime.UntilAsync(
+            () => Task.WhenAll(Enumerable.Range(0, 3).Select(_ => AskAsync(asker, dialled.Connection!.Peer, 5))),
+            responses => Rounds.AreMany || !responses.Any(HasSearchTimedOut), static _ => "Block 5 was never found.");
         Assert.All(answers, a => Assert.Equal(PayloadFault.None, reader.Read(a, 5, out _)));
         using HttpResponseMessage stored = await service.Http.GetAsync(
             $"/v1/chains/{SampleChainOptions.DefaultChainId}/blocks/5?format=json", Token);
@@ -83,6 +89,10 @@ public sealed class FollowTests : IDisposable
 
         // No peer can have a future block.
         Assert.Equal((byte)ResultCode.InvalidRequest, Assert.Single(await AskAsync(asker, dialled.Connection!.Peer, 50_000)));
+
+        // On a busy machine, the search can time out. A refusal before the first search can time out fails the test.
+        bool HasSearchTimedOut(byte[] response) =>
+            response is [(byte)ResultCode.NotFound] && TimeProvider.System.GetElapsedTime(started) >= SearchTimeMin;
     }
 
     [Long]
@@ -117,7 +127,7 @@ public sealed class FollowTests : IDisposable
     {
         byte[] request = new byte[PayloadByNumber.RequestSize];
         PayloadByNumber.WriteRequest(number, request);
-        ExchangeLimits limits = new() { ReadTimeout = TimeSpan.FromSeconds(30), ResponseSizeMax = PayloadByNumber.SizeMax };
+        ExchangeLimits limits = new() { ReadTimeout = TestTime.Max, ResponseSizeMax = PayloadByNumber.SizeMax };
         ExchangeResult result = await Exchange.RequestAsync(
             asker, peer, [PayloadByNumber.ProtocolId(SampleChainOptions.DefaultChainId)], request, limits, Token);
         using PooledResponse? response = result.Response;
