@@ -60,12 +60,14 @@ public sealed class SpanFetchTests
         await using SiloWorld world = await SiloWorld.StartAsync();
         int left = 1;
         await world.AddAsync(
-            Giving("torn", _ => Interlocked.Decrement(ref left) == -1 ? SpanPart.EndAll(FetchOutcome.Failed) : null),
-            ScriptedPeer.Honest("honest"));
+            Giving("torn", _ => Interlocked.Decrement(ref left) == -1 ? SpanPart.EndAll(FetchOutcome.Failed) : null));
+        string range = await world.PostAsync(First, Last);
 
-        Assert.Equal(RangeState.Complete, (await world.EndAsync(await world.PostAsync(First, Last))).State);
-
+        // The second peer joins after the failure, or it could serve the whole range first.
         await UntilToldAsync(world, "torn", r => r.Failed, 1);
+        await world.AddAsync(ScriptedPeer.Honest("honest"));
+
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
         PeerReport reported = await world.Peer("torn").GetReport();
         Assert.Equal(1, reported.Failed);
         Assert.Equal((0, 0, 0), (reported.Malformed, reported.Timeouts, reported.Rejected));
