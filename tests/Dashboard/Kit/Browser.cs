@@ -14,7 +14,8 @@ public sealed class Browser : Fixture
     /// <summary>Timeout that allows for a loaded machine. It does not affect how long passing tests take.</summary>
     public const float TimeoutMs = 60_000;
 
-    private static readonly string[] Names = ["chromium", "chromium-browser", "google-chrome"];
+    /// <summary>The headless shell comes first, because it opens a tab without building the browser's own interface.</summary>
+    private static readonly string[] Names = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
 
     private IPlaywright? _playwright;
     private IBrowser? _browser;
