@@ -16,7 +16,8 @@ trap 'umount -R "$work/images/overlay" 2>/dev/null || true; rm -rf "$work"' EXIT
 environment=(PATH=/usr/bin DOTNET_NOLOGO=1 DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=7D0
   NUGET_CERT_REVOCATION_MODE=offline PublishReadyToRun=false)
 tar -C "$work/base" -c . | pod import -q "${environment[@]/#/-cENV=}" - base
-# Only the Docker format supports health checks.
-pod build -q --format docker --network host --build-arg SDK=base --build-arg RUNTIME=base --build-arg COMMIT=0123abcd \
+# Only the Docker format supports health checks. No later build could reuse the intermediate layers, so they are not stored.
+pod build -q --format docker --layers=false --network host \
+  --build-arg SDK=base --build-arg RUNTIME=base --build-arg COMMIT=0123abcd \
   -v /usr:/usr:ro -v "$HOME/.nuget:/root/.nuget" -v /etc/ssl/certs:/etc/ssl/certs:ro -f deploy/Dockerfile -t "$image" .
 pod save -q "$image" >"$archive"
