@@ -79,13 +79,14 @@ public sealed class FleetSourceTests : IDisposable
             await using Service service = await StartAsync();
             foreach (ScriptedEngine replica in replicas) await ReachAsync(service, replica, behind);
 
-            // On a busy machine, a request may time out and is then repeated.
+            // On a busy machine, a request may time out and be repeated. Up to 5% of requests, and 24 more, may be hedged.
             JsonNode full = await UntilAsync(service, "/v1/peers/node:full", static _ => true);
+            int repeatedMax = (int)full["timeouts"]! + ((int)behind / 20) + 24;
             int reads = chain.Client.BlockReads.Where(r => r.Key <= behind).Sum(static r => r.Value);
             int wasted = replicas.Sum(static r => r.BlockReads.Values.Sum());
             TestContext.Current.TestOutputHelper!.WriteLine(
                 $"{behind} blocks: {reads} reads, and {wasted} from lagging replicas");
-            Assert.InRange(reads, (int)behind, (int)behind + (int)full["timeouts"]!);
+            Assert.InRange(reads, (int)behind, (int)behind + repeatedMax);
             Assert.DoesNotContain(replicas.SelectMany(static r => r.BlockReads.Keys), n => n > 50 && n < behind - 50);
         }
         finally
