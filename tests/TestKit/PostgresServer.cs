@@ -189,9 +189,26 @@ public sealed class PostgresServer : IAsyncDisposable
     private string[] Client(string program, string database) =>
         [Path.Combine(_binaries, program), .. ClientArguments, "-d", database.Split('=')[^1]];
 
-    private Task InitializeAsync() => RunAsync(AsServerUser(
-        [Path.Combine(_binaries, "initdb"), "-D", _data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C",
-            "--no-sync"]));
+    /// <summary>Creates the data directory. A copy of the first one costs much less than another <c>initdb</c>.</summary>
+    private async Task InitializeAsync()
+    {
+        string initdb = Path.Combine(_binaries, "initdb");
+        string name = $"initdb-{Environment.UserName}-{File.GetLastWriteTimeUtc(initdb).Ticks}.tar";
+        string archive = RepositoryRoot.Combine("artifacts", name);
+        if (File.Exists(archive))
+        {
+            await RunAsync("tar", "-xf", archive, "-C", Directory);
+            return;
+        }
+
+        await RunAsync(
+            AsServerUser([initdb, "-D", _data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"]));
+
+        // Concurrent tests must not see an incomplete archive.
+        string partial = $"{archive}.{Path.GetFileName(Directory)}";
+        await RunAsync("tar", "-cf", partial, "-C", Directory, Path.GetFileName(_data));
+        File.Move(partial, archive, overwrite: true);
+    }
 
     private static async Task<string> MakeDirectoryAsync()
     {
