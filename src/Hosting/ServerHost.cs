@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
 using OpSync.Gateway.Hosting;
+using OpSync.Gateway.Telemetry;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
@@ -214,6 +215,9 @@ internal static class ServerHost
             s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILogger<CertificateExpiryReporter>>()));
         if (waiter is not null) builder.Services.AddSingleton<IHostedService>(waiter);
         WebApplication app = builder.Build();
+
+        // Create eagerly, so that no measurement is missed.
+        _ = app.Services.GetRequiredService<PrometheusScrape>();
         return config.Gateway is null ? app.UseSiloHealthServer() : app.UseOpSyncGateway();
     }
 

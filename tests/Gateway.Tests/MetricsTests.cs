@@ -21,7 +21,7 @@ public sealed class MetricsTests
     [Fact]
     public async Task Metrics_cover_chains_storage_and_requests_and_contain_no_peer_ids()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync(collectsMetrics: true);
         await gateway.FillAsync(1, 10);
         await gateway.World.AddAsync(OpSync.SiloKit.ScriptedPeer.Honest("somebody"));
         string text = "";
@@ -48,7 +48,7 @@ public sealed class MetricsTests
     [Fact]
     public async Task Stalled_range_is_counted_with_its_reason()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync(collectsMetrics: true);
         await gateway.PostRangeAsync(1, 2);
 
         string text = "";
@@ -63,7 +63,7 @@ public sealed class MetricsTests
     [Fact]
     public async Task Metrics_show_an_unreachable_node_and_its_problem_code_and_omit_the_node_after_removal()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync(collectsMetrics: true);
         await gateway.PostAsync(
             "/v1/nodes", $"{{\"name\":\"n-1\",\"chain\":\"{TestGateway.ChainName}\",\"opNode\":\"http://127.0.0.1:1\"}}",
             HttpStatusCode.Created);

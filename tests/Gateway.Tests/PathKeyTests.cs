@@ -20,7 +20,7 @@ public sealed class PathKeyTests
     [Fact]
     public async Task Read_only_token_in_the_URL_authorizes_JSON_RPC_and_node_health_and_is_not_in_metrics()
     {
-        TestGateway gateway = await SharedTestGateway.GetAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync(collectsMetrics: true);
         using HttpClient anonymous = gateway.NewClient();
         string key = TestGateway.Reader.Token;
 

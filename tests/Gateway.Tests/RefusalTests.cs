@@ -31,7 +31,8 @@ public sealed partial class RefusalTests
                 SubscribersMax = 1,
                 AnonymousRate = 1,
                 BodyBytesMax = 1_024
-            });
+            },
+            collectsMetrics: true);
         using HttpClient other = gateway.NewClient(TestGateway.Reader), anonymous = gateway.NewClient();
         foreach (string path in (string[])[Events, Stream])
         {
@@ -59,7 +60,7 @@ public sealed partial class RefusalTests
         TimeSpan soon = TimeSpan.FromSeconds(1);
         // Counters are process-wide. The timeouts are split between the gateways, so that they do not race for one request.
         await using TestGateway counting = await TestGateway.OpenAsync(
-            new GatewayLimits { BodyTimeout = TimeSpan.FromMilliseconds(50) });
+            new GatewayLimits { BodyTimeout = TimeSpan.FromMilliseconds(50) }, collectsMetrics: true);
         await using TestGateway gateway = await TestGateway.OpenAsync(
             new GatewayLimits { HeaderTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 },
             time: TimeProvider.System);

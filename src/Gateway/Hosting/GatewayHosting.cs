@@ -141,7 +141,6 @@ public static class GatewayHosting
 
         // Create eagerly, so that no measurement is missed.
         _ = app.Services.GetRequiredService<GatewayClock>();
-        _ = app.Services.GetRequiredService<PrometheusScrape>();
         _ = app.Services.GetRequiredService<RpcEndpoint>();
         _ = ServerRefusals.Watch(
             app.Services.GetRequiredService<DiagnosticListener>(), app.Services.GetRequiredService<CallerMetrics>());

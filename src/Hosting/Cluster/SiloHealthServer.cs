@@ -27,7 +27,6 @@ internal static class SiloHealthServer
 
     public static WebApplication UseSiloHealthServer(this WebApplication app)
     {
-        // Create eagerly, so that no measurement is missed.
         PrometheusScrape scrape = app.Services.GetRequiredService<PrometheusScrape>();
         SiloHealth health = app.Services.GetRequiredService<SiloHealth>();
         app.MapGet("/healthz", async () => HealthEndpoints.ToResult(await health.CheckAliveAsync()));

@@ -12,6 +12,7 @@ using OpSync.Codec.Json;
 using OpSync.Gateway.Hosting;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Telemetry;
 using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
@@ -66,8 +67,12 @@ internal sealed class TestGateway : IAsyncDisposable
     /// through <paramref name="grains"/>, and serves <paramref name="others"/> in addition to the silo's chain. Its
     /// timeouts are extended, so a test that needs one to expire passes the gateway's clock as <paramref name="time"/>.
     /// </summary>
+    /// <remarks>
+    /// A metrics collector takes megabytes and records the measurements of every concurrent test. Unless
+    /// <paramref name="collectsMetrics"/> is true, it exists only during a scrape, which therefore shows no earlier events.
+    /// </remarks>
     public static async Task<TestGateway> OpenAsync(
-        GatewayLimits? limits = null, bool tokens = true, bool openRead = false,
+        GatewayLimits? limits = null, bool tokens = true, bool openRead = false, bool collectsMetrics = false,
         WorldOptions? world = null, RpcLimits? rpc = null, string[]? hosts = null, string[]? cors = null,
         Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null, TimeProvider? time = null)
     {
@@ -100,7 +105,9 @@ internal sealed class TestGateway : IAsyncDisposable
         });
         if (time != TimeProvider.System)
             builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Limits.MinRequestBodyDataRate = null);
+        if (!collectsMetrics) builder.Services.AddScoped<PrometheusScrape>();
         WebApplication app = builder.Build().UseOpSyncGateway();
+        if (collectsMetrics) _ = app.Services.GetRequiredService<PrometheusScrape>();
         await app.StartAsync(Token);
         return new TestGateway(silo, app, mistakes);
     }
