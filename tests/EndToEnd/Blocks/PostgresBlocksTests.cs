@@ -11,6 +11,7 @@ public sealed class PostgresBlocksTests(SharedChains chains)
 {
     [Long]
     [Fact]
+    [InProcess]
     public async Task Blocks_of_a_database_are_verified_and_pruned_by_command()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");

@@ -32,6 +32,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
     /// <summary>The file's disk may be mounted after the service starts.</summary>
     [Long]
     [Fact]
+    [InProcess]
     public async Task Service_restarts_without_its_rollup_file_and_reports_a_problem_until_it_is_back()
     {
         ServedChain chain = await chains.SmallAsync();
@@ -57,6 +58,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
     /// </summary>
     [Long]
     [Fact]
+    [InProcess]
     public async Task Chain_whose_store_cannot_be_opened_does_not_block_other_chains()
     {
         ServedChain chain = await chains.SmallAsync();
@@ -85,6 +87,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
     /// <summary>The disk of the only chain is not mounted at the second start.</summary>
     [Long]
     [Fact]
+    [InProcess]
     public async Task Service_runs_and_reports_the_directory_until_its_disk_is_mounted()
     {
         string directory = _temp["disk/chain"];

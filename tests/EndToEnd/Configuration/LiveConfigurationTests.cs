@@ -73,6 +73,7 @@ public sealed class LiveConfigurationTests : IDisposable
     }
 
     [Fact]
+    [InProcess]
     public async Task Hardfork_time_in_a_rollup_file_takes_effect_without_a_restart()
     {
         const ulong Time = 4_000_000_000;
@@ -123,6 +124,7 @@ public sealed class LiveConfigurationTests : IDisposable
 
     /// <summary>A client reads its secret at startup, so it expects the previous one until it is restarted.</summary>
     [Fact]
+    [InProcess]
     public async Task Clients_are_driven_before_and_after_they_load_a_rotated_secret()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");

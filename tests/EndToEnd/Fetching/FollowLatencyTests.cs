@@ -16,6 +16,7 @@ public sealed class FollowLatencyTests
     [Theory]
     [InlineData(2_000)]
     [InlineData(200)]
+    [InProcess]
     public async Task Client_follows_the_source_within_half_a_second_without_gossip(int blockMilliseconds)
     {
         using TempDirectory directory = new();

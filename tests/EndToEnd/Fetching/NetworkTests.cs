@@ -18,6 +18,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
+    [InProcess]
     public async Task Service_syncs_a_range_over_devp2p_from_a_peer_specified_by_enode_URL()
     {
         ServedChain chain = await chains.SmallAsync();

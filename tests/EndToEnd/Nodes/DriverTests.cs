@@ -63,6 +63,7 @@ public sealed class DriverTests : IDisposable
     /// <summary>The service reserves disk space for this case.</summary>
     [Long]
     [Fact]
+    [InProcess]
     public async Task Client_gets_new_blocks_after_another_program_has_filled_the_disk()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "1000");
@@ -85,6 +86,7 @@ public sealed class DriverTests : IDisposable
     /// <summary>A service does not send blocks that it cannot store, so the other service takes over.</summary>
     [Long]
     [Fact]
+    [InProcess]
     public async Task Two_services_keep_one_client_in_sync_when_one_has_a_full_disk()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "1000");
