@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using System.Security.Cryptography;
+using System.Text;
 
 namespace OpSync.TestKit;
 
@@ -193,16 +195,17 @@ public sealed class PostgresServer : IAsyncDisposable
     private async Task InitializeAsync()
     {
         string initdb = Path.Combine(_binaries, "initdb");
-        string name = $"initdb-{Environment.UserName}-{File.GetLastWriteTimeUtc(initdb).Ticks}.tar";
-        string archive = RepositoryRoot.Combine("artifacts", name);
+        string[] options = ["-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"];
+        string inputs = $"{Environment.UserName} {initdb} {File.GetLastWriteTimeUtc(initdb):O} {string.Join(' ', options)}";
+        string key = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(inputs)))[..16];
+        string archive = RepositoryRoot.Combine("artifacts", $"initdb-{key}.tar");
         if (File.Exists(archive))
         {
             await RunAsync("tar", "-xf", archive, "-C", Directory);
             return;
         }
 
-        await RunAsync(
-            AsServerUser([initdb, "-D", _data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"]));
+        await RunAsync(AsServerUser([initdb, "-D", _data, .. options]));
 
         // Concurrent tests must not see an incomplete archive.
         string partial = $"{archive}.{Path.GetFileName(Directory)}";
