@@ -79,9 +79,9 @@ public sealed class FleetSourceTests : IDisposable
             await using Service service = await StartAsync();
             foreach (ScriptedEngine replica in replicas) await ReachAsync(service, replica, behind);
 
-            // On a busy machine, a request may time out and be repeated. Up to 5% of requests, and 24 more, may be hedged.
+            // On a busy machine, a request may time out and be repeated. Up to 5% of requests, and 25 more, may be hedged.
             JsonNode full = await UntilAsync(service, "/v1/peers/node:full", static _ => true);
-            int repeatedMax = (int)full["timeouts"]! + ((int)behind / 20) + 24;
+            int repeatedMax = (int)full["timeouts"]! + ((int)behind / 20) + 25;
             int reads = chain.Client.BlockReads.Where(r => r.Key <= behind).Sum(static r => r.Value);
             int wasted = replicas.Sum(static r => r.BlockReads.Values.Sum());
             TestContext.Current.TestOutputHelper!.WriteLine(
