@@ -12,14 +12,27 @@ internal static class Opsync
 {
     private static readonly string[] Built = ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll")];
 
-    /// <summary>
-    /// The command that starts OpSync. <c>TESTED_OPSYNC</c> selects a published binary, which is what users run and starts in
-    /// half the time.
-    /// </summary>
-    public static string[] Command { get; } = Environment.GetEnvironmentVariable("TESTED_OPSYNC") is { Length: > 0 } published
-        ? [published] : Built;
+    /// <summary>A published binary, which is what users run and starts in half the time.</summary>
+    private static readonly string? Published = Environment.GetEnvironmentVariable("TESTED_OPSYNC");
 
-    public static bool IsPublished => Command != Built;
+    /// <summary>
+    /// Whether the published binary optimizes hot methods only after no new method has run for 30 s. Most processes of the tests
+    /// end too soon to profit from that optimization.
+    /// </summary>
+    private static readonly bool DelaysTiering = Environment.GetEnvironmentVariable("TESTED_DELAYS_TIERING") == "1";
+
+    /// <summary>The command that starts OpSync in the running test.</summary>
+    public static string[] Command
+    {
+        get
+        {
+            if (!IsPublished) return Built;
+            if (!DelaysTiering || MeasuresMemoryAttribute.Applies) return [Published!];
+            return ["env", $"DOTNET_TC_CallCountingDelayMs={30_000:X}", Published!];
+        }
+    }
+
+    public static bool IsPublished => !string.IsNullOrEmpty(Published);
 
     /// <summary>Runs a command to completion. Only the long test run starts a separate process.</summary>
     public static Task<Result> RunAsync(params string[] arguments) =>
@@ -109,8 +122,9 @@ internal static class Opsync
 
     /// <summary>
     /// Starts the regular build even when a published binary is under test, because the latter has no separate assembly files.
+    /// It ignores native images, so its startup takes seconds.
     /// </summary>
-    public static Process StartBuilt(params string[] arguments) => Launch([.. Built, .. arguments]);
+    public static Process StartBuilt(params string[] arguments) => Launch(["env", "DOTNET_ReadyToRun=0", .. Built, .. arguments]);
 
     private static Process Launch(string[] command)
     {

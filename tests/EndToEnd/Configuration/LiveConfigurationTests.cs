@@ -208,6 +208,7 @@ public sealed class LiveConfigurationTests : IDisposable
 
     /// <summary>Previous configurations are not retained in memory.</summary>
     [Fact]
+    [MeasuresMemory]
     public async Task Peak_memory_grows_by_less_than_48_MiB_over_hundreds_of_config_reloads()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");

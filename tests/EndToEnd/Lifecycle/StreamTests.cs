@@ -30,6 +30,7 @@ public sealed class StreamTests
 
     [Long]
     [Fact]
+    [MeasuresMemory]
     public async Task Ten_HTTP_readers_of_a_syncing_range_cause_one_download_and_a_slow_one_delays_no_other()
     {
         Skip.UnlessLinux();

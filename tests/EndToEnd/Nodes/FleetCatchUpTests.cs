@@ -24,6 +24,7 @@ public sealed class FleetCatchUpTests
 
     [Long]
     [Fact]
+    [MeasuresMemory]
     public async Task Hundred_clients_at_different_heights_catch_up_on_large_blocks_under_a_heap_limit()
     {
         using TempDirectory directory = new();
