@@ -47,7 +47,7 @@ public sealed class ExecutionAbuseTests(Target target)
     {
         for (int i = 0; i < 20; i++)
         {
-            using RawDevp2pPeer untrusted = await JoinAsync(Source(2));
+            using RawDevp2pPeer untrusted = await target.JoinAsync(Source(2));
             switch (kind)
             {
                 case "noise after the handshake":
@@ -92,20 +92,20 @@ public sealed class ExecutionAbuseTests(Target target)
     [Fact]
     public async Task Clients_that_do_not_read_responses_do_not_block_other_clients()
     {
-        using RawDevp2pPeer first = await JoinAsync(Source(10));
+        using RawDevp2pPeer first = await target.JoinAsync(Source(10));
         Hash32[] hashes = await first.GetHashesAsync(1, Target.Blocks);
         Assert.Equal(Target.Blocks, hashes.Length);
         Hash32[] twice = [.. hashes, .. hashes];
         List<RawDevp2pPeer> greedy = [];
         for (int i = 0; i < 30; i++)
         {
-            RawDevp2pPeer untrusted = await JoinAsync(Source(11 + (i / 10)));
+            RawDevp2pPeer untrusted = await target.JoinAsync(Source(11 + (i / 10)));
             greedy.Add(untrusted);
             for (int question = 0; question < 32; question++) await untrusted.AskForBodiesAsync(twice);
         }
 
         long started = Stopwatch.GetTimestamp();
-        using RawDevp2pPeer newPeerSeconds = await JoinAsync(Source(14));
+        using RawDevp2pPeer newPeerSeconds = await target.JoinAsync(Source(14));
         foreach (RawDevp2pPeer honest in new[] { first, newPeerSeconds })
         {
             for (int got = 0; got < hashes.Length;)   // responses are shorter under load
@@ -125,25 +125,11 @@ public sealed class ExecutionAbuseTests(Target target)
 
     private static IPAddress Source(int subnet, int host = 1) => RawLibp2pPeer.Source(FirstSubnet + subnet, host);
 
-    /// <summary>
-    /// Connects a client that must be accepted. Retries, because the first attempts can fail on a busy machine.
-    /// </summary>
-    private async Task<RawDevp2pPeer> JoinAsync(IPAddress source)
-    {
-        long started = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            if (await RawDevp2pPeer.JoinAsync(target, source) is { } untrusted) return untrusted;
-            Assert.True(Stopwatch.GetElapsedTime(started) < Patience, $"{source} was not let in.");
-            await Task.Delay(TimeSpan.FromMilliseconds(50), Ct);
-        }
-    }
-
     /// <summary>Fails unless a new client gets a header. Returns the elapsed seconds.</summary>
     private async Task<double> AskAsync(IPAddress source)
     {
         long started = Stopwatch.GetTimestamp();
-        using RawDevp2pPeer honest = await JoinAsync(source);
+        using RawDevp2pPeer honest = await target.JoinAsync(source);
         Assert.True(await honest.TryGetHeaderAsync(7).WaitAsync(Patience, Ct));
         return Stopwatch.GetElapsedTime(started).TotalSeconds;
     }

@@ -23,7 +23,6 @@ public sealed class Target : Fixture
     /// <summary>Number of blocks in the served chain.</summary>
     public const int Blocks = 40;
 
-
     /// <summary>
     /// Maximum growth of resident memory after abuse. Allows for warmed-up pools and heaps, but not for retained input.
     /// </summary>
@@ -39,6 +38,7 @@ public sealed class Target : Fixture
 
     private readonly TempDirectory _temp = new();
     private Process _process = null!;
+    private Task<string> _errors = null!;
     private ProcessStats _base;
     private string[] _protocols = [];
     private PeerIdentity _identity = null!;
@@ -73,8 +73,9 @@ public sealed class Target : Fixture
             "demo-chain", "--rollup", Rollup, "--data-dir", _temp["source"], "--blocks", $"{Blocks}", "--profile", "Default");
         Anchor = chain.ExpectExit(0).Output.Split(' ')[0];
         _process = Opsync.Start("serve", "--rollup", Rollup, "--data-dir", _temp["source"], "--listen", "/ip4/127.0.0.1/tcp/0");
+        _errors = _process.StandardError.ReadToEndAsync();
         string? address = await _process.StandardOutput.ReadLineAsync(CancellationToken.None).AsTask().WaitAsync(TestTime.Max);
-        if (address is null) Assert.Fail("serve ended: " + await _process.StandardError.ReadToEndAsync());
+        if (address is null) Assert.Fail("serve ended: " + await _errors);
         Assert.True(Multiaddr.TryParse(address, out Multiaddr? parsed));
         Address = parsed;
         string? url = await _process.StandardOutput.ReadLineAsync(CancellationToken.None).AsTask().WaitAsync(TestTime.Max);
@@ -147,6 +148,7 @@ public sealed class Target : Fixture
         string last = "";
         while (Stopwatch.GetElapsedTime(started) < TestTime.Max)
         {
+            await AssertRunningAsync();
             DialResult dial = await swarm.DialAsync(Address.PeerId, [Address], Ct);
             last = $"dial: {dial.Outcome} {dial.Detail}";
             if (!dial.IsConnected) continue;
@@ -158,19 +160,26 @@ public sealed class Target : Fixture
                 return Stopwatch.GetElapsedTime(started).TotalSeconds;
         }
 
-        Assert.Fail(
-            $"an honest peer was not served within {TestTime.Max}: {last}; "
-            + $"{(_process.HasExited ? "the server is gone" : Figures.ToString())}");
+        Assert.Fail($"an honest peer was not served within {TestTime.Max}: {last}; {Figures}");
         return 0;
     }
 
-    /// <summary>Connects a peer that must be accepted. Retries, because the first attempts can fail on a busy machine.</summary>
-    internal async Task<RawLibp2pPeer> LetInAsync(IPAddress source)
+    /// <summary>Connects a libp2p peer that must be accepted.</summary>
+    internal Task<RawLibp2pPeer> LetInAsync(IPAddress source) =>
+        ConnectAsync(source, () => RawLibp2pPeer.SecureAsync(EndPoint, source, Ct));
+
+    /// <summary>Connects an execution client that must be accepted.</summary>
+    internal Task<RawDevp2pPeer> JoinAsync(IPAddress source) => ConnectAsync(source, () => RawDevp2pPeer.JoinAsync(this, source));
+
+    /// <summary>Retries, because the first attempts can fail on a busy machine.</summary>
+    private async Task<T> ConnectAsync<T>(IPAddress source, Func<Task<T?>> attempt)
+        where T : class
     {
         long started = Stopwatch.GetTimestamp();
         while (true)
         {
-            if (await RawLibp2pPeer.SecureAsync(EndPoint, source, Ct) is { } untrusted) return untrusted;
+            if (await attempt() is { } peer) return peer;
+            await AssertRunningAsync();
             Assert.True(Stopwatch.GetElapsedTime(started) < TestTime.Max, $"{source} was not let in.");
             await Task.Delay(TimeSpan.FromMilliseconds(50), Ct);
         }
@@ -191,6 +200,11 @@ public sealed class Target : Fixture
         }
 
         return figures;
+    }
+
+    private async Task AssertRunningAsync()
+    {
+        if (_process.HasExited) Assert.Fail($"serve exited with code {_process.ExitCode}\nstderr: {await _errors}");
     }
 
     private static Swarm NewSwarm(PeerIdentity identity) =>
