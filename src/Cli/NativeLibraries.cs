@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Runtime.Loader;
@@ -12,10 +13,14 @@ namespace OpSync.Cli;
 /// </remarks>
 internal static partial class NativeLibraries
 {
+    /// <summary>The runtime asks again for each assembly that uses a library.</summary>
+    private static readonly ConcurrentDictionary<string, nint> Loaded = new();
+
     /// <summary>
     /// Registers a resolver that loads the libraries on demand. Libraries next to the executable take precedence.
     /// </summary>
-    public static void Provide() => AssemblyLoadContext.Default.ResolvingUnmanagedDll += static (_, name) => Load(name);
+    public static void Provide() =>
+        AssemblyLoadContext.Default.ResolvingUnmanagedDll += static (_, name) => Loaded.GetOrAdd(name, Load);
 
     private static nint Load(string name)
     {

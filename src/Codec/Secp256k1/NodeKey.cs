@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using OpSync.Codec.Primitives;
-using Secp256k1Net;
 
 namespace OpSync.Codec.Secp256k1;
 
@@ -17,8 +16,6 @@ public sealed class NodeKey : IDisposable
 
     /// <summary>A sequence of two numbers of 33 bytes.</summary>
     private const int DerSizeMax = 72;
-
-    private static readonly EcdhHashFunction KeepPointCallback = KeepPoint;
 
     // Pinned, so that the garbage collector leaves no copy of it behind.
     private readonly byte[] _secret = GC.AllocateArray<byte>(SecretSize, pinned: true);
@@ -87,13 +84,9 @@ public sealed class NodeKey : IDisposable
 
     /// <summary>The secret that both keys share, as the point that discv5 uses.</summary>
     /// <param name="compressed">Receives 33 bytes: 02 or 03, and x. The caller erases them.</param>
-    public unsafe void AgreeOnPoint(NodePublicKey other, Span<byte> compressed)
+    public void AgreeOnPoint(NodePublicKey other, Span<byte> compressed)
     {
-        byte sign = 0;
-        bool agreed = Secp256k1Ecdsa.Library.Ecdh(
-            compressed.Slice(1, NodePublicKey.CompressedSize - 1), other.NativeForm, _secret, KeepPointCallback, (nint)(&sign));
-        if (!agreed) throw Disposed();
-        compressed[0] = sign;
+        if (!NativeEcdh.TryMultiply(other, _secret, compressed)) throw Disposed();
     }
 
     /// <summary>The secret that both keys share, as the coordinate x that RLPx uses.</summary>
@@ -110,14 +103,6 @@ public sealed class NodeKey : IDisposable
 
     /// <summary>The id of the node, never the secret.</summary>
     public override string ToString() => PublicKey.Id.ToString();
-
-    // Copies the point instead of hashing it, as the library would. The data pointer receives the compressed form's prefix byte.
-    private static unsafe int KeepPoint(Span<byte> output, ReadOnlySpan<byte> x, ReadOnlySpan<byte> y, nint data)
-    {
-        x.CopyTo(output);
-        *(byte*)data = (byte)(2 + (y[^1] & 1));
-        return 1;
-    }
 
     // The library rejects a previously valid key only after it has been zeroed.
     private static ObjectDisposedException Disposed() => new(nameof(NodeKey));

@@ -38,6 +38,20 @@ public class NodeKeyTests
         Assert.Equal(point[1..], x);
     }
 
+    /// <summary>A delegate for the native callback could be collected during the call: see <see cref="NativeEcdh"/>.</summary>
+    [Fact]
+    public void Ecdh_allocates_nothing_that_the_garbage_collector_could_free()
+    {
+        using NodeKey key = NodeKey.Create();
+        byte[] point = new byte[33];
+        key.AgreeOnPoint(key.PublicKey, point);   // loads the library
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        key.AgreeOnPoint(key.PublicKey, point);
+
+        Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
+    }
+
     [Fact]
     public void Signature_is_verified_and_its_key_recovered()
     {
