@@ -32,12 +32,10 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
 
     public static ReleasedFiles Of(string commit) => All.Single(r => r.Commit == commit);
 
-    /// <summary>Returns the paths of a surface file in all releases whose public surface is recorded.</summary>
-    public static string[] SurfaceFiles(string name) =>
-    [
-        .. Directory.GetDirectories(RepositoryRoot.Combine("tests/Vectors/released"), "surface", SearchOption.AllDirectories)
-            .Order(StringComparer.Ordinal).Select(directory => Path.Combine(directory, name)),
-    ];
+    /// <summary>Returns the path of a file of the recorded public surface, which only the last release has.</summary>
+    public static string SurfaceFile(string name) => Path.Combine(
+        Directory.GetDirectories(RepositoryRoot.Combine("tests/Vectors/released"), "surface", SearchOption.AllDirectories).Single(),
+        name);
 
     public string PathOf(string name) => RepositoryRoot.Combine("tests/Vectors/released", Commit, name);
 

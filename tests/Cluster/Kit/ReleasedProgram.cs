@@ -8,8 +8,8 @@ namespace OpSync.Cluster.Kit;
 /// <summary>A released version of OpSync, built from the repository's history and cached in the user's cache directory.</summary>
 internal sealed class ReleasedProgram
 {
-    /// <summary>The commit of version 0.5.0.</summary>
-    public const string LastRelease = "c0b8694a";
+    /// <summary>The commit of version 0.6.0.</summary>
+    public const string LastRelease = "3ded59f2";
 
     private readonly string _program;
 

@@ -13,20 +13,14 @@ public sealed class ScrapeTests(SharedChains chains)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60), Period = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>
-    /// Metrics that may be absent: the first appears only after an exception, and the second is obsolete because no metrics are
-    /// dropped.
-    /// </summary>
-    private static readonly string[] Left = ["dotnet_exceptions_total", "opsync_metrics_dropped_total"];
-
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Long]
     [Fact]
     public async Task Scrape_after_a_range_sync_has_every_released_metric_name_label_and_bucket_bound()
     {
-        string text = string.Join('\n', ReleasedFiles.SurfaceFiles("metrics.txt").Select(File.ReadAllText));
-        string[] recorded = [.. Scrape.Shape(text).Where(s => !Left.Any(l => s.StartsWith(l, StringComparison.Ordinal)))];
+        string text = await File.ReadAllTextAsync(ReleasedFiles.SurfaceFile("metrics.txt"), Token);
+        string[] recorded = [.. Scrape.Shape(text)];
         ServedChain chain = await chains.MainnetAsync();
         using TempDirectory temp = new();
         await using Service service = await Service.StartAsync(

@@ -5,19 +5,15 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Released;
 
-/// <summary>Runs the documented workflows of each release, as shell scripts, against this build.</summary>
+/// <summary>Runs the documented workflows of the last release, as shell scripts, against this build.</summary>
 public sealed class ScenarioTests
 {
     [Long]
     [Theory]
-    [InlineData("70af99e")]
-    [InlineData("9aee1b4")]
-    [InlineData("ae2fa5ad")]
-    [InlineData("b6754b9c")]
-    [InlineData("3a1ee15b")]
-    [InlineData("69b92daa")]
-    [InlineData("c0b8694a")]
-    public async Task Script_written_for_a_release_still_works(string release)
+    [InlineData("ranges")]
+    [InlineData("data")]
+    [InlineData("nodes")]
+    public async Task Script_written_for_the_last_release_still_works(string scenario)
     {
         Skip.UnlessLinux();
         Skip.UnlessTool("curl");
@@ -25,13 +21,14 @@ public sealed class ScenarioTests
         using TempDirectory temp = new();
         await using RpcEndpoint node = new(7735701, static _ => null);
         string scripts = RepositoryRoot.Combine("tests", "EndToEnd", "Released", "Scenarios");
-        ProcessStartInfo start = new("bash", ["-c", """exec 2>&1; . "$0/common.sh"; . "$0/$1.sh" """, scripts, release])
+        ProcessStartInfo start = new("bash", ["-c", """exec 2>&1; . "$0/common.sh"; . "$0/$1.sh" """, scripts, scenario])
         {
             WorkingDirectory = temp.Path,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             Environment =
             {
+                ["HOME"] = temp.Path,
                 ["OPSYNC"] = string.Join(' ', Opsync.Command),
                 ["VECTORS"] = RepositoryRoot.Combine("tests", "Vectors", "released"),
                 ["PORT"] = $"{FreePort.Find()}",

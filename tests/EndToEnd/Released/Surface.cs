@@ -4,7 +4,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Released;
 
 /// <summary>
-/// Compares what this build offers with what a released version offered. Additions are fine; users rely on the rest.
+/// Compares what this build offers with what the last release offered. Additions are fine; users rely on the rest.
 /// </summary>
 internal static class Surface
 {
@@ -28,11 +28,11 @@ internal static class Surface
             return;
         }
 
-        string[] recorded = [.. ReleasedFiles.SurfaceFiles(name).SelectMany(File.ReadLines)];
+        string[] recorded = [.. File.ReadLines(ReleasedFiles.SurfaceFile(name))];
         Assert.NotEmpty(recorded);
         string[] missing = [.. recorded.Except(today)];
         Assert.True(
-            missing.Length == 0, $"A released version offered this, and this build does not:\n{string.Join('\n', missing)}");
+            missing.Length == 0, $"The last release offered this, and this build does not:\n{string.Join('\n', missing)}");
     }
 
     /// <summary>Writes a file to the recording directory.</summary>

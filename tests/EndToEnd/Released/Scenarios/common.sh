@@ -1,5 +1,5 @@
-# Helpers for the scenarios. Each scenario runs the documented workflows of one release in an empty directory, and checks what a
-# script can observe: exit codes, HTTP statuses and JSON fields. It must also pass with the release that it is named after.
+# Helpers for the scenarios. Each scenario runs documented workflows of the last release in an empty directory, and checks what a
+# script can observe: exit codes, HTTP statuses and JSON fields. It must also pass with that release.
 #
 # OPSYNC   the command that starts the program
 # VECTORS  tests/Vectors/released

@@ -11,4 +11,12 @@ same complete "$(opsync sync --gateway $gateway --rollup rollup.json --first 33 
 same true "$(opsync ranges list --gateway $gateway --json | jq '.items | length > 0')"
 exits 0 peers block 203.0.113.0/24 --gateway $gateway
 same true "$(get blocked 'tostring | contains("203.0.113.0/24")')"
+
+# Posting a range twice gives one job, which a single DELETE cancels. No peer has its blocks.
+body="{ \"chain\": \"$chain\", \"first\": 101, \"last\": 132, \"anchor\": { \"number\": 132, \"hash\": \"0x$(printf '%064d' 7)\" } }"
+post() { curl -sS -H 'content-type: application/json' -d "$body" "$gateway/v1/ranges" | jq -r .id; }
+range=$(post)
+same "$range" "$(post)"
+same 200 "$(status DELETE "ranges/$range")"
+eventually cancelled get "ranges/$range" .state
 stop
