@@ -1,5 +1,4 @@
-using System.ComponentModel;
-using System.Reflection;
+using System.Text.RegularExpressions;
 using OpSync.Contracts.Nodes;
 using OpSync.GrainSimulationKit.WholeService;
 using OpSync.GrainSimulationKit.WholeService.Oracles;
@@ -10,7 +9,7 @@ using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 namespace OpSync.Simulation.WholeService;
 
 /// <summary>What the oracles of the whole service skip, and how they count deadlines.</summary>
-public sealed class OracleTests
+public sealed partial class OracleTests
 {
     private static readonly ReplicaPlan Driven = new(NodeSetup.SoleDriver);
 
@@ -45,14 +44,13 @@ public sealed class OracleTests
     }
 
     [Fact]
-    public void Guarantees_page_names_each_exemption()
+    public void Exceptions_page_names_exactly_the_exemptions()
     {
-        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "guarantees.md"));
+        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "internals", "exceptions.md"));
 
-        IEnumerable<string> quotes = typeof(Exemption).GetFields(BindingFlags.Public | BindingFlags.Static)
-            .Select(static value => value.GetCustomAttribute<DescriptionAttribute>()!.Description);
+        IEnumerable<string> documented = ExemptionName().Matches(page).Select(static match => match.Groups[1].Value);
 
-        Assert.All(quotes, quote => Assert.Contains(quote, page, StringComparison.Ordinal));
+        Assert.Equal(Enum.GetNames<Exemption>().Order(StringComparer.Ordinal), documented.Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -118,4 +116,7 @@ public sealed class OracleTests
             Seconds = fault.End + 360,
         };
     }
+
+    [GeneratedRegex(@"\(`([A-Z]\w+)`\)")]
+    private static partial Regex ExemptionName();
 }
