@@ -4,7 +4,7 @@ namespace OpSync.Sync.Heads.ForkChoice;
 
 /// <summary>
 /// Confirms a block from the history of a source's reports, which <see cref="SourceClaimTracker"/> and
-/// <see cref="SourceHistory"/> follow. It serves the sources that have no <see cref="SafeHeadProof"/>.
+/// <see cref="SourceHistory"/> follow. It runs for every source, also for one that has a <see cref="SafeHeadProof"/>.
 /// </summary>
 internal sealed class InferredEvidence(ForkChoiceContext context) : IFinalityEvidence
 {
