@@ -302,6 +302,8 @@ internal static class Settings
     public static readonly Setting<bool> HttpOpenRead = Switch(
         "http.openRead", false, "Allow reads without a token") with
     { IsLive = true };
+    public static readonly Setting<bool> HttpOpenAdmin = Switch(
+        "http.openAdmin", false, "While no token is configured, give every local caller the scope admin; for tests on loopback");
     public static readonly Setting<string?> HttpJwtSecret = FilePath(
         "http.jwtSecret", "File with 32 bytes in hex; an HS256 JWT with iat within 60 s has every scope") with
     {
