@@ -113,6 +113,10 @@ internal static partial class Log
     [LoggerMessage(3044, LogLevel.Information, "Node {Node} is at the tip, at block {Number}")]
     public static partial void AtTip(ILogger logger, string node, ulong number);
 
+    [LoggerMessage(3144, LogLevel.Warning,
+        "Node {Node} has an unencrypted secret in the database. Set the same cluster.secret on all silos to encrypt it")]
+    public static partial void UnencryptedSecret(ILogger logger, string node);
+
     [LoggerMessage(3070, LogLevel.Warning,
         "Failover: OpSync took over node {Node} of chain {ChainId}; its driver ({Driver}) stopped at block {Number}")]
     public static partial void Failover(ILogger logger, string node, ulong chainId, string driver, ulong number);

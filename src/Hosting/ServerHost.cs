@@ -66,14 +66,6 @@ internal static class ServerHost
         await using WebApplication app = Build(config, console, stores, identity, waiter, cancellationToken);
         app.Services.GetService<SiloPorts>()?.Check();
         stores?.LogWarningsTo(app.Services.GetRequiredService<ILogger<ServiceConfig>>());
-        if (config is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
-        {
-            LogMessages.Warning(
-                app.Services.GetRequiredService<ILogger<ServiceConfig>>(),
-                "The secrets of nodes that are added by command are stored unencrypted in the database. "
-                    + "Set the same cluster.secret on all silos.");
-        }
-
         try
         {
             await app.StartAsync(cancellationToken);

@@ -131,6 +131,7 @@ public sealed partial class DocumentationExampleTests
         {
             SettingValues values = new();
             values.AddText("postgres", "Host=db;Database=opsync", "test");
+            values.AddText("cluster.secret", "secret-of-a-test-cluster", "test");
             values.AddText("chains[0].network", "op-mainnet", "test");
             values.AddText("chains[0].endpoints", "http://10.0.0.7:8545", "test");
             values.AddText("nodes[0].engine", "http://10.0.0.8:8551", "test");

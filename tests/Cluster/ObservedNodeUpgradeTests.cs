@@ -75,7 +75,7 @@ public sealed class ObservedNodeUpgradeTests(ClusterFixture fixture) : IAsyncLif
             [
                 "silo", .. cluster, "--data-dir", _temp["silo"], "--cluster-address", "127.0.0.1",
                 "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
-                "--health-listen", FreeAddress(),
+                "--health-listen", FreeAddress(), "--cluster-secret", "secret-of-a-test-cluster",
             ],
             _release);
         await using Member gateway = new(["gateway", .. cluster, "--http-listen", address]);

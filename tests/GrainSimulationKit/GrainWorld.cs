@@ -252,7 +252,7 @@ public sealed class GrainWorld
         silo.Add<IOptionsMonitor<ObserveOptions>>(new ReloadableOptions<ObserveOptions>(new ObserveOptions(IsOn: false)));
         silo.Add(Options.Create(Plan.Access));
         silo.Add(StubProxy.Of<IHostApplicationLifetime>(static (_, _) => CancellationToken.None));
-        silo.Add(new SecretBox([]));
+        silo.Add(new SecretBox([new byte[32]]));
         IPairLink pair = Plan.Pair ?? StubProxy.Of<IPairLink>(static (_, _) => null);
         silo.Add(pair);
         silo.Add(StubProxy.Of<IProcessRestartDetector>(static (_, _) => Task.CompletedTask));

@@ -93,6 +93,29 @@ public sealed class ConfigFileTests : IDisposable
         Assert.Contains("UNSET is not set", Assert.Single(values.Problems).Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(""" "engine": "http://a:8551", "jwtSecret": "not-created-yet.hex" """, true)]
+    [InlineData(""" "engine": "http://a:8551", "jwtSecret": "not-created-yet.hex", "eachAddress": true """, true)]
+    [InlineData(""" "opNode": "http://user:password@a:9545" """, true)]
+    [InlineData(""" "driver": "observe", "rpc": "https://a/key" """, true)]
+    [InlineData(""" "opNode": "http://a:9545" """, false)]
+    public void Node_with_a_secret_requires_a_key_only_on_a_silo(string node, bool hasSecret)
+    {
+        Assert.Equal(hasSecret ? ["cluster.secret"] : [], FindErrors(Role.Silo, ""));
+        Assert.Equal(hasSecret ? ["cluster.secret"] : [], FindErrors(Role.Silo, """ "cluster": { "secret": "" }, """));
+        Assert.Empty(FindErrors(Role.Silo, """ "cluster": { "secret": "a long random text" }, """));
+        Assert.Empty(FindErrors(Role.Silo, """ "cluster": { "siloName": "silo-0" }, "p2p": { "keyDir": "keys" }, """));
+        Assert.Empty(FindErrors(Role.Gateway, ""));
+        Assert.Empty(FindErrors(Role.Up, ""));
+
+        string[] FindErrors(Role role, string key)
+        {
+            string text = $$"""{ "postgres": "Host=db", {{key}} "nodes": [ { {{node}} } ], {{Chain}} }""";
+            Parse(text, out SettingValues values, role);
+            return [.. values.Problems.Select(static p => p.Path)];
+        }
+    }
+
     /// <summary>Silos and gateways share one file, but a gateway need not be given the secret.</summary>
     [Theory]
     [InlineData(nameof(Role.Silo), false)]

@@ -11,10 +11,15 @@ internal static class DatabaseChecks
     {
         try
         {
-            IReadOnlyList<PostgresFinding> findings =
-                await PostgresRequirements.CheckAsync(options with { RetryTime = TimeSpan.Zero }, cancellationToken);
-            if (findings.Count == 0) return [new CheckResult(About, null, "The server, role and schema meet the requirements.")];
-            return [.. findings.Select(static f => new CheckResult(About, f.Level, f.Text))];
+            options = options with { RetryTime = TimeSpan.Zero };
+            IReadOnlyList<PostgresFinding> findings = await PostgresRequirements.CheckAsync(options, cancellationToken);
+            List<CheckResult> checks = [.. findings.Select(static f => new CheckResult(About, f.Level, f.Text))];
+            if (checks is []) checks.Add(new CheckResult(About, null, "The server, role and schema meet the requirements."));
+
+            // A critical finding can mean that the tables are unreadable.
+            if (!checks.Exists(static c => c.Level == Severity.Critical))
+                checks.AddRange(await StoredSecretsCheck.RunAsync(options, Severity.Warning, cancellationToken));
+            return checks;
         }
         catch (IOException e)
         {

@@ -81,7 +81,7 @@ internal static class DeploymentAdvice
         if (config is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
         {
             yield return new CheckResult(
-                "stored secrets", Severity.Notice, "The secrets of nodes that are added by command are stored unencrypted.",
+                "stored secrets", Severity.Notice, "The silo has no encryption key, so it refuses nodes with secrets.",
                 "Set the same cluster.secret on all silos.");
         }
     }

@@ -80,18 +80,27 @@ internal static class UpgradeCheckCommand
         }
 
         PostgresOptions options = new() { ConnectionString = connection };
-        if (!hasStricterTls) return [await CheckSchemaAsync(options, cancellationToken)];
+        if (!hasStricterTls) return await CheckDataAsync(options, cancellationToken);
         const string change = "This version applies 'sslrootcert' and PGSSLMODE as psql does. With this connection string, "
             + "OpSync 0.5.0 did not verify the server.";
         try
         {
-            CheckResult schema = await CheckSchemaAsync(options, cancellationToken);
-            return [new CheckResult(about, Severity.Notice, $"{change} The connection still succeeds."), schema];
+            CheckResult[] data = await CheckDataAsync(options, cancellationToken);
+            return [new CheckResult(about, Severity.Notice, $"{change} The connection still succeeds."), .. data];
         }
         catch (IOException e)
         {
             return [new CheckResult(about, Severity.Critical, $"{change} The connection fails.", e.Message)];
         }
+    }
+
+    private static async Task<CheckResult[]> CheckDataAsync(PostgresOptions options, CancellationToken cancellationToken)
+    {
+        CheckResult schema = await CheckSchemaAsync(options, cancellationToken);
+        if (schema.NeedsAction) return [schema];
+
+        // Only a notice, because the silos' new configuration may already have a key.
+        return [schema, .. await StoredSecretsCheck.RunAsync(options, Severity.Notice, cancellationToken)];
     }
 
     private static async Task<CheckResult> CheckSchemaAsync(PostgresOptions options, CancellationToken cancellationToken)

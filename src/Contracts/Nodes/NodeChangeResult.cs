@@ -26,4 +26,7 @@ public enum NodeChangeOutcome
 
     /// <summary>The limit of nodes is reached.</summary>
     Full,
+
+    /// <inheritdoc cref="NoSecretKeyException"/>
+    NoSecretKey,
 }

@@ -106,6 +106,18 @@ public sealed record NodeSetup
     /// <summary>Returns the settings in observe mode, unless they are already read-only.</summary>
     public NodeSetup AsReadOnly() => IsReadOnly ? this : WithDriver(Observe);
 
+    /// <summary>
+    /// Returns the JWT secret, and each URL with more than a host and a port. Any path or query can contain a key.
+    /// </summary>
+    public IEnumerable<string> GetSecrets()
+    {
+        if (JwtSecret is not null) yield return Convert.ToHexStringLower(JwtSecret);
+        foreach (string? text in (string?[])[Url, Rpc])
+        {
+            if (TryReadUrl(text, out Uri? url) && url is not { UserInfo: "", PathAndQuery: "/" }) yield return url.AbsoluteUri;
+        }
+    }
+
     /// <summary>Parses a node URL with scheme http, https, ws or wss. An Engine API accepts all of them on one port.</summary>
     public static bool TryReadUrl(string? text, [NotNullWhen(true)] out Uri? url) =>
         Uri.TryCreate(text, UriKind.Absolute, out url) && url.Scheme is "http" or "https" or "ws" or "wss";

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts;
+using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Sync.Storing;
 using Orleans.Storage;
@@ -16,6 +17,9 @@ internal interface IDocument
 
     /// <summary>Epoch of the latest activation that wrote. Not persisted by grains that send no commands.</summary>
     long Epoch { get => 0; set { } }
+
+    /// <summary>Returns the values that must not be stored unencrypted.</summary>
+    IEnumerable<string> GetSecrets() => [];
 }
 
 /// <summary>Base class for a grain with one document, which is loaded before the grain activates.</summary>
@@ -42,6 +46,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     private Task _writing = Task.CompletedTask;
     private Task _updatingReminder = Task.CompletedTask;
     private StateBlob _stored = new();   // as last read or written
+    private string[] _unencryptedSecrets = [];   // of the stored document
     private WriteFailureTracker? _failures;
     private bool _isClosed;
     private bool? _hasReminder;   // null if unknown: a previous activation may have left a reminder
@@ -72,6 +77,9 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     /// </summary>
     protected bool IsLocked { get; private set; }
 
+    /// <summary>True if the stored document has secrets that an earlier release wrote without a key.</summary>
+    protected bool HasUnencryptedSecrets => _unencryptedSecrets.Length > 0;
+
     /// <summary>True if the last write failed, so the stored document may be out of date.</summary>
     protected bool HasFailedWrite => _writing.IsFaulted;
 
@@ -84,6 +92,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
     /// <summary>Writes the document after all earlier writes have completed, with its content at that time.</summary>
     /// <exception cref="OrleansException">The write failed. If another activation has written, this one deactivates.</exception>
+    /// <exception cref="NoSecretKeyException">See <see cref="ThrowIfSecretsLackKey"/>.</exception>
     protected Task WriteAsync()
     {
         return _writing = WriteAfterAsync(_writing);
@@ -93,6 +102,8 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (_isClosed)
                 throw new OrleansException($"This activation of {this.GetGrainId()} has ended and can no longer write.");
+            ThrowIfSecretsLackKey(Document);
+            string[] unencryptedSecrets = Box is { HasKeys: true } ? [] : [.. Document.GetSecrets()];
             if (epoch.Value == 0) Document.Epoch++;
             byte[] json = JsonSerializer.SerializeToUtf8Bytes(Document, Json);
 
@@ -120,6 +131,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
             _failures?.OnSuccess(WriteFailureTracker.GrainState);
             _stored = next;
+            _unencryptedSecrets = unencryptedSecrets;
             IsLocked = false;
             epoch.OnWritten(Document.Epoch);
             if (_isClosed || !_updatingReminder.IsCompleted) return;
@@ -128,6 +140,16 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             _updatingReminder = TryAsync(UpdateReminderAsync());
             await _updatingReminder.WaitAtMostAsync(ReminderTimeout, epoch.Time);
         }
+    }
+
+    /// <summary>
+    /// Refuses a document that would add an unencrypted secret to the store. Those that are already there may be written again,
+    /// because their grain must still record its epoch and its pauses.
+    /// </summary>
+    protected void ThrowIfSecretsLackKey(T document)
+    {
+        if (Box is not { HasKeys: true } && document.GetSecrets().Except(_unencryptedSecrets).Any())
+            throw new NoSecretKeyException();
     }
 
     /// <summary>Awaits a write and suppresses transient failures, which Orleans logs.</summary>
@@ -228,6 +250,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
         IsLocked = json is null;
         if (json is null) return Task.CompletedTask;
         Document = JsonSerializer.Deserialize(json, Json) ?? throw new JsonException($"The stored {typeof(T).Name} is null.");
+        if (state.State.Version <= T.CurrentVersion) _unencryptedSecrets = [.. Document.GetSecrets()];
         return Task.CompletedTask;
     }
 

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Documents;
 
@@ -14,9 +15,7 @@ namespace OpSync.Grains.Documents;
 /// This envelope encryption allows the instance keys to be rotated one at a time. The grain's name is authenticated too, so one
 /// document cannot be substituted for another.
 /// </remarks>
-/// <param name="keys">
-/// 32-byte keys shared by all silos; empty if they share none, in which case documents are not encrypted.
-/// </param>
+/// <param name="keys">32-byte keys shared by all silos; empty if they share none.</param>
 public sealed class SecretBox(IReadOnlyList<byte[]> keys)
 {
     private const int KeySize = 32;
@@ -24,13 +23,14 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
     private const int TagSize = 16;
     private const int HeadSize = NonceSize + TagSize;
 
-    /// <summary>False if documents are not encrypted.</summary>
+    /// <summary>False if nothing can be encrypted.</summary>
     public bool HasKeys => keys.Count > 0;
 
-    /// <summary>Returns the document in its stored form, encrypted if there are keys.</summary>
+    /// <summary>Returns the document in its encrypted form.</summary>
+    /// <exception cref="NoSecretKeyException">There are no keys.</exception>
     public byte[] Encrypt(string name, byte[] json)
     {
-        if (!HasKeys) return json;
+        if (!HasKeys) throw new NoSecretKeyException();
         byte[] dataKey = RandomNumberGenerator.GetBytes(KeySize);
         return JsonSerializer.SerializeToUtf8Bytes(
             new SealedDocument([.. keys.Select(k => Encrypt(k, name, dataKey))], Encrypt(dataKey, name, json)),

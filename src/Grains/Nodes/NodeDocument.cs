@@ -149,6 +149,8 @@ internal sealed record NodeDocument : IDocument
     [JsonIgnore]
     public bool Exists => ChainId != 0;
 
+    public IEnumerable<string> GetSecrets() => ToSetup().GetSecrets();
+
     public PersistedNodeState ToProgress() =>
         new(Head, Refused, IsAlone, Reconnects, OpenFailover, IsStandby, IsOpNodeIdentified);
 

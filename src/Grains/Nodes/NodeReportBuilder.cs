@@ -85,7 +85,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         ChainId = 0,
         Address = "",
         State = NodeState.Stopped,
-        Text = "Cannot decrypt the node's settings. Restore the identity key of the service, or add the node again.",
+        Text = "Cannot decrypt the node's settings. Restore the service's identity key or cluster.secret, or add the node again.",
         Since = silo.Time.GetUtcNow(),
     };
 

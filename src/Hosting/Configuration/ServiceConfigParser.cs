@@ -59,6 +59,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         PostgresOptions? postgres = Postgres();
         if (role == Role.Up && postgres is null) WarnOfNetworkDisk(dataDir, chains);
 
+        if (role == Role.Silo && nodeParser.HasSecrets) RequireSecretKey();
+
         // Gateways share the silos' file, but need not be given the secret's variable.
         if (role != Role.Silo && values.IsUnresolved(Settings.ClusterSecret))
             values.Problems.RemoveAll(static p => p.Path == Settings.ClusterSecret.Path);
@@ -87,6 +89,16 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
             Missing = _missing,
             Secrets = secrets,
         };
+    }
+
+    private void RequireSecretKey()
+    {
+        Setting secret = Settings.ClusterSecret;
+        if (values.Has(secret) || values.IsUnresolved(secret) || values.Has(Settings.P2pKeyDir)) return;
+        values.AddError(
+            secret,
+            "is required to encrypt the nodes' JWT secrets, and URLs with credentials, a path or a query. "
+                + "Set it to the same long random string on all silos, for example from 'openssl rand -hex 32'.");
     }
 
     private PostgresOptions? WithMemberSettings(PostgresOptions? postgres, SiloCluster? cluster)

@@ -124,8 +124,7 @@ internal sealed class DnsNodeDiscovery(
     private async Task UpdateAsync(string[] nodes, Dictionary<string, IPAddress>? resolved)
     {
         foreach (string node in nodes) _applied.Remove(node);
-        await Task.WhenAll(nodes.Select(node => _catalog.PutAsync(node, NodeOrigin.Dns, current => Define(node, current))))
-            .ConfigureAwait(false);
+        await Task.WhenAll(nodes.Select(node => PutAsync(node, current => Define(node, current)))).ConfigureAwait(false);
         foreach (string node in nodes) _membership.Done(node);
         _hadGroupSecret.Clear();
 
@@ -202,9 +201,12 @@ internal sealed class DnsNodeDiscovery(
         if (!isRenamed) grains.GetProbeMonitor().ReportDnsRemoval(node, group.Setup.ChainId).Ignore();
     }
 
-    private async Task SetUpAsync(string node, NodeSetup setup)
+    private Task SetUpAsync(string node, NodeSetup setup) => PutAsync(node, _ => setup);
+
+    private async Task PutAsync(string node, Func<NodeSetup?, NodeSetup?> define)
     {
-        NodeChangeResult change = await _catalog.PutAsync(node, NodeOrigin.Dns, setup).ConfigureAwait(false);
+        NodeChangeResult change = await _catalog.PutAsync(node, NodeOrigin.Dns, define).ConfigureAwait(false);
+        if (change.Outcome == NodeChangeOutcome.NoSecretKey) throw new IOException(NoSecretKeyException.Text);
         if (change.Outcome == NodeChangeOutcome.Full)
             throw new IOException($"There are {INodeRegistryGrain.NodesMax} nodes already.");
     }

@@ -3,6 +3,8 @@ namespace OpSync.Storage.Postgres;
 /// <summary>Reads and writes a row of the state table without Orleans, for data that is needed before a silo starts.</summary>
 public static class PostgresStateRows
 {
+    private const string TableExists = "SELECT to_regclass('opsync_state') IS NOT NULL";
+
     /// <summary>Returns a row's payload, or null. The schema may have any version, and is not modified.</summary>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
     public static Task<byte[]?> ReadAsync(PostgresOptions options, StateKey key, CancellationToken cancellationToken) =>
@@ -10,11 +12,25 @@ public static class PostgresStateRows
             options,
             async connection =>
             {
-                const string exists = "SELECT to_regclass('opsync_state') IS NOT NULL";
-                if (await connection.ScalarAsync(exists).ConfigureAwait(false) is not true) return null;
+                if (await connection.ScalarAsync(TableExists).ConfigureAwait(false) is not true) return null;
                 return await connection.ScalarAsync(
                     "SELECT payload FROM opsync_state WHERE grain_type = $1 AND grain_key = $2 AND name = $3",
                     key.GrainType, key.GrainKey, key.Name).ConfigureAwait(false) as byte[];
+            },
+            cancellationToken);
+
+    /// <summary>Returns the payloads of all grains of a type, by grain key. The schema may have any version.</summary>
+    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
+    public static Task<List<(string GrainKey, byte[] Payload)>> ListAsync(
+        PostgresOptions options, string grainType, CancellationToken cancellationToken) =>
+        PostgresDatabase.QueryAsync(
+            options,
+            async connection =>
+            {
+                if (await connection.ScalarAsync(TableExists).ConfigureAwait(false) is not true) return [];
+                return await connection.ListAsync(
+                    "SELECT grain_key, payload FROM opsync_state WHERE grain_type = $1 ORDER BY grain_key",
+                    static row => (row.GetString(0), row.GetFieldValue<byte[]>(1)), grainType).ConfigureAwait(false);
             },
             cancellationToken);
 

@@ -296,6 +296,7 @@ internal sealed class FleetDeployment : IAsyncDisposable
             await StartMemberAsync(
                 [
                     "silo", "--postgres", _connection, "--data-dir", _temp[SiloName(i)],
+                    "--cluster-secret", "secret-of-a-test-cluster",
                     "--cluster-silo-name", SiloName(i), "--cluster-address", address,
                     "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
                     "--health-listen", $"{address}:{FreePort.Find()}", "--p2p-listen", $"/ip4/{address}/tcp/{FreePort.Find()}",

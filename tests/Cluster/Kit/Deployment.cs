@@ -357,7 +357,7 @@ internal sealed class Deployment : IAsyncDisposable
             if (i == 0) GatewayPort = gatewayPort;
             _silos.Add(new Member(
                 [
-                    "silo", .. cluster, "--data-dir", _temp[$"silo-{i}"],
+                    "silo", .. cluster, "--data-dir", _temp[$"silo-{i}"], "--cluster-secret", "secret-of-a-test-cluster",
                     "--cluster-silo-name", $"silo-{i}", "--cluster-address", address,
                     "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{gatewayPort}",
                     "--health-listen", health,

@@ -55,6 +55,7 @@ public sealed class ShutdownTests : IAsyncDisposable
             [
                 "silo", .. common, "--cluster-address", "127.0.0.1", "--health-listen", $"127.0.0.1:{FreePort.Find()}",
                 "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
+                "--cluster-secret", "secret-of-a-test-cluster",
             ]);
         await silo.ReadLineAsync();
         Command gateway = Start(["gateway", .. common]);

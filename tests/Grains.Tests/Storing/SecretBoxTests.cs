@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using OpSync.Contracts.Nodes;
 using OpSync.Grains.Documents;
 using Xunit;
 
@@ -20,7 +21,8 @@ public sealed class SecretBoxTests
             SecretBox wrong = new(start % 10 == 0 ? [] : [RandomNumberGenerator.GetBytes(32)]);
             UnreadVersions unread = new();
             unread.Read(wrong, "node/a", stored);
-            stored = unread.AddTo(wrong.Encrypt("node/a", "{}"u8.ToArray()));
+            byte[] empty = "{}"u8.ToArray();
+            stored = unread.AddTo(wrong.HasKeys ? wrong.Encrypt("node/a", empty) : empty);
 
             Assert.Equal(Json, new UnreadVersions().Read(new SecretBox([First]), "node/a", stored));
             Assert.InRange(stored.Length, 1, 4_000);
@@ -40,10 +42,10 @@ public sealed class SecretBoxTests
     }
 
     [Fact]
-    public void Unencrypted_document_of_an_older_version_is_read_and_nothing_is_encrypted_without_keys()
+    public void Unencrypted_document_of_an_older_version_is_read_and_encryption_without_keys_fails()
     {
         Assert.True(new SecretBox([First]).TryDecrypt("node/a", Json, out byte[]? json));
         Assert.Equal(Json, json);
-        Assert.Equal(Json, new SecretBox([]).Encrypt("node/a", Json));
+        Assert.Throws<NoSecretKeyException>(static () => new SecretBox([]).Encrypt("node/a", Json));
     }
 }
