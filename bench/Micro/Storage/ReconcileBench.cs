@@ -21,7 +21,7 @@ internal sealed class ReconcileBench(IBlockStore store, ulong tip, Func<ulong, H
     /// <summary>Runs the first reconcile pass of a process, with no blocks cached.</summary>
     public async Task BeginAsync()
     {
-        FollowOptions following = new() { Depth = FollowOptions.All };
+        FollowOptions following = new() { Depth = FollowOptions.All, Finality = FinalityMode.Source };
         _reconciler = new HeadReconciler(
             _chain, following, new Unranked(store, _chain), this, static _ => default, new PersistedHeadState(), _now);
         _reconciler.Sources.SetSources(["source"]);

@@ -18,7 +18,7 @@ internal sealed class FleetAdvice(ServiceConfig config, IReadOnlyList<KeyValuePa
         CheckResult?[] results =
         [
             .. config.NodeGroups.Select(CheckPodNames), .. config.Chains.Select(CheckClients),
-            .. config.Chains.Select(CheckVersions), .. config.Chains.Select(CheckFinalityMode),
+            .. config.Chains.Select(CheckVersions),
         ];
         return results.OfType<CheckResult>();
     }
@@ -63,17 +63,6 @@ internal sealed class FleetAdvice(ServiceConfig config, IReadOnlyList<KeyValuePa
             servers.Where(static s => MinimumVersions.IsOutdated(s.Found)).Select(static s => $"{s.Name} ({s.Found!.Version})"),
             "These nodes or sources report a version below the minimum for the Lagoon hardfork",
             $"Use at least op-reth v{MinimumVersions.OpReth} and op-node v{MinimumVersions.OpNode}.");
-    }
-
-    /// <summary>Without a signed block or an L1 head, the service cannot distinguish a live chain from a mock.</summary>
-    private CheckResult? CheckFinalityMode(ChainConfig chain)
-    {
-        bool isUndecided = chain.Following is { Finality: null, Signer: null, L1: null, Sources.Count: > 0 }
-            && chain.Following.Sources.All(s => prober.Results.GetValueOrDefault(s.Url)?.Kind == ProbedNodeKind.Execution);
-        return !isUndecided ? null : new CheckResult(
-            $"finality of {chain.Name}", Severity.Notice,
-            "The chain has no signer and only execution clients as sources, so their finalized head may be used unverified.",
-            "On a live chain, set chains[].follow.finality to \"proven\".");
     }
 
     private async Task<CheckResult?> CheckOutputMethodAsync(CancellationToken cancellationToken) => Notice(

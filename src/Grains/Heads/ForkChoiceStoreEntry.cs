@@ -15,6 +15,7 @@ internal sealed partial class ForkChoiceStoreEntry
 
     public bool HasSpoken { get; set; }
 
+    /// <summary>Never read. Up to 0.6.0, false lets an unset finality mode mean <c>source</c>, so true is written.</summary>
     public bool HasSeenLiveL1 { get; set; }
 
     public L2BlockRef? Unsafe { get; set; }
@@ -41,7 +42,7 @@ internal sealed partial class ForkChoiceStoreEntry
     {
         Signed = [.. store.Signed],
         HasSpoken = store.HasSeenSignature,
-        HasSeenLiveL1 = store.HasSeenLiveL1,
+        HasSeenLiveL1 = true,
         Unsafe = store.Unsafe,
         Safe = store.Safe,
         SafeHold = store.SafeHold,
@@ -58,7 +59,6 @@ internal sealed partial class ForkChoiceStoreEntry
     {
         Signed = [.. Signed],
         HasSeenSignature = HasSpoken,
-        HasSeenLiveL1 = HasSeenLiveL1,
         Unsafe = Apart is null && Disputed is null ? Unsafe : null,
         Safe = safe,
         SafeHold = SafeHold,

@@ -154,7 +154,13 @@ internal sealed class HeadPublisher(
     {
         bool isLasting = View.Finalized is null || choice.FinalityWait == FinalityWait.Supernode
             || time.GetElapsedTime(_finalityMovedAt) >= StallThresholdMin;
-        if (!isLasting || !source.HasSources) return null;
+        if (!isLasting || !source.HasSources || DescribeCause(choice, isLive) is not { } cause) return null;
+        return ForkChoiceTexts.AdviseMode(choice.FinalityWait, signers.Options.Finality) is { } advice
+            ? $"{cause} {advice}" : cause;
+    }
+
+    private string? DescribeCause(ForkChoiceResult choice, bool isLive)
+    {
         bool hasStopped = source.HaveAllStopped;
         if (hasStopped && ForkChoiceTexts.DescribeStoppedSource(choice.FinalityWait) is { } cause) return cause;
         bool isRecent = time.GetElapsedTime(_finalityMovedAt) < FinalityAdviceDelay;

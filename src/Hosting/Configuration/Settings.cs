@@ -110,7 +110,7 @@ internal static class Settings
         "When to finalize: proven (after the chain has grown on top) or source (as reported; for static chains and mocks)") with
     {
         IsLive = true,
-        DefaultText = "proven on a live chain",
+        DefaultText = "proven",
     };
     public static readonly EntrySetting<string> ChainKeep = Text(
         "chains[].keep", "all",

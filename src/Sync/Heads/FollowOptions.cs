@@ -35,7 +35,7 @@ public sealed record FollowOptions
     /// <summary>True if the operator has decided that the sources win a conflict with the sequencer.</summary>
     public bool FollowsSourcesInConflict { get; init; }
 
-    /// <summary>The configured finality mode; null to require a proof once the chain is known to be live.</summary>
+    /// <summary>The configured finality mode; null if it is unset, which means <see cref="FinalityMode.Proven"/>.</summary>
     public FinalityMode? Finality { get; init; }
 
     /// <summary>The first trusted source, or null.</summary>

@@ -11,7 +11,15 @@ public static class ForkChoiceTexts
     public const string SafeHeadDatabaseAdvice =
         "An op-node with --safedb.path avoids this wait once it has recorded a finalized batch.";
 
-    private const string ForMocks = " For a static chain or a mock, set chains[].follow.finality to source.";
+    /// <summary>Names the finality mode that would end a wait; null if none would, or if the operator has chosen one.</summary>
+    public static string? AdviseMode(FinalityWait wait, FinalityMode? configured)
+    {
+        // The first three apply in both modes, and the text of the last already names the setting.
+        bool hasAdvice = wait is not (FinalityWait.Majority or FinalityWait.HardforkMismatch or FinalityWait.RejectedBlock
+            or FinalityWait.Resync);
+        return configured is null && wait != FinalityWait.None && hasAdvice
+            ? "For a static chain or a mock, set chains[].follow.finality to source." : null;
+    }
 
     /// <summary>Like <see cref="Describe"/>, but without the diagnosis for waits that usually end by themselves.</summary>
     /// <param name="isNormalStart">True shortly after a start, if new blocks arrive. Otherwise the wait may not end.</param>
@@ -32,8 +40,7 @@ public static class ForkChoiceTexts
     public static string? DescribeStoppedSource(FinalityWait wait) => wait switch
     {
         FinalityWait.L1Finality or FinalityWait.LaterBatch or FinalityWait.Confirmation or FinalityWait.RecentBatch =>
-            "Finality waits because the trusted source has stopped deriving blocks from L1. Check its L1 and beacon endpoints."
-            + ForMocks,
+            "Finality waits because the trusted source has stopped deriving blocks from L1. Check its L1 and beacon endpoints.",
         _ => null,
     };
 
@@ -49,26 +56,24 @@ public static class ForkChoiceTexts
             + "time. Upgrade the source, and resync its execution client.",
         FinalityWait.L1Finality =>
             "Finality waits until the trusted source reports a block that L1 has finalized. If that takes more than 20 minutes, "
-            + "check the source's L1 endpoint. After a start, this wait also lasts 10 minutes if optimism_rollupConfig fails."
-            + ForMocks,
+            + "check the source's L1 endpoint. After a start, this wait also lasts 10 minutes if optimism_rollupConfig fails.",
         FinalityWait.LaterBatch =>
             "Finality waits until the trusted source derives another batch, because it has not shown that its finalized block "
             + "came from L1. Some chains post a batch only every few hours. If other nodes have a higher safe head, check the "
-            + "source's L1 and beacon endpoints." + Append(proofAdvice) + ForMocks,
+            + "source's L1 and beacon endpoints." + Append(proofAdvice),
         FinalityWait.Confirmation =>
             "Finality waits until the trusted source finalizes its next batch, because it has not shown that its finalized "
             + "block came from L1. If that takes more than 20 minutes, check the source's L1 endpoint."
-            + Append(proofAdvice) + ForMocks,
+            + Append(proofAdvice),
         FinalityWait.RecentBatch =>
             "Finality waits until the trusted source's safe block is less than half a sequencing window old. Unless the source "
-            + "is catching up, check that it has not diverged, and check the batcher and this machine's clock." + ForMocks,
+            + "is catching up, check that it has not diverged, and check the batcher and this machine's clock.",
         FinalityWait.Link =>
             "Finality waits until the blocks between the trusted source's finalized block and the head are backfilled. If no "
             + "peer serves them, add an RPC endpoint.",
         FinalityWait.Growth =>
             "Finality waits until the chain has grown twice on top of the trusted source's finalized block. Without gossip or "
-            + "a source that has P2P, that takes two batches. If the source gets no new blocks, check that it has not diverged."
-            + ForMocks,
+            + "a source that has P2P, that takes two batches. If the source gets no new blocks, check that it has not diverged.",
         FinalityWait.Supernode =>
             "Finality stays at least 3 hours behind the trusted source until an op-supernode responds, because interop can "
             + "replace blocks. Start it, or add one to chains[].source. For op-supernodes behind a proxy, set "
@@ -85,7 +90,7 @@ public static class ForkChoiceTexts
         FinalityWait.SlowSource =>
             "Finality waits for a trusted source that is behind, because another source may run kona-node or base-consensus, and "
             + "no signed block confirms its branch. Let the slow source catch up or remove it, or configure gossip.",
-        FinalityWait.FirstSignature => "Finality waits up to 10 minutes for the first signed block." + ForMocks,
+        FinalityWait.FirstSignature => "Finality waits up to 10 minutes for the first signed block.",
         _ => null,
     };
 

@@ -141,6 +141,14 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
         };
     }
 
+    /// <summary>
+    /// Restores the heads that <see cref="FromExecution"/> has discounted as newer than finalized L1. A mock or a development
+    /// chain finalizes within seconds, and has no L1 to wait for.
+    /// </summary>
+    internal SourceHeads WithoutAgeCheck() => MayMixNodes && EarlyFinalized is { } finalized
+        ? this with { Safe = Safe ?? finalized, Finalized = finalized, EarlyFinalized = null }
+        : this;
+
     /// <summary>True if its safe block is at or after a hardfork for which it has a different time.</summary>
     internal bool IsPastMismatch(ChainSpec chain) =>
         TrustedBefore is { } limit && Safe is { } safe && chain.TimestampOf(safe.Id.Number) >= limit;

@@ -4,7 +4,7 @@ using OpSync.Sync.Heads.ForkChoice;
 namespace OpSync.Sync.Heads;
 
 /// <summary>Collects the reports of a chain's trusted sources for fork choice, and tracks their health. Not persisted.</summary>
-public sealed class SourceQuorum(ChainSpec chain, Instant start)
+public sealed class SourceQuorum(ChainSpec chain, Instant start, FinalityMode? finality = null)
 {
     private readonly OrderedDictionary<string, SourceHistory> _sources = new(StringComparer.Ordinal);
     private readonly Instant _start = start;
@@ -44,6 +44,7 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
     {
         if (!_sources.TryGetValue(name, out SourceHistory? source)) return;
         Version++;
+        if (finality == FinalityMode.Source) heads = heads?.WithoutAgeCheck();
         if (source.Add(heads, chain, now)) _chainAdvancedAt = now;
     }
 

@@ -10,10 +10,11 @@ public static class ProofRetentionHold
     /// <summary>Limit in sequencing windows, so that stalled finality cannot fill the disk.</summary>
     private const int WindowsMax = 2;
 
-    /// <summary>Returns the lowest height that a current or later proof needs; null if no proof is required.</summary>
+    /// <summary>Returns the lowest height that a current or later proof needs; null if none needs blocks.</summary>
     public static ulong? FindHeight(ChainSpec chain, ChainHeads heads)
     {
-        if (heads.ForkChoice is { NeedsProof: false } || heads.Unsafe?.Id.Number is not { } tip) return null;
+        if (heads.ForkChoice is { NeedsProof: false } choice) return choice.ProofHeight;
+        if (heads.Unsafe?.Id.Number is not { } tip) return null;
         TimeSpan ageMax = TimeSpan.FromSeconds(WindowsMax * chain.SequencingWindow * SequencingWindows.EthereumBlockSeconds);
         ulong oldest = tip - Math.Min(tip, chain.BlocksIn(ageMax, tip));
         ulong unfinalized = Math.Max(oldest, heads.Finalized?.Id.Number ?? 0);

@@ -99,17 +99,6 @@ public sealed class PreconditionTests : IDisposable
         Assert.EndsWith(": pods-127.0.0.1.", names.Text, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("", true)]
-    [InlineData(""", "follow": { "finality": "proven" }""", false)]
-    public async Task Chain_with_only_an_execution_source_needs_a_finality_mode(string follow, bool isAdvised)
-    {
-        await using RpcEndpoint source = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Listed = ["eth_chainId"] };
-        Write($", \"source\": \"{source.Url}\"{follow}");
-
-        Assert.Equal(isAdvised, (await CheckInServiceAsync(Parse())).Exists(static c => c.About == "finality of chain-901"));
-    }
-
     [Fact]
     public async Task Source_of_a_custom_chain_with_Lagoon_needs_to_serve_its_dependency_set()
     {

@@ -143,7 +143,8 @@ public sealed class EndpointTests : IDisposable
             DevnetBlocks.ChainId, static b => DevnetBlocks.Find(b is "safe" or "finalized" ? "0x0" : b is "latest" ? "0x5" : b));
         await using Service service = await Service.StartAsync(
             "--rollup", DevnetBlocks.Rollup, "--endpoint", endpoint.Url.ToString(), "--source", endpoint.Url.ToString(),
-            "--set", "chains[0].sourceKind=execution", "--data-dir", _directory.Path);
+            "--set", "chains[0].sourceKind=execution", "--set", "chains[0].follow.finality=source",
+            "--data-dir", _directory.Path);
 
         async Task<JsonNode> AskAsync(string method, params object[] parameters)
         {
@@ -179,7 +180,7 @@ public sealed class EndpointTests : IDisposable
         await using Service service = await Service.StartAsync(
         [
             .. chain, "--source", endpoint.Url.ToString(), "--set", "chains[0].sourceKind=execution",
-            "--data-dir", Path.Combine(_directory.Path, "service"),
+            "--set", "chains[0].follow.finality=source", "--data-dir", Path.Combine(_directory.Path, "service"),
         ]);
         Opsync.Result remote = await TestTime.UntilAsync(   // until the trusted source has been polled
             () => Opsync.RunAsync("sync", "--gateway", service.Address, "--to", "safe", "--first", "350", "--json"),

@@ -6,7 +6,6 @@ using OpSync.Silo.Nodes;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 using OpSync.TestKit;
 using Xunit;
@@ -24,7 +23,7 @@ public sealed class NodeFailoverTests
     {
         await using SiloWorld world = await StartAsync(300, options: !isSoleDriverInPair ? null : new WorldOptions
         {
-            Following = new FollowOptions { Depth = FollowOptions.All },
+            Following = StaticFollowing,
             Services = static services => services.AddSingleton<IPairLink>(new UnreachablePair()),
         });
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
@@ -77,7 +76,7 @@ public sealed class NodeFailoverTests
     {
         await using SiloWorld world = await StartAsync(10, options: new WorldOptions
         {
-            Following = new FollowOptions { Depth = FollowOptions.All },
+            Following = StaticFollowing,
             Services = static services => services.AddSingleton<IPairLink>(new UnreachablePair()),
         });
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
@@ -162,7 +161,7 @@ public sealed class NodeFailoverTests
     {
         int callCount = 0;
         ShiftedTime time = new();
-        WorldOptions options = new() { Following = new FollowOptions { Depth = FollowOptions.All } };
+        WorldOptions options = new() { Following = StaticFollowing };
         await using SiloWorld old = await StartAsync(300, options: options with
         {
             Time = time,

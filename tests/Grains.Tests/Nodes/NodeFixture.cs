@@ -16,11 +16,14 @@ internal static class NodeFixture
 {
     public static CancellationToken Token => TestContext.Current.CancellationToken;
 
+    /// <summary>The test chain does not grow, so it cannot prove finality.</summary>
+    public static FollowOptions StaticFollowing { get; } = new() { Depth = FollowOptions.All, Finality = FinalityMode.Source };
+
     public static async Task<SiloWorld> StartAsync(int last, NodeReportRecorder? claims = null, WorldOptions? options = null)
     {
         SiloWorld world = await SiloWorld.StartAsync(options ?? new WorldOptions
         {
-            Following = new FollowOptions { Depth = FollowOptions.All },
+            Following = StaticFollowing,
             Services = services => services.AddSingleton<IIncomingGrainCallFilter>(claims ?? new NodeReportRecorder()),
         });
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(1, (ulong)last, TrustRank.Signed), Token);

@@ -4,7 +4,6 @@ using OpSync.Contracts.Nodes;
 using OpSync.Silo.Chains;
 using OpSync.SiloKit;
 using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Heads;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
@@ -177,7 +176,7 @@ public sealed class NodeGrainTests
         await using SiloWorld world = await StartAsync(100, options: new WorldOptions
         {
             Time = time,
-            Following = new FollowOptions { Depth = FollowOptions.All },
+            Following = StaticFollowing,
         });
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = await FeedAsync(world, engine, "http");

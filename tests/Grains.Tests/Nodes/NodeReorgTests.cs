@@ -3,7 +3,6 @@ using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.SiloKit;
 using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Heads;
 using OpSync.TestKit;
 using Xunit;
 using static OpSync.Grains.Tests.Nodes.NodeFixture;
@@ -25,7 +24,7 @@ public sealed class NodeReorgTests
     {
         ShiftedTime time = new();
         await using SiloWorld world = await StartAsync(
-            350, options: new WorldOptions { Following = new FollowOptions { Depth = FollowOptions.All }, Time = time });
+            350, options: new WorldOptions { Following = StaticFollowing, Time = time });
         await world.AddAsync(ScriptedPeer.Following("new", TestChain.Fork));
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
         engine.Model.Keeps = keeps;
@@ -108,7 +107,7 @@ public sealed class NodeReorgTests
         ShiftedTime time = new();
         await using SiloWorld world = await StartAsync(300, options: new WorldOptions
         {
-            Following = new FollowOptions { Depth = FollowOptions.All },
+            Following = StaticFollowing,
             Services = services => services.AddSingleton<IIncomingGrainCallFilter>(reports),
             Time = time,
         });

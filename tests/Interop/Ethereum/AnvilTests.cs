@@ -62,12 +62,13 @@ public sealed class AnvilTests
         for (int mined = 0; mined < 64; mined++) await anvil.CallAsync("evm_mine");
         await using Service service = await Service.StartAsync(
             "--rollup", rollup, "--source", url, "--set", "chains[0].sourceKind=execution", "--endpoint", url,
-            "--set", "chains[0].follow.depth=all",
+            "--set", "chains[0].follow.depth=all", "--set", "chains[0].follow.finality=source",
             "--data-dir", Path.Combine(directory.Path, "service"));
         JsonNode before = await service.UntilChainAsync(static c => (int?)c["stored"]?["number"] > 64);
         JsonNode after = await service.UntilChainAsync(
             c => (int?)c["stored"]?["number"] > (int)before["stored"]!["number"]! + 4 && (int?)c["missing"] == 0);
         Assert.Equal((int)after["stored"]!["number"]!, (int)after["blocks"]!);
+        await service.UntilChainAsync(static c => (int?)c["finalized"]?["number"] > 0);
     }
 
     private static void AssertSame(JsonObject expected, JsonObject ours)

@@ -22,7 +22,7 @@ internal sealed class Outages : IAsyncDisposable
         [
             "--rollup", _directory["rollup.json"], "--data-dir", _directory["service"], "--source", $"{_cable.Url}", "--endpoint",
             $"{_cable.Url}", "--set", "chains[0].sourceKind=execution", "--set", "chains[0].follow.depth=all", "--http-listen",
-            $"127.0.0.1:{FreePort.Find()}",
+            $"127.0.0.1:{FreePort.Find()}", "--set", "chains[0].follow.finality=source",
         ];
     }
 

@@ -32,8 +32,8 @@ public sealed class NodeTests
             await using Service service = await Service.StartAsync(
             [
                 "--rollup", rollup, "--data-dir", Path.Combine(directory.Path, "data"), "--set", "chains[0].follow.depth=all",
-                "--source", builder.Rpc.ToString(
-                    ), "--set", "chains[0].sourceKind=execution", "--endpoint", builder.Rpc.ToString(),
+                "--source", builder.Rpc.ToString(), "--set", "chains[0].sourceKind=execution",
+                "--set", "chains[0].follow.finality=source", "--endpoint", builder.Rpc.ToString(),
                 "--engine", first.Engine.ToString(), "--engine-jwt", first.JwtFile,
                 .. others.SelectMany((o, i) => new[]
                 {

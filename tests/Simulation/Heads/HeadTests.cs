@@ -17,6 +17,7 @@ public sealed class HeadTests
 {
     private static readonly Address Signer = new(Enumerable.Repeat((byte)1, Address.Size).ToArray());
     private static readonly GatewaySourceConfig Source = new("http://127.0.0.1:1/", SourceKind.OpNode, []);
+    private static readonly FollowOptions StaticFollowing = new() { Finality = FinalityMode.Source };
 
     private GrainWorld _world = Follow(new FollowOptions { Signer = Signer });
 
@@ -161,6 +162,21 @@ public sealed class HeadTests
         Assert.StartsWith("Finality waits", report.FinalityWait, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData(FinalityMode.Proven, false)]
+    public void Status_of_a_static_chain_names_the_finality_setting_unless_it_is_set(FinalityMode? mode, bool isNamed)
+    {
+        _world = Follow(new FollowOptions { Finality = mode });
+        _world.Add(Honest());
+        _world.Wait(Heads.OfferSource(Source));
+        ReportHeads(300, 200, 150);
+
+        HeadsReport report = Until(static r => r.Safe?.Id == Id(200));
+        Assert.Null(report.Finalized);
+        Assert.Equal(isNamed, report.FinalityWait!.Contains("chains[].follow.finality", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Status_of_a_new_installation_that_waits_for_its_first_batch_is_a_notice()
     {
@@ -207,7 +223,7 @@ public sealed class HeadTests
     [Fact]
     public void Trusted_source_heads_become_anchors_and_only_the_latest_are_kept()
     {
-        _world = Follow(new FollowOptions());
+        _world = Follow(StaticFollowing);
         Assert.Equal((FollowState.Off, true), (Report.State, Report.Text.Contains("no trusted input", StringComparison.Ordinal)));
         _world.Wait(Heads.OfferSource(Source));
         _world.Add(Honest());
@@ -225,7 +241,7 @@ public sealed class HeadTests
     [Fact]
     public void Two_conflicting_sources_are_both_reported_and_a_third_breaks_the_tie()
     {
-        _world = Follow(new FollowOptions());
+        _world = Follow(StaticFollowing);
         GatewaySourceConfig[] offers =
             [.. Enumerable.Range(1, 3).Select(static i => Source with { Url = $"http://127.0.0.1:{i}/" })];
         _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..2] }));
@@ -260,7 +276,7 @@ public sealed class HeadTests
     [Fact]
     public void Status_names_the_unreachable_source_when_it_is_the_only_block_provider()
     {
-        _world = Follow(new FollowOptions());
+        _world = Follow(StaticFollowing);
         _world.Store().Import(100, 100, Signed);
         _world.Wait(Heads.OfferSource(Source));
         ReportHeads(100, 90, 80);

@@ -8,7 +8,7 @@ namespace OpSync.Simulation.Heads;
 /// <summary>Checks for which heights, and when, the head grain requests an anchor from a trusted source.</summary>
 public sealed class SourceAnchorTests
 {
-    private readonly GrainWorld _world = new(Plan with { Following = new FollowOptions() });
+    private readonly GrainWorld _world = new(Plan with { Following = new FollowOptions { Finality = FinalityMode.Source } });
 
     private IHeadGrain Heads => _world.Grains.GetHeads(Scenario.ChainId);
 

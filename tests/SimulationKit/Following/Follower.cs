@@ -65,13 +65,12 @@ public sealed class Follower
         Reconciler.Sources.SetSources(sources);
     }
 
-    /// <summary>Erases all fork choice state except the finalized head, the finality mode and the branch of F5.</summary>
+    /// <summary>Erases all fork choice state except the finalized head and the branch of F5.</summary>
     public void Erase() => Persisted = Persisted with
     {
         Inputs = new ForkChoiceStore
         {
             Finalized = Persisted.Inputs.Finalized,
-            HasSeenLiveL1 = Persisted.Inputs.HasSeenLiveL1 || Persisted.Inputs.HasSeenSignature,
             Outdated = Persisted.Inputs.Outdated,
         },
     };

@@ -1,5 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.SimulationKit.Following;
+using OpSync.Sync.Heads;
 
 namespace OpSync.Sync.Tests.Heads;
 
@@ -10,7 +11,7 @@ public sealed class GapRangesTests
     [Fact]
     public void Minute_long_conflict_between_source_and_sequencer_leaves_no_open_ranges()
     {
-        FollowWorld world = new();
+        FollowWorld world = new(finality: FinalityMode.Source);
         for (ulong n = 100; n <= 400; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
         ReportHeads(world, 400, fork: 0);
         for (ulong n = 401; n <= 430; n++)
@@ -39,7 +40,7 @@ public sealed class GapRangesTests
     [Fact]
     public void Head_that_advances_during_a_backfill_does_not_create_a_range_each_time()
     {
-        FollowWorld world = new();
+        FollowWorld world = new(finality: FinalityMode.Source);
         At(world, 100, () => ReportHeads(world, 100, fork: 0));
         world.FillAll();
         for (ulong n = 5_000; n <= 5_060; n += 2)

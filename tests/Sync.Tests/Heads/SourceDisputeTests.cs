@@ -189,7 +189,7 @@ public sealed class SourceDisputeTests
     [Fact]
     public void Sole_source_that_diverges_below_the_finalized_head_finalizes_nothing_until_it_returns()
     {
-        FollowWorld world = new(depth: FollowOptions.All, isSigned: false);
+        FollowWorld world = new(depth: FollowOptions.All, isSigned: false, FinalityMode.Source);
         L2BlockRef LostAt(ulong number) => world.Block(number, fork: 1, splitAt: 500);
         world.At(1_210, () => world.ReportHeads(world.Block(1_210), world.Block(900), world.Block(600)));
         world.FillAll();
@@ -243,7 +243,7 @@ public sealed class SourceDisputeTests
     [Fact]
     public void Finality_without_signatures_is_held_below_a_rejected_block_until_that_client_executes_it()
     {
-        FollowWorld world = new(depth: FollowOptions.All, isSigned: false);
+        FollowWorld world = new(depth: FollowOptions.All, isSigned: false, FinalityMode.Source);
         world.At(200, () => world.ReportHeads(world.Block(200), world.Block(130), world.Block(110)));
         world.FillAll();
         world.ReportClientStatus("old", "Geth", null, executed: world.Block(200).Id);

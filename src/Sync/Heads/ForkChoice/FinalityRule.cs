@@ -43,7 +43,6 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         }
 
         if (claim == context.Chain.Genesis) return unchanged with { Finalized = claim };
-        if (context.IsModeUndecided) return unchanged with { Wait = FinalityWait.FirstSignature };
         if (!context.NeedsProof) return Advance(unchanged, claim);
 
         BlockId tip = chain.FindLinkedTip(claim)!.Value;
@@ -61,15 +60,20 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     /// <summary>Returns the lowest height that must be linked to the head for the sources' heads to count; or null.</summary>
     public ulong? FindProofHeight(FinalityWait wait)
     {
-        if (!context.NeedsProof) return null;
-        IEnumerable<ulong?> heights = voters.Reports.SelectMany(r => (BlockId?[])[r.Safe?.Id, OfferOf(r), ClaimOf(r)])
-            .Append(outdated?.Block).OfType<BlockId>().Where(IsWithinProofDepth).Select(static b => (ulong?)b.Number);
+        IEnumerable<ulong?> heights = voters.Reports.Where(NeedsLinks)
+            .SelectMany(r => (BlockId?[])[r.Safe?.Id, OfferOf(r), ClaimOf(r)])
+            .Append(context.NeedsProof ? outdated?.Block : null).OfType<BlockId>()
+            .Where(IsWithinProofDepth).Select(static b => (ulong?)b.Number);
 
         // The limit of F3 is below the claim. Its backfill need not wait until that claim is confirmed.
         if (wait is FinalityWait.Supernode or FinalityWait.Confirmation && _interop.FindLimit() is < ulong.MaxValue and var limit)
             heights = heights.Append(limit);
         return heights.Where(h => h > context.FinalizedHeight).Min();
     }
+
+    /// <summary>False if a report can replace the links to its blocks, which only the mode <c>source</c> allows.</summary>
+    private bool NeedsLinks(SourceHeads report) =>
+        context.NeedsProof || report.MayMixNodes || !chain.Contains(report.Safe?.Id, report);
 
     /// <summary>False for a block of a source that is resyncing, which must not start a backfill of the whole chain.</summary>
     private bool IsWithinProofDepth(BlockId block)
@@ -90,8 +94,10 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         BlockId? final = report.Finalized?.Id;
         bool hasBatchAbove = final?.Number < report.Safe?.Id.Number;
         if (final == context.Chain.Genesis) return final;
-        if (!context.NeedsProof) return hasBatchAbove ? final : report.EarlierFinalized.Last;
+
+        // The mode `source` needs no evidence, but also accepts it, so that it is never later than `proven`.
         BlockId? highest = null;
+        if (!context.NeedsProof) highest = hasBatchAbove ? final : report.EarlierFinalized.Last;
         foreach (IFinalityEvidence evidence in _evidence)
         {
             BlockId? confirmed = evidence.FindConfirmed(report);

@@ -42,7 +42,7 @@ public enum FinalityWait
     /// <summary>A source that is behind keeps its vote, because another one may skip the parent check (F5).</summary>
     SlowSource,
 
-    /// <summary>Gossip may still deliver a first block, which the default finality mode or F5 depends on.</summary>
+    /// <summary>Gossip may still deliver a first block, which F5 depends on.</summary>
     FirstSignature,
 
     /// <summary>The sources' finalized block may be from execution-layer sync, with a batch that L1 can lose (F1).</summary>

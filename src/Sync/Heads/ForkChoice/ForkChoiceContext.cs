@@ -39,16 +39,12 @@ public sealed record ForkChoiceContext(
     public bool HasGossip => Options is not { Signer: null, L1: null };
 
     /// <summary>True if the finality mode is <see cref="FinalityMode.Proven"/>, by configuration or by default.</summary>
-    public bool NeedsProof => Options.Finality is { } mode
-        ? mode == FinalityMode.Proven
-        : Chain.Network is not null || Inputs.HasSeenSignature || Inputs.HasSeenLiveL1;
+    /// <remarks>The mode cannot be detected: a diverged source reports only old blocks, as a static chain does.</remarks>
+    public bool NeedsProof => Options.Finality != FinalityMode.Source;
 
     /// <summary>True while gossip may still deliver its first block.</summary>
     public bool ExpectsFirstSignature => HasGossip && !Inputs.HasSeenSignature && !IsGossipUnavailable
         && Uptime < ForkChoiceTimeouts.Default.FirstSignature;
-
-    /// <summary>True while the default finality mode depends on whether gossip works.</summary>
-    public bool IsModeUndecided => Options.Finality is null && !NeedsProof && ExpectsFirstSignature;
 
     /// <summary>True if other chains can invalidate this chain's blocks.</summary>
     public bool HasInterop =>

@@ -23,9 +23,6 @@ public sealed record ForkChoiceStore
     /// <summary>True if a signed block was ever received.</summary>
     public bool HasSeenSignature { get; init; }
 
-    /// <summary>True if a source ever reported a recent L1 head.</summary>
-    public bool HasSeenLiveL1 { get; init; }
-
     /// <summary>The sources' highest tip on the head's chain, so that its backfill continues after a restart.</summary>
     public L2BlockRef? Unsafe { get; init; }
 
@@ -63,8 +60,8 @@ public sealed record ForkChoiceStore
     public L2BlockRef?[] Blocks => [.. Signed.Select(static s => s.Tip), Unsafe, Safe, AdminTarget, Finalized];
 
     /// <summary>The decisions that are persisted before they take effect.</summary>
-    internal (BlockId? Safe, BlockId? Finalized, OutdatedBranch? Outdated, bool IsLive) Decisions =>
-        (Safe?.Id, Finalized?.Id, Outdated, HasSeenSignature || HasSeenLiveL1);
+    internal (BlockId? Safe, BlockId? Finalized, OutdatedBranch? Outdated, bool HasSeenSignature) Decisions =>
+        (Safe?.Id, Finalized?.Id, Outdated, HasSeenSignature);
 
     /// <summary>Adapts persisted inputs to a new process. The clock may have been set back in between.</summary>
     public ForkChoiceStore Restore(Instant now) => this with
@@ -96,13 +93,6 @@ public sealed record ForkChoiceStore
             HasSeenSignature = true,
             Signed = signed.Count <= SignedMax ? signed : signed.Remove(signed.MinBy(static s => s.Tip.Id.Number)!),
         };
-    }
-
-    /// <summary>Records that the chain is live if a source reports a recent L1 head.</summary>
-    public ForkChoiceStore WithL1Times(SourceBallots sources, Instant now)
-    {
-        ulong oldest = (ulong)Math.Max(0, (now.TimeOfDay(ClockAdjustment) - Timeouts.LiveL1Age).ToUnixTimeSeconds());
-        return !HasSeenLiveL1 && sources.Reports.Any(r => r.L1Time > oldest) ? this with { HasSeenLiveL1 = true } : this;
     }
 
     /// <summary>Applies a client's status. Its earlier INVALID votes count until its run changes.</summary>

@@ -20,9 +20,6 @@ public sealed record ForkChoiceTimeouts
     /// <summary>Delay before a reorg to a branch that is not higher. A canonical branch usually overtakes much sooner.</summary>
     public TimeSpan ReorgDelay { get; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Maximum age of a source's L1 head that shows that the chain is live.</summary>
-    public TimeSpan LiveL1Age { get; } = TimeSpan.FromMinutes(10);
-
     /// <summary>How long finality may wait for a first signature, while there are gossip peers.</summary>
     public TimeSpan FirstSignature { get; } = TimeSpan.FromMinutes(10);
 

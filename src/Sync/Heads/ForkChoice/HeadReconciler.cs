@@ -57,7 +57,7 @@ public sealed class HeadReconciler(
     public ChainHeads Heads { get; private set; } = new() { IsUnconfirmed = following.IsOn && record.ContiguousHead is not null };
 
     /// <summary>The reports of the trusted sources. They may arrive during a reconcile pass.</summary>
-    public SourceQuorum Sources { get; } = new(chain, now);
+    public SourceQuorum Sources { get; } = new(chain, now, following.Finality);
 
     /// <summary>True while signed blocks are rejected, or may be.</summary>
     public bool RequiresAncestryCheck => Heads.ForkChoice?.RequiresAncestryCheck
@@ -339,7 +339,7 @@ public sealed class HeadReconciler(
         if (_fetch.Pending is { } pending && await _stored.FindAsync(pending) is not null) _storedHead = pending;
         _sourcesSeen = Sources.Version;
         SourceBallots ballots = Sources.GetBallots(now);
-        Record = Record with { Inputs = Record.Inputs.ExpireClients(now).WithL1Times(ballots, now) };
+        Record = Record with { Inputs = Record.Inputs.ExpireClients(now) };
         L2BlockRef?[] known = [.. Record.Inputs.Blocks, .. ballots.Reports.SelectMany(static r => r.Blocks)];
         Ancestors.Add(known);
         ForkChoiceContext context = new(Record.Inputs, ballots, Ancestors, chain, following, now)

@@ -63,10 +63,10 @@ public sealed class FinalityProofTests
     }
 
     [Theory]
-    [InlineData(null, 100UL, FinalityWait.None)]
+    [InlineData(null, null, FinalityWait.RecentBatch)]
     [InlineData(FinalityMode.Source, 100UL, FinalityWait.None)]
     [InlineData(FinalityMode.Proven, null, FinalityWait.RecentBatch)]
-    public void Static_chain_is_finalized_unless_a_proof_is_configured(FinalityMode? mode, ulong? height, FinalityWait wait)
+    public void Static_chain_is_finalized_only_in_the_source_mode(FinalityMode? mode, ulong? height, FinalityWait wait)
     {
         _now = 1_000_000;
         Start(hasGossip: false, mode);
@@ -76,23 +76,12 @@ public sealed class FinalityProofTests
         Assert.Equal((height, wait), Finality);
     }
 
-    [Fact]
-    public void Chain_that_was_live_once_needs_a_proof_after_a_restart()
-    {
-        Start(hasGossip: false);
-        Run(1, () => Live(150, 100));
-        _now += 1_000;
-        Start(hasGossip: false);
-        Run(20, () => new SourceHeads(Block(200), Block(150), Block(100)));
-        Assert.Equal((null, FinalityWait.Growth), Finality);
-    }
-
     [Theory]
-    [InlineData(false, 206UL)]
-    [InlineData(true, 202UL)]
-    public void Growing_mock_that_reports_safe_as_finalized_is_finalized(bool hasGossip, ulong expected)
+    [InlineData(false, FinalityMode.Source, 206UL)]
+    [InlineData(true, null, 202UL)]
+    public void Growing_mock_that_reports_safe_as_finalized_is_finalized(bool hasGossip, FinalityMode? mode, ulong expected)
     {
-        Start(hasGossip);
+        Start(hasGossip, mode);
         Run(19, () => new SourceHeads(Block(_now), Block(_now - 10), Block(_now - 10)) { L1Time = 1, L1FinalizedTime = 1 });
         Assert.Equal(expected, Finality.Height);
     }

@@ -173,10 +173,10 @@ public sealed class HeadReconcilerTests
     /// block may never reach L1, however much time passes.
     /// </summary>
     [Fact]
-    public async Task Without_a_signer_a_block_is_finalized_once_a_safe_block_builds_on_it()
+    public async Task In_the_source_mode_a_block_is_finalized_once_a_safe_block_builds_on_it()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100), below = _tree.Ancestor(tip, 99);
-        HeadReconciler reconciler = Make(TimeOf(tip), new FollowOptions());
+        HeadReconciler reconciler = Make(TimeOf(tip), new FollowOptions { Finality = FinalityMode.Source });
         reconciler.Report(new SourceHeads(tip, tip, tip), TimeOf(tip));
         for (int minute = 0; minute < 60; minute++) await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromMinutes(minute));
         Assert.Equal((tip.Id, null), (reconciler.Heads.Safe?.Id, reconciler.Heads.Finalized));

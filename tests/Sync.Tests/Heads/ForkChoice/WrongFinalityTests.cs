@@ -256,19 +256,6 @@ public sealed class WrongFinalityTests
     }
 
     [Fact]
-    public void Custom_chain_with_a_signer_waits_10_minutes_for_gossip_before_it_finalizes_without_proof()
-    {
-        _options = _options with { Finality = null, Signer = default(Address) };
-        Start("a");
-        Run(290, () => [Heads(_canonical)], interval: 10);
-        Assert.Null(_follower.Heads.Finalized);
-        Assert.Equal(FinalityWait.FirstSignature, _follower.Heads.ForkChoice!.FinalityWait);
-
-        Run(20, () => [Heads(_canonical)]);
-        AssertFinalityIsCurrent();
-    }
-
-    [Fact]
     public void Source_that_is_down_for_an_hour_loses_its_vote()
     {
         Start("a", "b");
@@ -370,7 +357,7 @@ public sealed class WrongFinalityTests
     [Fact]
     public void Source_that_resyncs_below_the_stored_blocks_is_reported_and_does_not_stall_finality()
     {
-        (_now, _options) = (999, new FollowOptions());
+        (_now, _options) = (999, new FollowOptions { Finality = FinalityMode.Source });
         Start("a", "b");
         Run(
             120, () => [Heads(_canonical), new(_canonical[_now - 900], _canonical[_now - 910], null)], interval: 3);
