@@ -61,7 +61,7 @@ internal static class ServerHost
         await using DatabaseWaiter waiter = new(config, console.WriteNotice);
         config = await waiter.RetryAsync(() => LastValidChains.RestoreAsync(config, cancellationToken), cancellationToken);
         await using ServerStores? stores = await waiter.RetryAsync(() => OpenAsync(config, cancellationToken), cancellationToken);
-        using FileStream? identityLock = config.Role == Role.Silo && !config.HasKeyDir ? LockIdentity(config) : null;
+        using FileStream? identityLock = config.Role == Role.Silo && config.OwnsKeyFile ? LockIdentity(config) : null;
         using PeerIdentity? identity = stores is null ? null : LoadIdentity(config);
         await using WebApplication app = Build(config, console, stores, identity, waiter, cancellationToken);
         app.Services.GetService<SiloPorts>()?.Check();
@@ -143,11 +143,14 @@ internal static class ServerHost
     }
 
     /// <summary>
-    /// Loads the identity. Keys in a cluster's key directory are provisioned by the operator; any other key is generated if
-    /// missing.
+    /// Loads the identity. Keys in a cluster's key directory are provisioned by the operator; any other key is derived or
+    /// generated if missing.
     /// </summary>
-    private static PeerIdentity LoadIdentity(ServiceConfig config) =>
-        config.HasKeyDir ? IdentityFile.Load(config.KeyFile) : IdentityFile.LoadOrCreate(config.KeyFile);
+    internal static PeerIdentity LoadIdentity(ServiceConfig config)
+    {
+        if (config.DerivesIdentity) return DerivedIdentity.Create(config.ClusterSecret!.Reveal(), config.ProcessName);
+        return config.HasKeyDir ? IdentityFile.Load(config.KeyFile) : IdentityFile.LoadOrCreate(config.KeyFile);
+    }
 
     /// <summary>Builds the host for a configuration. A gateway has no stores and no identity.</summary>
     /// <param name="stop">Signals shutdown, possibly before startup completes.</param>

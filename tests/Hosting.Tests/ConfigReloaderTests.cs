@@ -1,5 +1,7 @@
 using System.Reflection;
+using System.Threading.Channels;
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Contracts.Monitoring;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
 using OpSync.TestKit;
@@ -37,6 +39,51 @@ public sealed class ConfigReloaderTests
         Task WriteConfigAsync(string nodes) => File.WriteAllTextAsync(
             temp["opsync.json"],
             $$"""{ "dataDir": "data", "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}" } ], "nodes": [ {{nodes}} ] }""", Token);
+    }
+
+    [Fact]
+    public async Task Cluster_member_clears_its_report_when_it_starts_and_when_it_stops()
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "op-mainnet", "test");
+        values.AddText("postgres", "Host=db;Database=opsync", "test");
+        ConfigSource source = new(values, Role.Gateway);
+        ServiceConfig config = new ServiceConfigParser(values, Role.Gateway).Parse()! with
+        {
+            Source = source,
+            Missing = ["A file is missing."],
+        };
+        Channel<ConfigReloadStatus> reports = Channel.CreateBounded<ConfigReloadStatus>(16);
+        await using ServiceProvider services = new ServiceCollection().AddLogging().AddSingleton<TimeProvider>(new FakeTime())
+            .AddSingleton((IGrainFactory)RecordingMonitor.Make(typeof(IGrainFactory), reports)).BuildServiceProvider();
+        using ConfigReloader reloader = ActivatorUtilities.CreateInstance<ConfigReloader>(services, config);
+
+        await reloader.StartAsync(Token);
+        await reports.Reader.WaitToReadAsync(Token).AsTask().WaitAsync(TestTime.Max, Token);
+        await reloader.ReportStatusAsync(Token);
+        await reloader.StopAsync(Token);
+
+        reports.Writer.Complete();
+        List<ConfigReloadStatus> all = await reports.Reader.ReadAllAsync(Token).ToListAsync(Token);
+        Assert.Equal([true, false, true], all.Select(static r => r.IsHealthy));
+        Assert.All(all, r => Assert.Equal(config.ProcessName, r.Process));
+    }
+
+    /// <summary>A stub health monitor that records the configuration reports.</summary>
+    internal class RecordingMonitor : DispatchProxy
+    {
+        private ChannelWriter<ConfigReloadStatus> _reports = null!;
+
+        public static object Make(Type type, ChannelWriter<ConfigReloadStatus> reports)
+        {
+            var made = (RecordingMonitor)Create(type, typeof(RecordingMonitor));
+            made._reports = reports;
+            return made;
+        }
+
+        protected override object? Invoke(MethodInfo? method, object?[]? arguments) => method!.ReturnType.IsInterface
+            ? Make(method.ReturnType, _reports)
+            : _reports.WriteAsync((ConfigReloadStatus)arguments![0]!).AsTask();
     }
 
     /// <summary>Stub grains whose calls never complete, as during a database outage.</summary>

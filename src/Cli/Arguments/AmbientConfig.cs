@@ -68,10 +68,11 @@ internal static class AmbientConfig
         return values.Has(Settings.Postgres) && IsSame(values.DataDir, dataDir);
     }
 
-    /// <summary>Returns the identity file of the locally configured service, or the key directory for a cluster.</summary>
+    /// <summary>Returns the identity file of the locally configured service, or what takes its place in a cluster.</summary>
     public static string Identity()
     {
         SettingValues values = Read();
+        if (values.Has(Settings.ClusterSecret) && !values.Has(Settings.P2pKeyDir)) return Settings.ClusterSecret.Path;
         return Path.GetFullPath(
             values.Get(Settings.P2pKeyDir) ?? values.Get(Settings.P2pKey)
                 ?? Path.Combine(values.DataDir, IdentityFile.DefaultName));

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OpSync.Cli.Arguments;
+using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Output;
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting;
@@ -35,11 +36,11 @@ internal static class ConfigCommand
         Option<bool>? database = null)
     {
         UpOptions options = new();
-        Option<Role> role = new("--role")
+        Option<Role?> role = new("--role")
         {
-            Description = "Role to validate for: up, silo or gateway. Settings that the role does not use are not validated",
+            Description = "Role to validate for: up, silo or gateway. Settings that the role does not use are not validated "
+                + "(default: the cluster role that runs on this machine, otherwise up)",
             HelpName = "ROLE",
-            DefaultValueFactory = _ => Role.Up
         };
         command.Options.Add(role);
         options.AddTo(command);
@@ -47,7 +48,7 @@ internal static class ConfigCommand
         {
             SettingValues values = options.Read(parsed);
             if (values.Note is { } note) Terminal.WriteError(note);
-            ServiceConfig? config = new ServiceConfigParser(values, parsed.GetValue(role)).Parse();
+            ServiceConfig? config = new ServiceConfigParser(values, parsed.GetValue(role) ?? DetectRole(values)).Parse();
             if (config is { Role: not Role.Gateway })
             {
                 values.Warnings.AddRange(SetupWarnings.FindMissingSources(values, config));
@@ -66,6 +67,14 @@ internal static class ConfigCommand
             return ExitCode.Done;
         });
         return command;
+    }
+
+    private static Role DetectRole(SettingValues values)
+    {
+        Role role = LocalRoleDetector.Detect(values);
+        string name = role == Role.Silo ? "silo" : "gateway";
+        if (role != Role.Up) Terminal.WriteError($"Validating for the {name} on this machine. Use --role for another role.");
+        return role;
     }
 
     private static string DescribeKind(NodeSetup node)
@@ -121,8 +130,9 @@ internal static class ConfigCommand
             + $"'{cluster.ServiceId}'{(cluster.FastFailover ? ", fast failover" : "")}";
         if (serviceConfig.Role == Role.Silo)
         {
+            string identity = serviceConfig.DerivesIdentity ? "derived from cluster.secret" : serviceConfig.KeyFile;
             yield return $"silo '{cluster.SiloName}' at {cluster.Address?.ToString() ?? "this host's address"}, "
-                + $"ports {cluster.SiloPort} and {cluster.GatewayPort}, identity {serviceConfig.KeyFile}, "
+                + $"ports {cluster.SiloPort} and {cluster.GatewayPort}, identity {identity}, "
                 + $"health on {serviceConfig.HealthListen}";
         }
     }

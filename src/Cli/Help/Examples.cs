@@ -80,7 +80,7 @@ internal static class Examples
             "opsync config check --config opsync.json", "opsync config show --json",
             "opsync config schema > opsync.schema.json",
         ],
-        ["key"] = ["opsync key new --out opsync.key"],
+        ["key"] = ["opsync key new --out opsync.key", "opsync key show opsync-silo-0 opsync-silo-1"],
         ["token"] = ["opsync token new --name grafana --scope read"],
         ["migrate"] = ["opsync migrate --postgres 'Host=10.0.0.5;Database=opsync'"],
         ["completion"] = ["source <(opsync completion bash)"],

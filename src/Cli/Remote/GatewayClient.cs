@@ -183,6 +183,8 @@ internal sealed class GatewayClient : IDisposable
         {
             string advice = e.HttpRequestError switch
             {
+                HttpRequestError.ConnectionError when _own is { IsCluster: true } =>
+                    " In a cluster, only gateways serve the API. Specify one with --gateway or OPSYNC_GATEWAY.",
                 HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError =>
                     " Start it with 'opsync up', or specify another one with --gateway.",
                 HttpRequestError.SecureConnectionError => "",

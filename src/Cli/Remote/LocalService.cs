@@ -1,5 +1,6 @@
 using System.Net;
 using OpSync.Cli.Arguments;
+using OpSync.Cli.Diagnostics;
 using OpSync.Codec.Json;
 using OpSync.Gateway;
 using OpSync.Hosting;
@@ -23,6 +24,9 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
     /// <summary>The error if the configuration file is invalid, in which case the address is a guess. Otherwise null.</summary>
     public string? ConfigError { get; private init; }
 
+    /// <summary>True if the configuration is that of a cluster, in which only the gateways serve the API.</summary>
+    public bool IsCluster { get; private init; }
+
     /// <summary>
     /// Finds the local service. If the configuration is invalid, uses the readable part and leaves error reporting to the
     /// service.
@@ -44,6 +48,8 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
         return new LocalService(
             new Uri($"http://{ListenEndpoints(values)[0]}"), secret, config is null ? null : FindIdentity(values), config)
         {
+            IsCluster = LocalRoleDetector.DescribesCluster(values),
+
             // A file that only the service user may read is not a configuration error.
             ConfigError = values.HasUnreadFile && TextFile.TryRead(config!, out _, out _) ? values.Problems[0].ToString() : null,
         };

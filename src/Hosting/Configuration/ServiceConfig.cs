@@ -44,7 +44,7 @@ internal sealed record ServiceConfig
 
     /// <summary>All directories that the process writes to.</summary>
     public DataPaths Paths => new(
-        DataDir, Chains.Select(static c => KeyValuePair.Create(c.Spec.ChainId, c.DataDir)), HasKeyDir ? null : KeyFile,
+        DataDir, Chains.Select(static c => KeyValuePair.Create(c.Spec.ChainId, c.DataDir)), OwnsKeyFile ? KeyFile : null,
         Source?.File);
 
     public required IReadOnlyDictionary<string, NodeSetup> Nodes { get; init; }
@@ -62,6 +62,12 @@ internal sealed record ServiceConfig
 
     /// <summary>True if the key file is in the cluster's key directory, in which case it is never generated.</summary>
     public required bool HasKeyDir { get; init; }
+
+    /// <summary>True for a silo that has no key file, and uses a <see cref="DerivedIdentity"/>.</summary>
+    public bool DerivesIdentity { get; init; }
+
+    /// <summary>True if the process creates and locks its key file. Otherwise a silo writes no file at all.</summary>
+    public bool OwnsKeyFile => !HasKeyDir && !DerivesIdentity;
 
     public required LogLevel LogLevel { get; init; }
 

@@ -7,6 +7,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Gateway;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
+using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Silo.Hosting;
@@ -77,6 +78,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
             Silo = silo,
             KeyFile = keyFile,
             HasKeyDir = role == Role.Silo && values.Has(Settings.P2pKeyDir),
+            DerivesIdentity = role == Role.Silo && DerivedIdentity.Applies(values, keyFile),
             LogLevel = level,
             JsonLogs = values.Get(Settings.LogJson),
             Gateway = gateway,

@@ -48,6 +48,9 @@ internal sealed class ConfigReloader(
     /// <summary>Timeout for writes to a chain's disk, which may hang.</summary>
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>Timeout for clearing the report, which must not delay a shutdown during an outage.</summary>
+    private static readonly TimeSpan ClearTimeout = TimeSpan.FromSeconds(1);
+
     private readonly List<ConfigChange> _steps = [];   // pending steps
     // By directory, so that a hung disk blocks only one thread.
     private readonly ConcurrentDictionary<string, Task> _rollupWrites = [];
@@ -68,12 +71,30 @@ internal sealed class ConfigReloader(
 
     private ConfigSource Source => started.Source!;
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken)
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         SetFailedChains(started.FailedChains);
+        await ClearReportAsync();   // that of a previous run that was killed
 
         // A step's grain calls hang during a database outage, and would use up the time for the shutdown.
-        return Loop.RunPeriodicAsync(PeriodMin, time, stop => ReconcileAsync(stop).WaitAsync(stop), LogFailure, stoppingToken);
+        await Loop.RunPeriodicAsync(PeriodMin, time, stop => ReconcileAsync(stop).WaitAsync(stop), LogFailure, stoppingToken);
+    }
+
+    public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await base.StopAsync(cancellationToken);
+        if (_lastReported is not null) await ClearReportAsync();   // the replacement of a gateway's pod has another name
+    }
+
+    /// <summary>
+    /// Removes this process's problems from a cluster's health monitor, which outlives the process. A failure is ignored, because
+    /// the report also expires.
+    /// </summary>
+    private async Task ClearReportAsync()
+    {
+        if (started.Role == Role.Up) return;
+        await grains.GetHealthMonitor().ReportConfiguration(new ConfigReloadStatus(started.ProcessName, null, [], []))
+            .WaitAsync(ClearTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Queues the steps that lead to a valid configuration.</summary>
@@ -325,6 +346,7 @@ internal sealed class ConfigReloader(
     /// <summary>Reports unapplied settings and failing writes to the health monitor, and once when they are resolved.</summary>
     internal async Task ReportStatusAsync(CancellationToken stop)
     {
+        stop.ThrowIfCancellationRequested();   // a late report would restore the one that StopAsync clears
         bool isUnstable = services.GetService<WriteFailureTracker>()?.IsUnstable(time.GetElapsedTime(0)) == true;
         _status = _status with { HasFailingWrites = isUnstable };
         if (_status.IsHealthy

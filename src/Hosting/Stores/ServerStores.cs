@@ -122,8 +122,8 @@ internal sealed class ServerStores : IAsyncDisposable
 
     private async Task OpenDatabaseAsync(ServiceConfig config, PostgresOptions postgres, CancellationToken cancellationToken)
     {
-        // The data directory still holds the identity, unless a key directory is configured.
-        if (!config.HasKeyDir) Directory.CreateDirectory(config.DataDir);
+        // The data directory still holds the identity, unless that is derived or in a key directory.
+        if (config.OwnsKeyFile) Directory.CreateDirectory(config.DataDir);
         PostgresDatabase database = Own(await PostgresDatabase.OpenAsync(postgres, null, cancellationToken));
         Database = database;
         database.OnWarning = Warn;
