@@ -3,6 +3,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Devp2p.Records;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Multiaddrs;
+using OpSync.Sync.Heads;
 
 namespace OpSync.Cli.Diagnostics;
 
@@ -102,7 +103,7 @@ internal static class SetupAdvice
     public static bool IsGossipPeer(string address) => address.StartsWith('/');
 
     /// <summary>
-    /// Checks a chain without gossip: its sources may have no unsafe blocks, or may keep extending a dead branch.
+    /// Checks a chain without gossip: its sources may have no unsafe blocks, or their claims may need a signature.
     /// </summary>
     public static IEnumerable<CheckResult> FindMissingGossip(
         ServiceConfig config, ChainConfig chain, IReadOnlyDictionary<Uri, ProbedNode> probed)
@@ -117,15 +118,21 @@ internal static class SetupAdvice
             return [new CheckResult($"gossip of {chain.Name}", Severity.Warning, text, EnableGossip)];
         }
 
-        return from source in chain.Gateway.Sources
-               let software = probed.GetValueOrDefault(source.Url)?.Software.Split(' ')[0]
-               where software is "kona-node" or "base-consensus"
-               select new CheckResult(
-                   $"gossip of {chain.Name}", Severity.Notice,
-                   $"The source {source.Url.Authority} is {software}, some versions of which keep extending a dead branch. "
-                       + "Without gossip, OpSync may finalize that branch.",
-                   EnableGossip);
+        if (chain.Following.Finality == FinalityMode.Source || chain.Gateway.Sources.Count == 0
+            || !chain.Gateway.Sources.All(s => MaySkipParentCheck(chain.Spec, FindSource(s.Url, chain, probed))))
+        {
+            return [];
+        }
+
+        const string cause = "No block will be finalized: gossip is not configured, and every trusted source is kona-node, or "
+            + "base-consensus before 1.5.1. These can extend a non-canonical branch.";
+        const string alternative = " Or add an op-node to chains[].source. On Base, upgrade base-consensus.";
+        return [new CheckResult($"gossip of {chain.Name}", Severity.Warning, cause, EnableGossip + alternative)];
     }
+
+    private static bool MaySkipParentCheck(ChainSpec chain, ProbedNode? source) =>
+        source is { Kind: ProbedNodeKind.OpNode } && source.Software.Split(' ') is [var name, .. var rest]
+        && ParentCheck.MayBeSkipped(chain, rest.FirstOrDefault(""), name is "kona-node" or "base-consensus");
 
     private static bool HasSigner(ChainConfig chain) => chain.Following is not { Signer: null, L1: null };
 

@@ -114,7 +114,7 @@ internal sealed class HeadPublisher(
             UnknownSigner = silos.UnknownSigner,
             Excluded = _excluded,
             FinalityWait = choice.IsAwaitingBatch ? null : wait,
-            FinalityNotice = DescribeFinalityNotice(choice, wait) ?? source.ParentCheckNotice,
+            FinalityNotice = DescribeFinalityNotice(choice, wait),
             ClaimedSafe = choice.NeedsProof ? choice.Claimed.Safe : null,
             ClaimedFinalized = choice.NeedsProof ? choice.Claimed.Finalized : null,
             IsAwaitingBatch = source.IsAnyResponding && MayNeedBatch(choice),

@@ -60,14 +60,6 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             + $"{ListFailures()}. Start the source, or set chains[].signer to receive new blocks without it."
         : null;
 
-    /// <summary>Describes the risk if all trusted sources may skip the parent check and there is no gossip; or null.</summary>
-    public string? ParentCheckNotice => HasSources && options is { Signer: null, L1: null }
-        && Endpoints.All(e => _responses.GetValueOrDefault(e.Key)?.Last?.SkipsParentCheck == true)
-        ? "OpSync may finalize a non-canonical block: gossip is not configured, and every trusted source runs kona-node or "
-            + "base-consensus, which can extend a non-canonical branch. Set chains[].signer or chains[].l1 and add a gossip "
-            + "peer, or use an op-node as the source."
-        : null;
-
     private IReadOnlyList<SourceEndpoint> Endpoints => options.Sources.Count > 0 ? options.Sources : Offered;
 
     private bool IsResponding(SourceEndpoint endpoint) =>
@@ -262,8 +254,9 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         HasDerivedSafe = update.HasDerivedSafe,
         OmitsL1 = update.OmitsL1,
         Proof = update is { ProofL1Block: { } l1, ProofSafeHead: { } safeHead } ? new SafeHeadRecord(l1, safeHead) : null,
-        SkipsParentCheck = update.SkipsParentCheck ?? true,
-        HasUnknownImplementation = update.Kind == SourceKind.Execution || update.LacksHardforkTimes,
+        SkipsParentCheck = update.SkipsParentCheck is true,
+        HasUnknownImplementation = update is { Kind: SourceKind.Execution } or { LacksHardforkTimes: true }
+            or { SkipsParentCheck: null },
         HasInterop = update.HasInterop,
         MayMixNodes = update.Kind == SourceKind.Execution,
         HasUnknownBlockTime = update is { HardforkMismatch: not null, TrustedBefore: null } or { Kind: SourceKind.Execution },

@@ -24,9 +24,6 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
     /// </summary>
     private static readonly TimeSpan PendingMax = TimeSpan.FromMinutes(10);
 
-    /// <summary>The first base-consensus that is known to be newer than the fix of its parent check (base/base#4812).</summary>
-    private static readonly Version FixedBaseVersion = new(1, 5, 1);
-
     private static readonly string[] BaseHardforks = ["azul", "beryl", "cobalt", "denim"];
 
     private readonly Queue<(ChainSpec Spec, HardforkMismatch[] Unknown)> _responses = [];
@@ -35,7 +32,7 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
     private int _skipsParentCheckFor;   // number of further probes for which such a node counts as behind the URL
     private bool _hasInterop;
 
-    /// <summary>True until the first request has been answered, or has failed for minutes.</summary>
+    /// <summary>True until the first requests have been answered, or have failed for minutes.</summary>
     public bool IsPending => !_isAnswered && (_pendingSince is not { } since || time.GetElapsedTime(since) < PendingMax);
 
     /// <summary>Describes the other chain that the source is on; null if it is not known to be on one.</summary>
@@ -51,10 +48,12 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
         (JsonElement config, CallProblem? problem) = await client.CallAsync(
             target, "optimism_rollupConfig", "[]", JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
         if (problem is null) RecordConfig(config);
-        _isAnswered |= problem is null or { Code: CallFaults.NoMethod } or { Fault: CallFault.Unsupported };
-        if (IsPending || IsTemporary(problem)) return null;
+        bool isAnswered = problem is null or { Code: CallFaults.NoMethod } or { Fault: CallFault.Unsupported };
+        if ((IsPending && !isAnswered) || IsTemporary(problem)) return null;
         await ProbeImplementationAsync(target, problem is null ? config : null, cancellationToken).ConfigureAwait(false);
-        await ProbeDependencySetAsync(target, cancellationToken).ConfigureAwait(false);
+
+        // Until the dependency set is known, the chain may have interop, which delays finality.
+        _isAnswered |= !IsTemporary(await ProbeDependencySetAsync(target, cancellationToken).ConfigureAwait(false));
         return null;
     }
 
@@ -118,8 +117,7 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
     }
 
     /// <summary>
-    /// Detects kona-node and base-consensus. Unlike op-node, they write granite_channel_timeout in their rollup config, and no
-    /// "v" before their version. The version of kona-node does not identify its release.
+    /// Detects kona-node and base-consensus. Unlike op-node, they write granite_channel_timeout in their rollup config.
     /// </summary>
     /// <param name="config">The rollup config; null if the source does not serve it.</param>
     private async Task ProbeImplementationAsync(SourceEndpoint target, JsonElement? config, CancellationToken cancellationToken)
@@ -129,21 +127,19 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
                 false);
         if (problem is not null && config is null) return;
         string text = problem is null ? result.Text() ?? "" : "";
-        bool isKonaFamily =
-            config?.Member("granite_channel_timeout").ValueKind == JsonValueKind.Number || text is [>= '0' and <= '9', ..];
-        bool isFixed =
-            spec.CurrentValue.IsBaseChain && Version.TryParse(text.TrimStart('v').Split('-', '+')[0], out Version? version)
-            && version >= FixedBaseVersion;
-        _skipsParentCheckFor = isKonaFamily && !isFixed ? ResponsesMax : Math.Max(0, _skipsParentCheckFor - 1);
+        bool isKonaFamily = config?.Member("granite_channel_timeout").ValueKind == JsonValueKind.Number;
+        _skipsParentCheckFor = ParentCheck.MayBeSkipped(spec.CurrentValue, text, isKonaFamily)
+            ? ResponsesMax : Math.Max(0, _skipsParentCheckFor - 1);
     }
 
-    private async Task ProbeDependencySetAsync(SourceEndpoint target, CancellationToken cancellationToken)
+    private async Task<CallProblem?> ProbeDependencySetAsync(SourceEndpoint target, CancellationToken cancellationToken)
     {
-        if (spec.CurrentValue.Forks[Fork.Lagoon] is null) return;
+        if (spec.CurrentValue.Forks[Fork.Lagoon] is null) return null;
         (JsonElement result, CallProblem? problem) = await client.CallAsync(
             target, "optimism_dependencySet", "[]", JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
         if (problem is null && result.Member("dependencies") is { ValueKind: JsonValueKind.Object } chains)
             _hasInterop = chains.GetPropertyCount() > 1;
+        return problem;
     }
 
     private void RecordConfig(JsonElement config)

@@ -14,9 +14,9 @@ public static class ForkChoiceTexts
     /// <summary>Names the finality mode that would end a wait; null if none would, or if the operator has chosen one.</summary>
     public static string? AdviseMode(FinalityWait wait, FinalityMode? configured)
     {
-        // The first three apply in both modes, and the text of the last already names the setting.
+        // The first three apply in both modes, the text of the fourth already names the setting, and the last is no mock.
         bool hasAdvice = wait is not (FinalityWait.Majority or FinalityWait.HardforkMismatch or FinalityWait.RejectedBlock
-            or FinalityWait.Resync);
+            or FinalityWait.Resync or FinalityWait.ParentCheck);
         return configured is null && wait != FinalityWait.None && hasAdvice
             ? "For a static chain or a mock, set chains[].follow.finality to source." : null;
     }
@@ -56,7 +56,8 @@ public static class ForkChoiceTexts
             + "time. Upgrade the source, and resync its execution client.",
         FinalityWait.L1Finality =>
             "Finality waits until the trusted source reports a block that L1 has finalized. If that takes more than 20 minutes, "
-            + "check the source's L1 endpoint. After a start, this wait also lasts 10 minutes if optimism_rollupConfig fails.",
+            + "check the source's L1 endpoint. After a start, this wait also lasts 10 minutes if optimism_rollupConfig or "
+            + "optimism_dependencySet fails.",
         FinalityWait.LaterBatch =>
             "Finality waits until the trusted source derives another batch, because it has not shown that its finalized block "
             + "came from L1. Some chains post a batch only every few hours. If other nodes have a higher safe head, check the "
@@ -67,7 +68,8 @@ public static class ForkChoiceTexts
             + Append(proofAdvice),
         FinalityWait.RecentBatch =>
             "Finality waits until the trusted source's safe block is less than half a sequencing window old. Unless the source "
-            + "is catching up, check that it has not diverged, and check the batcher and this machine's clock.",
+            + "is catching up, check that it has not diverged, and check the batcher and this machine's clock. If batches are "
+            + "that far apart, configure gossip.",
         FinalityWait.Link =>
             "Finality waits until the blocks between the trusted source's finalized block and the head are backfilled. If no "
             + "peer serves them, add an RPC endpoint.",
@@ -83,6 +85,10 @@ public static class ForkChoiceTexts
         FinalityWait.Signature =>
             "Finality waits for signed blocks, because the trusted source may run kona-node or base-consensus, which can extend "
             + "a non-canonical branch. Restore gossip, or use an op-node that serves optimism_rollupConfig as the source.",
+        FinalityWait.ParentCheck =>
+            "Finality waits for signed blocks or another kind of source, because kona-node, and base-consensus before 1.5.1, can "
+            + "extend a non-canonical branch. Configure or restore gossip, or add an op-node to chains[].source. On Base, "
+            + "upgrade base-consensus.",
         FinalityWait.Resync =>
             "Finality waits because a kona-node or base-consensus source may have missed a hardfork. Compare its finalized block "
             + "with an independent node. If they differ, resync its execution client. If they agree, set chains[].signer, or set "

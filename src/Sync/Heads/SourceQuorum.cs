@@ -97,6 +97,7 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start, FinalityMode? f
             IsPolled = source.IsPolled,
             IsSlow = source.HealthAt(now, _chainAdvancedAt) is SourceHealth.Stopped or SourceHealth.Lagging,
             HasInterop = source.Latest is { HasInterop: true },
+            SkipsParentCheck = source.Latest is { SkipsParentCheck: true },
         };
     }
 }

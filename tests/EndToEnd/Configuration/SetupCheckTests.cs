@@ -178,12 +178,14 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Kona_source_without_gossip_gets_a_notice()
+    public async Task Kona_source_without_gossip_gets_a_warning_that_nothing_is_finalized()
     {
         await using RecordedConsensusNode kona = new("kona-node");
 
         Assert.Contains("Enable gossip", await InitAsync(kona.Url), StringComparison.Ordinal);
-        Assert.Equal("notice", (string?)(await DoctorAsync("gossip"))["level"]);
+        JsonNode result = await DoctorAsync("gossip");
+        Assert.Equal("warning", (string?)result["level"]);
+        Assert.StartsWith("No block will be finalized", (string?)result["text"], StringComparison.Ordinal);
     }
 
     [Fact]

@@ -369,6 +369,19 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
+    public async Task Finalized_head_is_withheld_until_the_dependency_set_is_known()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        (_endpoint.Result, _endpoint.LimitedMethod) = (Status(5, 4, 2), "optimism_dependencySet");
+        _endpoint.ByMethod["optimism_dependencySet"] = JsonNode.Parse("""{"dependencies":{"10":{},"130":{}}}""");
+        Assert.Null((await poll.PollAsync(Token)).Update.Finalized);
+
+        _endpoint.LimitedMethod = null;
+        SourceUpdate update = (await poll.PollAsync(Token)).Update;
+        Assert.Equal((true, 2UL), (update.HasInterop, update.Finalized?.Id.Number));
+    }
+
+    [Fact]
     public async Task Unknown_hardfork_of_Base_is_reported()
     {
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));

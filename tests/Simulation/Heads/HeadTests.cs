@@ -191,17 +191,17 @@ public sealed class HeadTests
     }
 
     [Theory]
-    [InlineData(true, false, true)]
-    [InlineData(true, true, false)]
-    [InlineData(false, false, false)]
-    public void Status_has_a_notice_if_the_only_source_is_a_kona_node_without_gossip(bool isKona, bool hasGossip, bool expected)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Status_names_the_wait_of_a_kona_node_without_signed_blocks(bool hasGossip)
     {
         _world = Follow(new FollowOptions { Signer = hasGossip ? Signer : null, Finality = FinalityMode.Proven });
         _world.Wait(Heads.OfferSource(Source));
         _world.Wait(Heads.ReportSourceHeads(
-            new SourceUpdate(RefOf(300), RefOf(280), RefOf(260), null) { SkipsParentCheck = isKona }));
+            new SourceUpdate(RefOf(300), RefOf(280), RefOf(260), null) { SkipsParentCheck = true }));
 
-        Assert.Equal(expected, Report.FinalityNotice?.Contains("kona-node", StringComparison.Ordinal) == true);
+        HeadsReport report = Until(static r => r.FinalityWait is not null);
+        Assert.Contains("another kind of source", report.FinalityWait, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -20,9 +20,10 @@ internal sealed class Rollup : IRollup
     {
         Plan = plan;
         _random = random;
+        BlockTime first = new(0, plan.SlotMilliseconds);
+        BlockTime[] blockTimes = plan.SpeedUp is { } change ? [first, new((ulong)change.Slot, change.Milliseconds)] : [first];
         Chain = new ChainSpec(
-            1, new BlockId(0, FakeHash.Of(0)),
-            1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 12_000))
+            1, new BlockId(0, FakeHash.Of(0)), 1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon), blockTimes)
         {
             BatchWindow = (ulong)plan.Window,
             AltDaWindow = 2 * (ulong)plan.ChallengeWindow,
@@ -80,6 +81,9 @@ internal sealed class Rollup : IRollup
     public int IgnoresL1Until { get; set; }
 
     public ulong L1TimeOf(int number) => Chain.TimestampOf((ulong)number);
+
+    /// <summary>Returns the number of slots in a duration, at the current block time.</summary>
+    public int SlotsIn(TimeSpan time) => (int)Chain.BlocksIn(time, (ulong)Slot);
 
     public RollupBlock Build(RollupBlock parent, Transactions transactions, bool isOutdated = false)
     {

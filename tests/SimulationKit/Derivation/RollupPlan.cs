@@ -1,6 +1,6 @@
 namespace OpSync.SimulationKit.Derivation;
 
-/// <summary>The parameters of a simulated rollup. All durations are in slots of 12 s.</summary>
+/// <summary>The parameters of a simulated rollup. All durations are in slots, each with one L1 block.</summary>
 /// <param name="Epoch">L1 finalizes two epochs back.</param>
 /// <param name="ChallengeWindow">Additional delay of finality with alt-DA.</param>
 /// <param name="Window">The sequencing window.</param>
@@ -12,6 +12,12 @@ internal sealed record RollupPlan(
     private const int Scale = 24;
 
     private static readonly TimeSpan Slot = TimeSpan.FromSeconds(12);
+
+    /// <summary>The block time of L1. A rollup cannot be slower than its L1, so it is also that of L2.</summary>
+    public uint SlotMilliseconds { get; init; } = 12_000;
+
+    /// <summary>The slot from which L1 has another block time; null if it never changes.</summary>
+    public (int Slot, uint Milliseconds)? SpeedUp { get; init; }
 
     /// <summary>Applies the batch interval, windows, L1 finality and interop of a profile. Blocks remain one per slot.</summary>
     public RollupPlan With(ChainProfile profile)

@@ -27,27 +27,36 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     private readonly ulong _now = context.Sources.Reports.Select(static r => r.L1Time)
         .Append((ulong)context.WallClock.ToUnixTimeSeconds()).Append(context.TimestampOf(chain.Head)).Max();
 
+    private SafeBlockAge Age => field ??= new SafeBlockAge(context, chain, _now);
+
+    /// <summary>The responding sources that are not known to skip the parent check.</summary>
+    private SourceBallots CheckingSources => field ??= FindResponding()
+        .WithSources(static b => !b.SkipsParentCheck && !Array.Exists(b.Reports, static r => r.SkipsParentCheck));
+
     public FinalityChoice SelectFinalized()
     {
         Instant? disagreedAt = FindLastDisagreement();
         SourceBallots electorate = SelectElectorate(disagreedAt);
         BlockId? claimed = FindClaim(electorate);
         FinalityChoice unchanged = new(
-            context.Finalized, FinalityWait.None, context.Previous.Growth, FindHold(), disagreedAt,
+            context.Finalized, FinalityWait.None, RetainGrowth(), FindHold(), disagreedAt,
             _interop.Track(claimed, _now));
-        if (claimed is not { } claim) return unchanged with { Wait = ExplainMissingClaim() };
-        if (claim.Number <= context.Finalized?.Number)
+        if (claimed is not { } claim)
         {
-            bool isHeldBack = electorate != voters && FindClaim(voters)?.Number > context.FinalizedHeight;
-            return isHeldBack ? unchanged with { Wait = FinalityWait.SlowSource } : unchanged;
+            bool hasSlowSource = electorate.All.Any(static b => b is { IsSlow: true, Reports.Length: > 0 });
+            FinalityWait wait = hasSlowSource && IsHeldBack(electorate) ? FinalityWait.SlowSource : ExplainMissingClaim();
+            return unchanged with { Wait = wait };
         }
+
+        if (claim.Number <= context.Finalized?.Number)
+            return IsHeldBack(electorate) ? unchanged with { Wait = FinalityWait.SlowSource } : unchanged;
 
         if (claim == context.Chain.Genesis) return unchanged with { Finalized = claim };
         if (!context.NeedsProof) return Advance(unchanged, claim);
 
         BlockId tip = chain.FindLinkedTip(claim)!.Value;
-        ObservedClaim[] steps = ObserveGrowth(claim, tip);
-        unchanged = unchanged with { Growth = steps };
+        ObservedClaim[] steps = ObserveGrowth(unchanged.Growth.Steps, claim, tip);
+        unchanged = unchanged with { Growth = unchanged.Growth with { Steps = steps } };
         if (steps.Length < GrowthSteps) return unchanged with { Wait = FinalityWait.Growth };
         if (!steps.All(s => _ancestry.Descends(tip, s.Claim))) return unchanged with { Wait = FinalityWait.Link };
         return Advance(unchanged, steps[0].Claim.Number < claim.Number ? steps[0].Claim : claim);
@@ -81,12 +90,30 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         if (chain.IsSigned && block.Number + SignedProofBlocks > chain.Head.Number) return true;
 
         // With alt-DA, finality takes up to a window.
-        double ageMax = 2 * context.Chain.SequencingWindow * SequencingWindows.L1BlockSeconds(context.Chain, default);
+        double ageMax = 2 * context.Chain.SequencingWindow * SequencingWindows.EthereumBlockSeconds;
         return context.TimestampOf(block) + ageMax > context.TimestampOf(chain.Head);
     }
 
-    private BlockId? FindClaim(SourceBallots ballots) =>
-        ballots.FindMajorityBlock(r => CheckClaim(r) == FinalityWait.None ? ClaimOf(r) : null, _ancestry);
+    /// <summary>True if the sources that are not slow have a new claim, which the votes that F5 keeps do not support.</summary>
+    private bool IsHeldBack(SourceBallots electorate) =>
+        electorate != voters && voters.FindMajorityBlock(CountedClaimOf, _ancestry)?.Number > context.FinalizedHeight;
+
+    /// <summary>F1: returns the highest block that a majority claims; or null.</summary>
+    private BlockId? FindClaim(SourceBallots ballots) => ballots.FindMajorityBlock(VoteOf, _ancestry);
+
+    /// <summary>F5: without a signature, kona-node's claim counts only as far as another kind of source agrees.</summary>
+    private BlockId? VoteOf(SourceHeads report)
+    {
+        if (CountedClaimOf(report) is not { } claim) return null;
+        bool isSettled = claim == context.Chain.Genesis || claim == context.Finalized;
+        if (!context.NeedsProof || !report.SkipsParentCheck || isSettled || chain.IsSignedAbove(claim)) return claim;
+
+        // Parent hashes link both claims to the head, so the lower one is an ancestor of the higher one.
+        BlockId? other = CheckingSources.Reports.Select(CountedClaimOf).MaxBy(static b => b?.Number);
+        return other?.Number >= claim.Number ? claim : other;
+    }
+
+    private BlockId? CountedClaimOf(SourceHeads report) => CheckClaim(report) == FinalityWait.None ? ClaimOf(report) : null;
 
     /// <summary>F1: returns the block that a report claims as finalized; or null.</summary>
     private BlockId? ClaimOf(SourceHeads report)
@@ -124,7 +151,11 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         if (claim == context.Chain.Genesis || claim == context.Finalized) return FinalityWait.None;
         L2BlockRef safe = report.Safe!.Value;
         if (chain.Excludes(safe.Id) || chain.Excludes(claim)) return FinalityWait.Majority;
-        if (context.NeedsProof && MayBeForced(safe) && !chain.IsSignedAbove(safe.Id))
+        if (context.NeedsProof && report.SkipsParentCheck && !chain.IsSigned && !CheckingSources.Reports.Any())
+            return FinalityWait.ParentCheck;
+        bool? mayBeForced = context.NeedsProof ? Age.MayBeForced(safe) : false;
+        if (mayBeForced is null) return FinalityWait.Link;
+        if (mayBeForced.Value)
             return chain.IsSigned && IsWithinProofDepth(safe.Id) ? FinalityWait.Link : FinalityWait.RecentBatch;
 
         // After a resync, the source's recent safe block may be linked to the new head, and its earlier claim only to the stored
@@ -138,31 +169,42 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     private bool IsLinked(BlockId claim, SourceHeads report) =>
         claim.Number < context.From && !report.MayMixNodes ? chain.Contains(claim, report) : chain.Contains(claim);
 
-    /// <summary>A node forces blocks that are a whole sequencing window old. Half of that allows for a wrong estimate.</summary>
-    private bool MayBeForced(L2BlockRef safe)
+    /// <summary>F2: returns the previous steps, or none if the chain has grown by a block that may be forced.</summary>
+    /// <remarks>A safe block that was recent, and has only aged while the next batch is due, is no such growth.</remarks>
+    private ObservedGrowth RetainGrowth()
     {
-        // An execution client reports no L1 origin, but the stored block has it.
-        if (safe.L1Origin is null && _ancestry.ContentOf(safe.Id) != BlockContent.Unknown)
-            safe = _ancestry.Find(safe.Id)!.Value.Block;
-        double window = context.Chain.BatchWindow * SequencingWindows.L1BlockSeconds(context.Chain, safe);
-        return context.TimestampOf(safe.Id) + (window / 2) <= _now;
+        ObservedGrowth previous = context.Previous.Growth;
+
+        // While the sequencer is signing, the chain grows by signed blocks.
+        if (!context.NeedsProof || chain.IsSigned) return previous;
+        ILookup<bool?, ulong?> heights = voters.Reports.Select(static r => r.Safe!.Value).Where(s => !chain.Excludes(s.Id))
+            .ToLookup(Age.MayBeForced, static s => (ulong?)s.Id.Number);
+        ulong recent = heights[false].Max() ?? previous.RecentSafeHeight;
+        return new ObservedGrowth(heights[true].Max() > recent ? [] : previous.Steps, recent);
     }
 
     /// <summary>F2: adds a step if the chain has a block that was produced after the previous step.</summary>
-    private ObservedClaim[] ObserveGrowth(BlockId claim, BlockId tip)
+    private ObservedClaim[] ObserveGrowth(ObservedClaim[] previous, BlockId claim, BlockId tip)
     {
         // A step in the future was taken before the clock was corrected.
         ObservedClaim[] steps =
         [
-            .. context.Previous.Growth.Where(
-                s => s.Claim.Number > context.FinalizedHeight && s.SeenAt <= _now && MayBeAncestor(s.Claim)),
+            .. previous.Where(s => s.Claim.Number > context.FinalizedHeight && s.SeenAt <= _now && MayBeAncestor(s.Claim)),
         ];
-        if (steps is [.., var last] && context.TimestampOf(tip) <= last.SeenAt) return steps;
+        if (steps is [.., var last] && FindGrowthTime(tip) <= last.SeenAt) return steps;
         return [.. steps.TakeLast(GrowthSteps - 1), new ObservedClaim(claim, _now)];
 
         // If blocks come only from L1, a batch can be claimed before it is backfilled. That gap must not restart the proof.
         bool MayBeAncestor(BlockId earlier) =>
             earlier.Number < claim.Number ? !_ancestry.Diverge(tip, earlier) : _ancestry.Descends(tip, earlier);
+    }
+
+    /// <summary>F5: returns the timestamp up to which the chain has grown. Unsigned blocks of a kona-node do not count.</summary>
+    private ulong FindGrowthTime(BlockId tip)
+    {
+        if (chain.IsSigned || !context.Sources.All.Any(static b => b.SkipsParentCheck)) return context.TimestampOf(tip);
+        return CheckingSources.Reports.SelectMany(static r => (BlockId?[])[r.Tip, r.Safe?.Id])
+            .Where(b => _ancestry.Descends(tip, b)).Select(b => context.TimestampOf(b!.Value)).DefaultIfEmpty().Max();
     }
 
     /// <summary>F4: finds the lowest safe block that a client rejects, unless the sequencer is signing on top of it.</summary>
@@ -191,7 +233,7 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         if (!context.NeedsProof || !maySkipCheck || chain.IsSignedAbove(claim)) return FinalityWait.None;
 
         // Most unidentified sources are op-nodes, so they need no signatures where gossip has never worked.
-        if (context.HasGossip && (report.SkipsParentCheck || context.Inputs.HasSeenSignature)) return FinalityWait.Signature;
+        if (!report.SkipsParentCheck && context.HasGossip && context.Inputs.HasSeenSignature) return FinalityWait.Signature;
         if (context.ExpectsFirstSignature) return FinalityWait.FirstSignature;
 
         // Of two such nodes behind one URL, either may be the healthy one.
@@ -207,11 +249,14 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         bool hasDisagreed = context.Now - disagreedAt < ForkChoiceTimeouts.Default.MissingVote;
         bool maySkipCheck = voters.Reports.Any(r => r.SkipsParentCheck || (r.HasUnknownImplementation && hasDisagreed));
         if (!context.NeedsProof || chain.IsSigned || !maySkipCheck) return voters;
+        return FindResponding().WithAbstentions(context.Sources.All.Where(static b => b.IsAbsent));
+    }
 
+    /// <summary>Returns the sources that may vote, including the slow ones.</summary>
+    private SourceBallots FindResponding()
+    {
         SourceBallots responding = context.Sources.WithReports(r => !SafeHeadRule.ContradictsFinalized(context, r));
-        return SafeHeadRule.PreferSupernodes(context, responding)
-            .WithReports(r => !r.IsPastMismatch(context.Chain))
-            .WithAbstentions(context.Sources.All.Where(static b => b.IsAbsent));
+        return SafeHeadRule.PreferSupernodes(context, responding).WithReports(r => !r.IsPastMismatch(context.Chain));
     }
 
     /// <summary>Returns when a source or our safe head was last on another branch. A restart erases that, so it counts.</summary>
@@ -251,8 +296,7 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     }
 }
 
-/// <param name="Growth">The steps of F2 so far, oldest first.</param>
 /// <param name="DisagreedAt">When a source was last on another branch (F5), or null.</param>
 internal sealed record FinalityChoice(
-    BlockId? Finalized, FinalityWait Wait, ObservedClaim[] Growth, FinalityHold? Hold, Instant? DisagreedAt,
+    BlockId? Finalized, FinalityWait Wait, ObservedGrowth Growth, FinalityHold? Hold, Instant? DisagreedAt,
     ImmutableList<ObservedClaim> DelayedClaims);

@@ -33,7 +33,7 @@ public enum FinalityWait
     /// <summary>A client rejects a block (F4).</summary>
     RejectedBlock,
 
-    /// <summary>The source may skip the parent check, and the sequencer is not signing the head's chain (F5).</summary>
+    /// <summary>An unidentified source may skip the parent check, and the sequencer has stopped signing (F5).</summary>
     Signature,
 
     /// <summary>The source skips the parent check, and may still be on the branch of a missed hardfork (F5).</summary>
@@ -47,4 +47,7 @@ public enum FinalityWait
 
     /// <summary>The sources' finalized block may be from execution-layer sync, with a batch that L1 can lose (F1).</summary>
     Confirmation,
+
+    /// <summary>Every responding source skips the parent check, and the sequencer is not signing the head's chain (F5).</summary>
+    ParentCheck,
 }

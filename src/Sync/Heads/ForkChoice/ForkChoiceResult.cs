@@ -86,7 +86,7 @@ public sealed record ForkChoiceResult
 
     internal BlockId? Abandoned { get; private init; }
 
-    internal ObservedClaim[] Growth { get; private init; } = [];
+    internal ObservedGrowth Growth { get; private init; } = new([], 0);
 
     internal ImmutableList<ObservedClaim> DelayedClaims { get; private init; } = [];
 

@@ -31,7 +31,9 @@ internal sealed class InteropDelay(ForkChoiceContext context, SelectedChain chai
     public ulong FindLimit()
     {
         if (!_applies) return ulong.MaxValue;
-        ulong window = (ulong)(context.Chain.BatchWindow * SequencingWindows.L1BlockSeconds(context.Chain, default));
+
+        // A faster L1 only ends the window sooner.
+        ulong window = (ulong)(context.Chain.BatchWindow * SequencingWindows.EthereumBlockSeconds);
         ulong time = _headTime / StepSeconds * StepSeconds;
         ulong settled = time - Math.Min(time, window + DelaySeconds);
         ulong byAge = context.HeightBefore(Math.Max(settled, context.Chain.Forks[Fork.Lagoon] ?? 0));

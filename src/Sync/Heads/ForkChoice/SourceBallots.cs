@@ -25,6 +25,9 @@ public sealed record SourceBallot(string Name, string Group, SourceHeads[] Repor
 
     /// <summary>True if its last known dependency set has several chains.</summary>
     public bool HasInterop { get; init; }
+
+    /// <summary>True if its latest report, however old, is of a program that may skip the parent check.</summary>
+    public bool SkipsParentCheck { get; init; }
 }
 
 /// <summary>An immutable set of sources that vote, and the majority arithmetic.</summary>

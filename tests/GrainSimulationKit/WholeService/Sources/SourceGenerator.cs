@@ -20,7 +20,7 @@ internal sealed class SourceGenerator(int seed)
         foreach (int? instance in users)
         {
             for (int count = OneIn(4) ? _random.Next(2, 4) : 1; count > 0; count--)
-                sources.Add(DrawSource(plan.Timing) with { Instance = instance });
+                sources.Add(DrawSource(plan) with { Instance = instance });
         }
 
         plan = plan with { Sources = [.. sources] };
@@ -37,13 +37,16 @@ internal sealed class SourceGenerator(int seed)
     private static bool Overlap(ServiceEvent a, ServiceEvent b) =>
         a.Source == b.Source && a.Chain == b.Chain && a.At <= b.End && b.At <= a.End;
 
-    private SourcePlan DrawSource(ChainTiming timing)
+    private SourcePlan DrawSource(ServicePlan plan)
     {
         SourceProgram program = OneIn(3) ? SourceProgram.OpNode : Pick(Enum.GetValues<SourceProgram>());
         bool hasDatabase = program is SourceProgram.OpNode or SourceProgram.LightOpNode && OneIn(2);
 
+        // Without gossip, a kona-node alone finalizes nothing. The simulation of derivation has that case.
+        if (program == SourceProgram.KonaNode && !plan.HasGossip) program = SourceProgram.OpNode;
+
         // Even on a devnet, a healthy node is ahead of finalized L1.
-        int confirmations = Math.Min(Pick(0, 0, 4, ConfirmationsMax), (2 * timing.EpochSlots) - 2);
+        int confirmations = Math.Min(Pick(0, 0, 4, ConfirmationsMax), (2 * plan.Timing.EpochSlots) - 2);
         return new SourcePlan(program, hasDatabase, confirmations);
     }
 

@@ -117,7 +117,7 @@ internal sealed class DerivationScenario
         RollupPlan plan = _rollup.Plan;
         bool isSupernode = plan.HasInterop && (index == 0 || Roll(0.3));
 
-        // An execution client reports neither a dependency set nor its consensus client. kona-node is safe only with gossip.
+        // An execution client reports neither a dependency set nor its consensus client. kona-node alone needs gossip.
         bool isExecution = !plan.HasInterop && Roll(0.3);
         bool isKona = !isSupernode && !isExecution && _world.Options.Signer is not null && Roll(0.3);
         int count = Pick(1, 1, 2);

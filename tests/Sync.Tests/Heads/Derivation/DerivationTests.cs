@@ -44,15 +44,81 @@ public sealed class DerivationTests
     [Fact]
     public void Safe_block_of_a_resynced_source_supports_no_claim_on_its_old_branch() => Assert.Null(RunSeed(11_065));
 
-    /// <summary>Without gossip, nothing reveals that the source's client has rejected a transaction (ADR 10, limits).</summary>
     [Long]
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Only_source_that_skips_the_parent_check_finalizes_no_dead_block(bool hasGossip)
+    public void Source_that_skips_the_parent_check_finalizes_no_dead_block(bool hasGossip)
     {
-        string faults = SeedRun.Play(30, seed => KonaScenario.Run(seed, hasGossip, rejectsTransactions: hasGossip));
+        string faults = SeedRun.Play(30, seed => KonaScenario.Run(seed, hasGossip));
         Assert.True(faults.Length == 0, faults);
+    }
+
+    [Long]
+    [Fact]
+    public void Diverged_source_finalizes_no_dead_block_at_any_L1_block_time()
+    {
+        string faults = SeedRun.Play(24, L1SpeedScenario.RunDiverged);
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    [Long]
+    [Fact]
+    public void Healthy_source_is_finalized_at_any_L1_block_time_in_both_modes()
+    {
+        string faults = SeedRun.Play(24, L1SpeedScenario.RunHealthy);
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    [Theory]
+    [InlineData(true, null)]           // the safe block has no L1 origin until it is stored
+    [InlineData(false, Hardfork)]      // the average since genesis is too long
+    [InlineData(true, Hardfork + 100)]
+    public void Forced_blocks_on_a_fast_L1_are_not_finalized(bool isExecution, int? speedUpAt)
+    {
+        const int History = 1_000;
+        RollupPlan plan = speedUpAt is { } slot
+            ? new(History + Hardfork) { SpeedUp = (History + slot, 2_000) }
+            : new(History + Hardfork) { SlotMilliseconds = 3_000 };
+        DerivationWorld world = new(plan, new Random(1));
+        DerivingNode node = new(world.Rollup) { IsOutdated = true };
+        world.Sources.Add(new DerivingSource("a", [node], isExecution));
+        world.Restart(downtime: History);
+        world.Run(History + 700);
+        Assert.True(node.Finalized.Diverges(world.Rollup.Tip));
+        world.Recover();
+    }
+
+    [Theory]
+    [InlineData(false, FinalityWait.ParentCheck)]
+    [InlineData(true, FinalityWait.Growth)]
+    public void Dead_branch_that_only_a_kona_node_extends_is_not_finalized_without_gossip(bool hasOpNode, FinalityWait wait)
+    {
+        DerivationWorld world = new(new RollupPlan(Hardfork, BatchInterval: 1, HasSpans: false), new Random(1));
+        DerivingNode kona = new(world.Rollup) { RejectedHeight = Hardfork, SkipsParentCheck = true };
+        DerivingNode opNode = new(world.Rollup) { RejectedHeight = Hardfork };
+        world.Sources.Add(new DerivingSource("kona", [kona], ServesConfig: true));
+        if (hasOpNode) world.Sources.Add(new DerivingSource("op-node", [opNode], ServesConfig: true));
+        world.Run(Hardfork + 60);
+        Assert.True(kona.Finalized.Diverges(world.Rollup.Tip));
+        Assert.Equal(wait, world.Follower.Heads.ForkChoice!.FinalityWait);
+        world.Run(200);
+        world.Recover();
+    }
+
+    [Theory]
+    [InlineData(true, false, true)]
+    [InlineData(false, true, true)]
+    [InlineData(false, false, false)]
+    public void Healthy_kona_node_is_finalized_only_with_gossip_or_an_op_node(bool hasGossip, bool hasOpNode, bool expected)
+    {
+        DerivingNode kona = new(_world.Rollup) { HasP2P = true, SkipsParentCheck = true };
+        DerivingNode lateOpNode = new(_world.Rollup) { Confirmations = 4, FinalityPoll = 12 };
+        _world.Options = _world.Options with { Signer = hasGossip ? default(Address) : null };
+        _world.Sources.Add(new DerivingSource("kona", [kona], ServesConfig: true));
+        if (hasOpNode) _world.Sources.Add(new DerivingSource("op-node", [lateOpNode], ServesConfig: true));
+        _world.Run(150);
+        Assert.InRange(_world.FinalizedHeight, expected ? 90 : 0, expected ? 150 : 0);
     }
 
     [Fact]

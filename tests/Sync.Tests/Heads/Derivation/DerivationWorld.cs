@@ -4,6 +4,7 @@ using OpSync.Codec.Primitives;
 using OpSync.SimulationKit;
 using OpSync.SimulationKit.Following;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
@@ -16,6 +17,9 @@ internal sealed record DerivingSource(
 internal sealed class DerivationWorld
 {
     private static readonly bool IsTracing = Environment.GetEnvironmentVariable("OPSYNC_TRACE") == "1";
+
+    /// <summary>On a faster chain, several slots pass between two polls.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(4);
 
     private readonly Random _random;
     private readonly SourceResponses _responses;
@@ -55,7 +59,7 @@ internal sealed class DerivationWorld
     public bool[] Clients { get; set; } = [];
 
     /// <summary>Takes effect at the next start. Without a signer, there is no gossip.</summary>
-    public FollowOptions Options { get; set; } = new() { Finality = FinalityMode.Proven };
+    public FollowOptions Options { get; set; } = new();
 
     public int NoGossipUntil { get; set; }
 
@@ -76,11 +80,18 @@ internal sealed class DerivationWorld
     /// </summary>
     public int FinalizedL1Lag { get; set; }
 
+    /// <summary>True if finalized L1 is estimated from the clock for an execution client, as without an L1 endpoint.</summary>
+    public bool EstimatesL1Finality { get; init; }
+
     /// <summary>The height of OpSync's safe head, or 0.</summary>
     public int SafeHeight => Find(Follower.Heads.Safe?.Id)?.Number ?? 0;
 
     /// <summary>The highest block that OpSync has finalized.</summary>
     public int FinalizedHeight => _finalized.Number;
+
+    /// <summary>Slots after which rule F1 confirms any block. It counts 12 s for each L1 block of the windows.</summary>
+    public int WindowEndSlots => Rollup.SlotsIn(
+        TimeSpan.FromSeconds(SequencingWindows.EthereumBlockSeconds * (Rollup.Plan.Window + (2 * Rollup.Plan.ChallengeWindow))));
 
     private Instant Now => (Instant)Rollup.Chain.TimeOf((ulong)Rollup.Slot);
 
@@ -130,11 +141,11 @@ internal sealed class DerivationWorld
         // A canonical block from after the repair must become finalized, which also decides all earlier ones.
         int repairedAt = Rollup.Slot;
         int deadline = repairedAt + (6 * (plan.BatchInterval + plan.BatchBacklog + plan.Epoch)) + plan.ChallengeWindow
-            + FinalizedL1Lag + 60;
+            + FinalizedL1Lag + Rollup.SlotsIn(TimeSpan.FromMinutes(EstimatesL1Finality ? 22 : 12));
 
         // Rare batches that L1 finalizes within 10 minutes can look like repeated execution-layer syncs, unless they are derived.
         bool showsDerivation = Sources.TrueForAll(static s => !s.IsExecutionClient) && Nodes.All(static n => !n.IsLight);
-        if (!showsDerivation && plan.BatchInterval > plan.Epoch) deadline += plan.Window + (2 * plan.ChallengeWindow);
+        if (!showsDerivation && plan.BatchInterval > plan.Epoch) deadline += WindowEndSlots;
         while (_finalized.Number < repairedAt && Rollup.Slot < deadline) Step();
 
         // The new branch can be finalized before its backfill is complete.
@@ -207,6 +218,7 @@ internal sealed class DerivationWorld
         Follower.Reconciler.ClockAdjustment = TimeSpan.FromSeconds(SkewSeconds);
         bool hasGossip = Options.Signer is not null && Rollup.Slot >= NoGossipUntil && SkewSeconds is >= -5 and <= 60;
         if (signed is not null && hasGossip) Follower.ReceiveGossip(signed.Ref, Now);
+        if (Rollup.Slot % Rollup.SlotsIn(PollInterval) != 0) return;
         foreach (DerivingSource source in Sources)
         {
             SourceHeads? heads = Poll(source);
@@ -266,7 +278,9 @@ internal sealed class DerivationWorld
         L2BlockRef safe = ReadBlock(Pick(nodes).Safe);
         L2BlockRef finalized = ReadBlock(Pick(nodes).ReportedFinalized);
         if (finalized.Id.Number > safe.Id.Number) return null;
-        ulong finalizedL1Time = Rollup.Chain.TimestampOf((ulong)Math.Max(0, Rollup.FinalizedL1 - FinalizedL1Lag));
+        ulong finalizedL1Time = EstimatesL1Finality
+            ? Rollup.L1TimeOf(Rollup.Slot) - (ulong)ForkChoiceTimeouts.Default.FinalizedAge.TotalSeconds
+            : Rollup.L1TimeOf(Math.Max(0, Rollup.FinalizedL1 - FinalizedL1Lag));
         return SourceHeads.FromExecution(ReadBlock(Pick(nodes).Executed), safe, finalized, finalizedL1Time, Rollup.Chain);
     }
 

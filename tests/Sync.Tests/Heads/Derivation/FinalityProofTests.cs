@@ -214,6 +214,24 @@ public sealed class FinalityProofTests
         Assert.Equal((height, wait), Finality);
     }
 
+    [Theory]
+    [InlineData(150, 100UL)]   // it has only aged
+    [InlineData(160, null)]
+    public void Growth_starts_again_after_a_new_safe_block_that_may_be_forced(int oldSafe, ulong? expected)
+    {
+        _follower.Ranges.PageLength = 10 * Hour;
+        Start(hasGossip: false);
+        Run(4, () => Live(150, 100));
+        Assert.Equal((null, FinalityWait.Growth), Finality);
+
+        _now += 7 * Hour;
+        Run(20, () => Live(oldSafe, 100));
+        Assert.Equal((null, FinalityWait.RecentBatch), Finality);
+
+        Run(4, () => Live(_now - 10, 100));
+        Assert.Equal(expected, Finality.Height);
+    }
+
     [Fact]
     public void Source_that_is_more_than_a_week_behind_starts_no_backfill()
     {
@@ -287,13 +305,13 @@ public sealed class FinalityProofTests
     {
         Start(hasGossip: false);
         Run(4, () => Live(150, 100) with { SkipsParentCheck = true, TrustedBefore = Block(90).Timestamp });
-        Run(30, () => Live(150, 110) with { SkipsParentCheck = true });
+        Run(30, () => Live(150, 110) with { HasUnknownImplementation = true });
         Assert.Equal((null, FinalityWait.Resync), Finality);
 
         Start(hasGossip: false, FinalityMode.Source);
-        Run(4, () => Live(150, 110) with { SkipsParentCheck = true });
+        Run(4, () => Live(150, 110) with { HasUnknownImplementation = true });
         Start(hasGossip: false);
-        Run(10, () => Live(150, 120) with { SkipsParentCheck = true });
+        Run(10, () => Live(150, 120) with { HasUnknownImplementation = true });
         Assert.Equal((120UL, FinalityWait.None), Finality);
     }
 

@@ -5,10 +5,7 @@ namespace OpSync.Sync.Tests.Heads.Derivation;
 /// <summary>Checks G3 against the true chain: a replica's safe head falls only after a reorg, or if a source was wrong.</summary>
 internal sealed class SafeHeadOracle(Rollup rollup, List<DerivingSource> sources)
 {
-    /// <summary>A report counts for 30 s.</summary>
-    private const int ReportSlots = 3;
-
-    private static readonly int TimeoutSlots = (int)(ForkChoiceTimeouts.Default.SafeHeadHold / TimeSpan.FromSeconds(12));
+    private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
 
     private RollupBlock _tip = rollup.Tip;
     private L1Block _l1Head = rollup.L1[0];
@@ -21,7 +18,8 @@ internal sealed class SafeHeadOracle(Rollup rollup, List<DerivingSource> sources
     public void OnSlot()
     {
         bool hasReorged = !rollup.Tip.Contains(_tip) || rollup.L1[_l1Head.Number] != _l1Head;
-        if (hasReorged || sources.Exists(s => Array.Exists(s.Nodes, IsWrong))) _excusedUntil = rollup.Slot + ReportSlots;
+        if (hasReorged || sources.Exists(s => Array.Exists(s.Nodes, IsWrong)))
+            _excusedUntil = rollup.Slot + rollup.SlotsIn(Timeouts.ReportLifetime) + 1;
         _tip = rollup.Tip;
         _l1Head = rollup.L1[^1];
     }
@@ -43,7 +41,7 @@ internal sealed class SafeHeadOracle(Rollup rollup, List<DerivingSource> sources
         if (!_wasBatched || _safe.Number <= _excusedUntil) return true;
 
         // The documented limit for sources that do not show how far they have derived.
-        return rollup.Slot - _safeSince >= TimeoutSlots && sources.Exists(HidesDerivation);
+        return rollup.Slot - _safeSince >= rollup.SlotsIn(Timeouts.SafeHeadHold) && sources.Exists(HidesDerivation);
     }
 
     private static bool HidesDerivation(DerivingSource source) =>

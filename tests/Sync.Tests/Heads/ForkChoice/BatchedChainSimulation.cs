@@ -106,7 +106,7 @@ internal sealed class BatchedChainSimulation
     {
         for (_now = 1; _now <= _endAt; _now++)
         {
-            _canonical.Add(_tree.Extend(_canonical[^1].Id));
+            _canonical.Add(Extend(_canonical[^1].Id));
             if (_now < StartBlock) continue;
             if (_now == StartBlock || (_now < _repairAt && _random.Next(1_500) == 0)) Start();
             int replaced = _plan.HasReorgs ? Reorg() : 0;
@@ -174,7 +174,7 @@ internal sealed class BatchedChainSimulation
         for (int n = forkPoint + 1; n <= _now; n++)
         {
             _orphanedAt[_canonical[n].Id.Hash] = _now;
-            _canonical[n] = _tree.Extend(_canonical[n - 1].Id);
+            _canonical[n] = Extend(_canonical[n - 1].Id);
         }
 
         return _now - 1 - forkPoint;
@@ -290,7 +290,7 @@ internal sealed class BatchedChainSimulation
         if (number < _faultAt) return _canonical[number];
         while (_dead.Count <= number - _faultAt)
         {
-            _dead.Add(_tree.Extend(_dead is [.., var last] ? last.Id : _canonical[_faultAt - 1].Id));
+            _dead.Add(Extend(_dead is [.., var last] ? last.Id : _canonical[_faultAt - 1].Id));
             _follower.DepositOnly.Add(_dead[^1].Id.Hash);
         }
 
@@ -443,4 +443,13 @@ internal sealed class BatchedChainSimulation
 
     /// <summary>Marks a block that is not canonical with an apostrophe.</summary>
     private string Name(BlockId? block) => block is not { } b ? "-" : IsCanonical(b) ? $"{b.Number}" : $"{b.Number}'";
+
+    /// <summary>Creates a child block. The L1 origin advances every 12 s.</summary>
+    private L2BlockRef Extend(BlockId parent)
+    {
+        (ulong origin, ulong sequenceNumber) = Math.DivRem(parent.Number + 1, 6UL);
+        L2BlockRef block = _tree.Extend(parent) with { L1Origin = new BlockId(origin, default), SequenceNumber = sequenceNumber };
+        _tree.Add(block);
+        return block;
+    }
 }

@@ -79,7 +79,7 @@ public sealed class WrongFinalityTests
         Run(60, () => [Plain(), Heads(_canonical) with { IsSupernode = true }]);
         AssertFinalityIsCurrent();
 
-        SourceHeads Plain() => Heads(_dead) with { HasInterop = true, SkipsParentCheck = false };
+        SourceHeads Plain() => OpNode(_dead) with { HasInterop = true };
     }
 
     [Theory]
@@ -124,6 +124,7 @@ public sealed class WrongFinalityTests
         Run(50, () => [Outdated(_dead)]);
         _now += 150;
         Start(name);
+        Run(20, () => [Kona(_dead)]);
         Run(100, () => [Heads(_dead)]);
         AssertFinalizedBelowFork();
 
@@ -153,9 +154,9 @@ public sealed class WrongFinalityTests
         if (isRestarted) Start("healthy", "dead");
         Run(1_500, () => [null, Dead()], interval: 5);
         AssertFinalizedBelowFork();
-        Assert.Equal(FinalityWait.Majority, _follower.Heads.ForkChoice!.FinalityWait);
+        Assert.Equal(isIdentified ? FinalityWait.ParentCheck : FinalityWait.Majority, _follower.Heads.ForkChoice!.FinalityWait);
 
-        SourceHeads Dead() => isIdentified ? Heads(_dead) : Unidentified(_dead);
+        SourceHeads Dead() => isIdentified ? Kona(_dead) : Heads(_dead);
     }
 
     [Theory]
@@ -166,37 +167,37 @@ public sealed class WrongFinalityTests
     {
         SourceHeads resyncing = new(_canonical[0], _canonical[0], _canonical[0]);
         Start("healthy", "dead");
-        Run(150, () => [Heads(_canonical) with { SkipsParentCheck = false }, Dead()]);
+        Run(150, () => [OpNode(_canonical), Dead()]);
         if (isRestarted) Start("healthy", "dead");
         Run(600, () => [resyncing, Dead()], interval: 5);
         Run(600, () => [null, Dead()], interval: 5);
         AssertFinalizedBelowFork();
 
-        SourceHeads Dead() => isIdentified ? Heads(_dead) : Unidentified(_dead);
+        SourceHeads Dead() => isIdentified ? Kona(_dead) : Heads(_dead);
     }
 
     [Fact]
     public void Unidentified_source_that_returns_on_another_branch_does_not_overrule_one_that_has_just_gone_down()
     {
         Start("healthy", "dead");
-        Run(50, () => [Healthy(), Unidentified(_dead)]);
+        Run(50, () => [Healthy(), Heads(_dead)]);
         Run(70, () => [Healthy(), null]);
         Run(30, () => [null, null]);
-        Run(300, () => [null, Unidentified(_dead)]);
+        Run(300, () => [null, Heads(_dead)]);
         AssertFinalizedBelowFork();
 
-        SourceHeads Healthy() => Heads(_canonical) with { SkipsParentCheck = false };
+        SourceHeads Healthy() => OpNode(_canonical);
     }
 
     [Fact]
     public void Source_that_contradicts_the_finalized_head_does_not_keep_the_vote_of_a_stalled_one()
     {
         Start("a", "b", "diverged");
-        Run(200, () => [Unidentified(_canonical), Unidentified(_canonical), Unidentified(_dead)]);
-        SourceHeads stalled = Unidentified(_canonical);
-        SourceHeads diverged = Unidentified(_dead);
-        Run(1_900, () => [Unidentified(_canonical), stalled, diverged], interval: 10);
-        Run(10, () => [Unidentified(_canonical), stalled, diverged]);
+        Run(200, () => [Heads(_canonical), Heads(_canonical), Heads(_dead)]);
+        SourceHeads stalled = Heads(_canonical);
+        SourceHeads diverged = Heads(_dead);
+        Run(1_900, () => [Heads(_canonical), stalled, diverged], interval: 10);
+        Run(10, () => [Heads(_canonical), stalled, diverged]);
         AssertFinalityIsCurrent();
     }
 
@@ -204,8 +205,8 @@ public sealed class WrongFinalityTests
     public void Unidentified_sources_that_have_agreed_fail_over_without_delaying_finality()
     {
         Start("a", "b");
-        Run(50, () => [Unidentified(_canonical), Unidentified(_canonical)]);
-        Run(30, () => [null, Unidentified(_canonical)]);
+        Run(50, () => [Heads(_canonical), Heads(_canonical)]);
+        Run(30, () => [null, Heads(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
@@ -213,10 +214,10 @@ public sealed class WrongFinalityTests
     public void Unidentified_nodes_behind_one_URL_finalize_nothing_while_they_are_on_two_branches()
     {
         Start("balancer");
-        Run(300, () => [Unidentified(_now % 5 == 0 ? _canonical : _dead)]);
+        Run(300, () => [Heads(_now % 5 == 0 ? _canonical : _dead)]);
         AssertFinalizedBelowFork();
 
-        Run(100, () => [Unidentified(_canonical)]);
+        Run(100, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
@@ -225,7 +226,7 @@ public sealed class WrongFinalityTests
     {
         _options = _options with { Signer = default(Address) };
         Start("a");
-        Run(290, () => [Unidentified(_dead)]);
+        Run(290, () => [Heads(_dead)]);
         Assert.Null(_follower.Heads.Finalized);
         Assert.Equal(FinalityWait.FirstSignature, _follower.Heads.ForkChoice!.FinalityWait);
     }
@@ -238,7 +239,7 @@ public sealed class WrongFinalityTests
         _options = _options with { Signer = default(Address) };
         Start("a");
         _follower.Reconciler.IsGossipUnavailable = hasNoPeers;
-        Run(blocks, () => [Unidentified(_canonical)]);
+        Run(blocks, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
@@ -246,12 +247,12 @@ public sealed class WrongFinalityTests
     public void Slow_source_that_holds_finality_is_named_as_the_cause()
     {
         Start("slow", "fast");
-        Run(50, () => [Heads(_canonical), Heads(_canonical)]);
-        SourceHeads stuck = Heads(_canonical);
-        Run(1_000, () => [stuck, Heads(_canonical)], interval: 10);
+        Run(50, () => [OpNode(_canonical), Kona(_canonical)]);
+        SourceHeads stuck = OpNode(_canonical);
+        Run(1_000, () => [stuck, Kona(_canonical)], interval: 10);
         Assert.Equal(FinalityWait.SlowSource, _follower.Heads.ForkChoice!.FinalityWait);
 
-        Run(10, () => [Heads(_canonical), Heads(_canonical)]);
+        Run(10, () => [OpNode(_canonical), Kona(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
@@ -260,6 +261,7 @@ public sealed class WrongFinalityTests
     {
         Start("a", "b");
         Run(50, () => [Heads(_canonical), Heads(_canonical)]);
+        Start("a", "b");
         Run(1_800, () => [null, Heads(_canonical)], interval: 10);
         Run(10, () => [null, Heads(_canonical)]);
         AssertFinalityIsCurrent();
@@ -457,10 +459,10 @@ public sealed class WrongFinalityTests
     public void Source_whose_poll_never_completes_is_awaited_for_30_s()
     {
         Start("a", "never polled");
-        Run(14, () => [Heads(_canonical) with { SkipsParentCheck = false }]);
+        Run(14, () => [OpNode(_canonical)]);
         Assert.Null(_follower.Heads.Finalized);
 
-        Run(60, () => [Heads(_canonical) with { SkipsParentCheck = false }]);
+        Run(60, () => [OpNode(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
@@ -566,16 +568,16 @@ public sealed class WrongFinalityTests
         }
     }
 
-    private SourceHeads Heads(List<L2BlockRef> branch) =>
-        new(branch[_now], branch[_now - 10], branch[_now - 30]) { SkipsParentCheck = true };
+    private SourceHeads OpNode(List<L2BlockRef> branch) => new(branch[_now], branch[_now - 10], branch[_now - 30]);
 
-    private SourceHeads Unidentified(List<L2BlockRef> branch) =>
-        Heads(branch) with { SkipsParentCheck = false, HasUnknownImplementation = true };
+    /// <summary>An unidentified source, which may hide a kona-node.</summary>
+    private SourceHeads Heads(List<L2BlockRef> branch) => OpNode(branch) with { HasUnknownImplementation = true };
 
-    private SourceHeads Outdated(List<L2BlockRef> branch) =>
-        Heads(branch) with { TrustedBefore = _chain.TimestampOf(ForkAt) };
+    private SourceHeads Kona(List<L2BlockRef> branch) => OpNode(branch) with { SkipsParentCheck = true };
 
-    private void AssertFinalizedBelowFork() => Assert.InRange(_follower.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
+    private SourceHeads Outdated(List<L2BlockRef> branch) => Kona(branch) with { TrustedBefore = _chain.TimestampOf(ForkAt) };
+
+    private void AssertFinalizedBelowFork() => Assert.InRange(_follower.Heads.Finalized?.Id.Number ?? 0, 0UL, ForkAt - 1UL);
 
     /// <summary>The proof takes two polls, or longer if the tip is reported late.</summary>
     private void AssertFinalityIsCurrent() =>
