@@ -82,6 +82,22 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
         Assert.Contains(expected, result.ExpectExit(exitCode).Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(null, 0)]
+    [InlineData(true, 0)]
+    [InlineData(false, 3)]
+    public async Task Pause_exits_with_3_only_if_the_other_instance_has_not_confirmed_it(bool? isConfirmed, int exitCode)
+    {
+        JsonNode node = JsonNode.Parse(_answers["GET /v1/nodes/engine-1"].Body)!;
+        if (isConfirmed is not null) node["pauseConfirmed"] = isConfirmed;
+        _answers["POST /v1/nodes/engine-1/pause"] = (200, node.ToJsonString());
+        _answers["POST /v1/fleet/pause"] = (200, $$"""{"items":[{{node.ToJsonString()}}]}""");
+        string url = _gateway.Urls.Single();
+
+        (await Opsync.RunAsync("nodes", "pause", "engine-1", "--gateway", url)).ExpectExit(exitCode);
+        (await Opsync.RunAsync("nodes", "pause", "--all", "--for", "1h", "--gateway", url)).ExpectExit(exitCode);
+    }
+
     [Fact]
     public async Task Nodes_add_sends_the_driver_flag_to_the_service()
     {

@@ -112,8 +112,7 @@ internal static class NodesCommand
             {
                 NodeReport changed = await nodes.SendAsync(
                     client, HttpMethod.Post, $"/{Uri.EscapeDataString(node)}{suffix}", null, isJson, cancellationToken);
-                WarnOfUnconfirmedPauses([changed]);
-                return;
+                return command.Name == "pause" ? CheckConfirmation([changed]) : ExitCode.Done;
             }
 
             if (chain is null && needed is not null && parsed.GetResult(needed) is null)
@@ -122,17 +121,19 @@ internal static class NodesCommand
                 HttpMethod.Post, "/v1/fleet" + suffix, null, cancellationToken);
             if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(page));
             else Print(page.Items);
-            if (command.Name == "pause") WarnOfUnconfirmedPauses(page.Items);
+            return command.Name == "pause" ? CheckConfirmation(page.Items) : ExitCode.Done;
         });
     }
 
-    private static void WarnOfUnconfirmedPauses(IEnumerable<NodeReport> nodes)
+    /// <summary>Returns the exit code of a pause. A script must not begin maintenance while a node can receive blocks.</summary>
+    private static int CheckConfirmation(IEnumerable<NodeReport> nodes)
     {
         string? names = Incidents.FormatNames(nodes.Where(static n => n.IsPauseConfirmed == false).Select(static n => n.Name));
-        if (names is null) return;
+        if (names is null) return ExitCode.Done;
         Terminal.WriteError(
-            $"Warning: the pause of {names} is unconfirmed, so the other instance of the HA pair may still send blocks. "
+            $"Incomplete: the pause of {names} is unconfirmed, so the other instance of the HA pair may still send blocks. "
                 + "Start or repair that instance before you begin maintenance, or keep it stopped until you have finished.");
+        return ExitCode.Incomplete;
     }
 
     private static Command Show(RemoteOptions remote, RemoteCommands<NodeReport> nodes)

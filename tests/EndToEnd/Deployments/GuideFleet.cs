@@ -49,6 +49,9 @@ internal sealed class GuideFleet : IAsyncDisposable
 
     public IEnumerable<ScriptedEngine> Clients => _replicas.Select(static r => r.Engine);
 
+    /// <summary>On a busy machine, the other instance can confirm a pause after the command has stopped waiting.</summary>
+    public static bool IsUnconfirmedPause(string output) => output.Contains("Incomplete: the pause", StringComparison.Ordinal);
+
     public static async Task<GuideFleet> StartAsync(TempDirectory temp) => new(temp, await LiveChain.StartAsync(temp.Path));
 
     /// <summary>Runs a command of the guide, or does what systemd would. Returns the exit code and the terminal's text.</summary>

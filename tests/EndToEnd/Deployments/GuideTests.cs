@@ -53,7 +53,9 @@ public sealed partial class GuideTests(ITestOutputHelper output)
         bool isQuery = command is "opsync status" or "opsync nodes" || command.StartsWith("curl ", StringComparison.Ordinal);
         (int exitCode, string actual) = await TestTime.UntilAsync(
             () => fleet.RunAsync(machine, command),
-            result => !isQuery || (result.ExitCode == 0 && !FactsOf(documented).Except(FactsOf(result.Output)).Any()),
+            result => isQuery
+                ? result.ExitCode == 0 && !FactsOf(documented).Except(FactsOf(result.Output)).Any()
+                : !GuideFleet.IsUnconfirmedPause(result.Output),
             result => $"{command} printed\n{result.Output}\nbut the guide shows\n{documented}");
         output.WriteLine($"{machine}$ {command}\n{actual}");
         Assert.True(exitCode == 0, $"{command} exited with {exitCode}: {actual}");

@@ -80,12 +80,12 @@ public sealed partial class RunbookTests(ITestOutputHelper output)
         await fleet.RunAsync(Host, "sudo systemctl start opsync");
     }
 
-    /// <summary>Only doctor is repeated, because it fails until the pair is healthy.</summary>
+    /// <summary>Only doctor and an unconfirmed pause are repeated, because they fail until the pair is healthy.</summary>
     private async Task RunAsync(GuideFleet fleet, string command)
     {
         (int exitCode, string text) = await TestTime.UntilAsync(
             () => fleet.RunAndConfirmAsync(Host, command),
-            result => result.ExitCode == 0 || command != "opsync doctor",
+            result => result.ExitCode == 0 || (command != "opsync doctor" && !GuideFleet.IsUnconfirmedPause(result.Output)),
             static result => result.Output);
         output.WriteLine($"$ {command}\n{text}");
         Assert.True(exitCode == 0, $"{command} exited with {exitCode}: {text}");

@@ -51,7 +51,8 @@ public sealed class PairTests : IDisposable
             // Add a node by command, then pause a node.
             await RunAsync(services[0], "add", "c", "--engine", $"{c.Url}", "--jwt-secret", _temp["jwt.hex"]);
             await UntilAsync(services, "c", IsFed);
-            await RunAsync(services[0], "pause", "a", "--for", "1h", "--why", "Its disk is changed.");
+            string[] pauseA = ["nodes", "pause", "a", "--for", "1h", "--why", "Its disk is changed.", .. Remote(services[0])];
+            await TestTime.UntilAsync(() => Opsync.RunAsync(pauseA), static result => result.ExitCode == 0);
             await UntilAsync(services, "a", static n => Says(n, "Its disk is changed."));
             await UntilAsync(services, "a", static n => (bool?)n["pauseConfirmed"] == true);
             ulong stands = a.Head;
@@ -76,7 +77,7 @@ public sealed class PairTests : IDisposable
             await UntilAsync(a, a.Head + 5);
             await UntilAsync(services[1..], "a", static n => (string?)n["drivenBy"] == "thisInstance");
             Opsync.Result pause = await Opsync.RunAsync(["nodes", "pause", "b", .. Remote(services[1])]);
-            pause.ExpectExit(0);
+            pause.ExpectExit(3);
             Assert.Contains("the pause of b is unconfirmed", pause.Error, StringComparison.Ordinal);
             await services[0].DisposeAsync();
             services[0] = await StartAsync(0);
