@@ -488,7 +488,7 @@ groups:
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="pruningPending"}[1m]))
         labels: { code: pruningPending }
         annotations:
-          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A reloaded retention policy will delete many blocks or receipts within 10 minutes."
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A changed retention policy will delete many blocks or receipts within 10 minutes."
           description: "If that is unintended, correct the setting now. To delete blocks immediately, run 'opsync blocks prune --gateway URL --below N'."
           runbook_url: docs/runbooks/store-failing.md
       - alert: OpSyncCertificateEnds

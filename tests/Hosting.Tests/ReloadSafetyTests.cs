@@ -173,6 +173,27 @@ public sealed class ReloadSafetyTests : IDisposable
         Assert.Equal(Blocks, (int)store["blocks"]!);
     }
 
+    [Theory]
+    [InlineData("all", "'keep'.*'receipts'")]
+    [InlineData("none", "^'keep'[^']*$")]   // no receipts were retained before, so none are lost
+    public async Task Retention_changed_while_the_service_is_stopped_defers_pruning(string receiptsBefore, string pending)
+    {
+        Files files = new([], [Operator]) { Receipts = receiptsBefore };
+        await using (RunningService first = await StartAsync(files))
+        {
+            await FillAsync(first);
+            await first.GetAsync(StorePath, Operator);
+        }
+
+        await using RunningService second = await StartAsync(files with { Keep = "30", Receipts = "30" });
+
+        await UntilDecidedAsync(second);
+        JsonNode store = await TestTime.UntilAsync(
+            () => second.GetAsync(StorePath, Operator),
+            s => (int)s["blocks"]! < Blocks || Regex.IsMatch($"{s["pendingPruning"]}", pending));
+        Assert.Equal(Blocks, (int)store["blocks"]!);
+    }
+
     [Fact]
     public async Task Revoked_token_loses_its_WebSocket_and_event_stream_and_other_tokens_keep_theirs()
     {

@@ -345,7 +345,7 @@ public static class Conditions
     { CriticalWhen = "less than a day is left" });
 
     public static readonly Condition PruningPending = Add(new(
-        "pruningPending", Warning, "A reloaded retention policy will delete many blocks or receipts within 10 minutes.",
+        "pruningPending", Warning, "A changed retention policy will delete many blocks or receipts within 10 minutes.",
         "If that is unintended, correct the setting now. To delete blocks immediately, run "
             + "'opsync blocks prune --gateway URL --below N'."));
 

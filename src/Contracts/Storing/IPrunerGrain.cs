@@ -64,6 +64,6 @@ public sealed record StoreReport
     /// <summary>Bytes used by receipts, in addition to the blocks.</summary>
     [Id(7)] public long ReceiptBytes { get; init; }
 
-    /// <summary>Describes what a reloaded retention policy is about to delete; null if no deletion is waiting.</summary>
+    /// <summary>Describes what a changed retention policy is about to delete; null if no deletion is waiting.</summary>
     [Id(8)] public string? PendingPruning { get; init; }
 }

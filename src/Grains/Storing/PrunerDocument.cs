@@ -7,9 +7,15 @@ internal sealed record PrunerDocument : IDocument
 {
     public static int CurrentVersion => 1;
 
-    /// <summary>The reloaded block retention policy, until its delay ends; otherwise null.</summary>
+    /// <summary>The changed block retention policy, until its delay ends; otherwise null.</summary>
     public string? DelayedKeep { get; init; }
 
-    /// <summary>The reloaded receipt retention policy, until its delay ends; otherwise null.</summary>
+    /// <summary>The changed receipt retention policy, until its delay ends; otherwise null.</summary>
     public string? DelayedReceipts { get; init; }
+
+    /// <summary>The last block retention policy that applied without a delay; empty to keep all, null if unknown.</summary>
+    public string? AppliedKeep { get; init; }
+
+    /// <summary>The same for receipts.</summary>
+    public string? AppliedReceipts { get; init; }
 }

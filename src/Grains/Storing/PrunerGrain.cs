@@ -68,7 +68,7 @@ internal sealed class PrunerGrain(
         RetentionPolicy? policy = stores.RetentionOf(ChainId);
         StoreUsage usage = await store.GetUsageAsync(CancellationToken.None);
         if (usage.Problem is null || policy is null) _holdReason = null;
-        await ObservePoliciesAsync(policy, stores.ReceiptRetentionOf(ChainId));
+        await ObservePoliciesAsync(policy, stores.ReceiptRetentionOf(ChainId), usage);
 
         // Blocks and receipts share one read, because it is the most expensive statement of an idle chain.
         Lazy<Task<BlockRange?>> span = new(() => FindSpanAsync(store));
@@ -111,19 +111,29 @@ internal sealed class PrunerGrain(
             || Now - at >= NoReceiptsInterval;
     }
 
-    /// <summary>Persists the policies that are delayed, so that a restart begins their delay again.</summary>
-    private async Task ObservePoliciesAsync(RetentionPolicy? blocks, RetentionPolicy? receipts)
+    /// <summary>Persists the policies, so that a start delays one that has changed, or whose delay had not ended.</summary>
+    private async Task ObservePoliciesAsync(RetentionPolicy? blocks, RetentionPolicy? receipts, StoreUsage usage)
     {
-        bool isReloaded = stores.IsRetentionReloaded(ChainId);
-        _blockDelay.Observe(blocks, isReloaded || Document.DelayedKeep == $"{blocks}", Now);
-        _receiptDelay.Observe(receipts, isReloaded || Document.DelayedReceipts == $"{receipts}", Now);
-        PrunerDocument next = new()
+        _blockDelay.Observe(blocks, IsChanged(blocks, Document.AppliedKeep, Document.DelayedKeep), Now);
+        _receiptDelay.Observe(receipts, IsChanged(receipts, Document.AppliedReceipts, Document.DelayedReceipts), Now);
+        PrunerDocument next = Document with
         {
             DelayedKeep = _blockDelay.Delayed(Now)?.ToString(),
             DelayedReceipts = _receiptDelay.Delayed(Now)?.ToString(),
         };
+
+        // This record can wait for a writable store. Otherwise every health probe would cause a failed write.
+        if (usage is { IsReadOnly: false, Problem: null })
+        {
+            if (next.DelayedKeep is null) next = next with { AppliedKeep = $"{blocks}" };
+            if (next.DelayedReceipts is null) next = next with { AppliedReceipts = $"{receipts}" };
+        }
+
         if (next != Document) await TryAsync(ReplaceAsync(next));
     }
+
+    private bool IsChanged(RetentionPolicy? policy, string? applied, string? delayed) =>
+        stores.IsRetentionReloaded(ChainId) || delayed == $"{policy}" || (applied is not null && applied != $"{policy}");
 
     /// <summary>Describes why the store is full and how long the reserve for new blocks will last.</summary>
     private static string? ProblemOf(ChainSpec chain, StoreUsage usage)
@@ -244,11 +254,12 @@ internal sealed class PrunerGrain(
             ulong end = policy is { IsNothing: true }
                 ? ulong.MaxValue
                 : policy?.FindEnd(chain, 0, 0, span.Last, needed: null) ?? 0;
-            _receiptDelay.Observe(policy, stores.IsRetentionReloaded(ChainId), Now);
+            _receiptDelay.Observe(policy, IsChanged(policy, Document.AppliedReceipts, Document.DelayedReceipts), Now);
             ulong above = Math.Min(end, span.Last + 1);
+            ulong first = Math.Max(span.First, Math.Max(_receiptsEnd, FindAppliedReceiptsEnd(chain, span)));
             _pendingReceipts = DescribePending(
                 _receiptDelay, "receipts", policy is { IsNothing: true } ? "none" : $"{policy}", "the receipts of blocks",
-                Math.Max(span.First, _receiptsEnd), above);
+                first, above);
             if (_pendingReceipts is not null) return;
             await receipts.DeleteAsync(span.First, end, CancellationToken.None);
             _receiptsEnd = above;
@@ -260,6 +271,15 @@ internal sealed class PrunerGrain(
             if (!_cannotPruneReceipts) Log.ReceiptsFailed(log, ChainId, e);   // not awaited; the next pass retries
             _cannotPruneReceipts = true;
         }
+    }
+
+    /// <summary>Returns the height below which the previous policy retains no receipts, so that a new one loses none.</summary>
+    private ulong FindAppliedReceiptsEnd(ChainSpec chain, BlockRange span)
+    {
+        if (Document.AppliedReceipts == $"{RetentionPolicy.Nothing}") return span.Last + 1;
+        return RetentionPolicy.TryParse(Document.AppliedReceipts ?? "", out RetentionPolicy applied)
+            ? applied.FindEnd(chain, 0, 0, span.Last, needed: null)
+            : 0;
     }
 
     /// <summary>Describes the deletion of the heights from first up to end if it has to wait; otherwise returns null.</summary>

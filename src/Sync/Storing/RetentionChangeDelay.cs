@@ -1,7 +1,7 @@
 namespace OpSync.Sync.Storing;
 
 /// <summary>
-/// Delays a large deletion by a reloaded retention policy, so that a typo can be corrected before data is lost.
+/// Delays a large deletion by a changed retention policy, so that a typo can be corrected before data is lost.
 /// </summary>
 public sealed class RetentionChangeDelay
 {
@@ -14,14 +14,14 @@ public sealed class RetentionChangeDelay
     private TimeSpan? _since;
 
     /// <summary>Records the current policy. A different policy restarts the delay.</summary>
-    /// <param name="isReloaded">False for a policy that is not delayed: one that was first seen at startup.</param>
+    /// <param name="isChanged">False for a policy that is not delayed: the first one, or one that already applied.</param>
     /// <param name="now">Monotonic time.</param>
-    public void Observe(RetentionPolicy? policy, bool isReloaded, TimeSpan now)
+    public void Observe(RetentionPolicy? policy, bool isChanged, TimeSpan now)
     {
         if (policy != _policy)
         {
             _policy = policy;
-            _since = isReloaded ? now : null;
+            _since = isChanged ? now : null;
         }
     }
 

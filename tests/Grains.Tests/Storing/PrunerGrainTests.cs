@@ -128,7 +128,7 @@ public sealed class PrunerGrainTests
     }
 
     [Fact]
-    public async Task Policy_from_startup_deletes_many_blocks_immediately()
+    public async Task First_policy_of_a_chain_deletes_many_blocks_immediately()
     {
         await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 30) });
