@@ -400,7 +400,9 @@ public sealed class WholeServiceTests
         ServicePlan plan = Short(
             [Driven, Driven], new ServiceEvent(30, SourceFrozen, 400) { Source = 0 }, new ServiceEvent(250, PortHanging, 200, 0),
             new ServiceEvent(290, Kill, 20));
-        ServiceWorld world = new(plan with { Seconds = 345 });
+
+        // A detection that began again at the restart would take until 355 s for the port, and 370 s for the source.
+        ServiceWorld world = new(plan with { Seconds = 350 });
 
         Assert.Empty(world.Run());
         Assert.Equal(["nodeRpcClosed", "sourceStopped"], world.Instances[0].Warnings.Select(static w => w.Code).Order());
