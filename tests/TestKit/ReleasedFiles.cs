@@ -34,7 +34,8 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
 
     /// <summary>Returns the path of a file of the recorded public surface, which only the last release has.</summary>
     public static string SurfaceFile(string name) => Path.Combine(
-        Directory.GetDirectories(RepositoryRoot.Combine("tests/Vectors/released"), "surface", SearchOption.AllDirectories).Single(),
+        Directory.GetDirectories(RepositoryRoot.Combine("tests/Vectors/released"), "surface", SearchOption.AllDirectories)
+            .Single(),
         name);
 
     public string PathOf(string name) => RepositoryRoot.Combine("tests/Vectors/released", Commit, name);
