@@ -45,7 +45,7 @@ spec:
         - { protocol: TCP, port: libp2p }
         - { protocol: UDP, port: discovery }
         - { protocol: UDP, port: discovery-base }
-    # Orleans does not authenticate callers, so only OpSync's own pods may reach its ports.
+    # Only OpSync's own pods need the Orleans ports. They also authenticate each other: docs/reference/cluster.md#mutual-tls.
     - from:
         - podSelector:
             matchLabels:

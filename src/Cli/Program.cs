@@ -54,6 +54,7 @@ public static class Program
             TokenCommand.Create(),
             ConfigCommand.Create(),
             MigrateCommand.Create(),
+            MemberKeyCommand.Create(),
             UpgradeCheckCommand.Create(),
             BackupCommands.Backup(),
             BackupCommands.Restore(),

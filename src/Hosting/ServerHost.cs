@@ -60,11 +60,19 @@ internal static class ServerHost
         await PortCheck.CheckAsync(config, cancellationToken);
         await using DatabaseWaiter waiter = new(config, console.WriteNotice);
         config = await waiter.RetryAsync(() => LastValidChains.RestoreAsync(config, cancellationToken), cancellationToken);
+        config = await waiter.RetryAsync(() => MemberAuthentication.ResolveAsync(config, cancellationToken), cancellationToken);
         await using ServerStores? stores = await waiter.RetryAsync(() => OpenAsync(config, cancellationToken), cancellationToken);
         using FileStream? identityLock = config.Role == Role.Silo && config.OwnsKeyFile ? LockIdentity(config) : null;
         using PeerIdentity? identity = stores is null ? null : LoadIdentity(config);
         await using WebApplication app = Build(config, console, stores, identity, waiter, cancellationToken);
         app.Services.GetService<SiloPorts>()?.Check();
+        if (config is { Role: Role.Silo, UsesMemberKey: true, MemberKey: null })
+        {
+            LogMessages.Warning(
+                app.Services.GetRequiredService<ILogger<ServiceConfig>>(),
+                $"{MemberAuthentication.Missing} {MemberAuthentication.MissingAdvice}");
+        }
+
         stores?.LogWarningsTo(app.Services.GetRequiredService<ILogger<ServiceConfig>>());
         try
         {
@@ -169,6 +177,13 @@ internal static class ServerHost
         if (config.CreateChecker is { } createChecker) builder.Services.AddSingleton(createChecker);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
+        if (config.UsesMemberKey)
+        {
+            // Before Orleans, whose start blocks in a gateway until a silo runs.
+            builder.Services.AddHostedService(
+                s => new MemberKeyMonitor(config, stores?.Database, s.GetRequiredService<TimeProvider>()));
+        }
+
         if (stores is not null)
         {
             builder.AddOpSyncSilo(config.Silo with

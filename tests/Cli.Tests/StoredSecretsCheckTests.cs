@@ -29,7 +29,7 @@ public sealed class StoredSecretsCheckTests
         await StoreAsync("encrypted", 2, """{"Keys":["AQID"],"Text":"AQID"}""");
 
         Opsync.Result upgrade = await Opsync.RunAsync("upgrade-check", "--postgres", options.ConnectionString, "--json");
-        IReadOnlyList<CheckResult> doctor = await DatabaseChecks.RunAsync(options, Token);
+        IReadOnlyList<CheckResult> doctor = await DatabaseChecks.RunAsync(options, usesMemberKey: false, Token);
 
         Assert.Contains("secrets of exposed.", upgrade.ExpectExit(0).Output, StringComparison.Ordinal);
         CheckResult finding = Assert.Single(doctor, static c => c.About == "unencrypted secrets");

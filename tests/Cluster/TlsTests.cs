@@ -47,7 +47,7 @@ public sealed class TlsTests(ClusterFixture fixture) : IDisposable
     /// Connects to a silo as an untrusted client and waits for the silo to close the connection. For a member, the silo would
     /// wait for the first message.
     /// </summary>
-    private static async Task RefusesAsync(int port, SslStreamCertificateContext? own)
+    internal static async Task RefusesAsync(int port, SslStreamCertificateContext? own)
     {
         using TcpClient connection = new("127.0.0.1", port);
         await using SslStream stream = new(connection.GetStream());

@@ -82,20 +82,4 @@ public sealed class ClusterTlsTests : IDisposable
         await watch.StopAsync(TestContext.Current.CancellationToken);
         Assert.Equal(isReported, ending.Any(static e => e.Subject.Contains("cluster.tls.certificate", StringComparison.Ordinal)));
     }
-
-    [Theory]
-    [InlineData("127.0.0.1", 0)]
-    [InlineData("10.0.0.1", 1)]
-    public void Silo_reachable_from_other_hosts_without_TLS_warns(string address, int warnings)
-    {
-        SettingValues values = new();
-        values.AddText("chains[0].network", "op-mainnet", "test");
-        values.AddText("postgres", "Host=db", "test");
-        values.AddText("cluster.address", address, "test");
-
-        Assert.NotNull(new ServiceConfigParser(values, Role.Silo).Parse());
-
-        Assert.Equal(
-            warnings, values.Warnings.Count(static w => w.Text.Contains("Ports 11111 and 30000", StringComparison.Ordinal)));
-    }
 }

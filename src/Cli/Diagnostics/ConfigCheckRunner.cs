@@ -44,7 +44,8 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
             if (serviceConfig.Postgres is { } postgres)
             {
                 IEnumerable<CheckResult> ofDatabase = await deadline.RunManyAsync(
-                    DatabaseChecks.About, async () => await DatabaseChecks.RunAsync(postgres, cancellationToken));
+                    DatabaseChecks.About,
+                    async () => await DatabaseChecks.RunAsync(postgres, serviceConfig.UsesMemberKey, cancellationToken));
                 checks.AddRange(ofDatabase.Select(static c => c with { IsProven = true }));
             }
 

@@ -71,13 +71,6 @@ internal static class DeploymentAdvice
                 "Set nodes[].name for each node.");
         }
 
-        if (config is { Role: Role.Silo, ClusterTls: null })
-        {
-            yield return new CheckResult(
-                "cluster ports", Severity.Notice, "Without mTLS, access to a cluster port gives full control.",
-                "Set cluster.tls, unless a firewall or NetworkPolicy restricts these ports.");
-        }
-
         if (config is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
         {
             yield return new CheckResult(

@@ -100,7 +100,12 @@ internal static class UpgradeCheckCommand
         if (schema.NeedsAction) return [schema];
 
         // Only a notice, because the silos' new configuration may already have a key.
-        return [schema, .. await StoredSecretsCheck.RunAsync(options, Severity.Notice, cancellationToken)];
+        List<CheckResult> checks = [schema, .. await StoredSecretsCheck.RunAsync(options, Severity.Notice, cancellationToken)];
+
+        // This command has no configuration, so the membership table shows whether a member key is needed.
+        if (await PostgresMembers.RanWithoutTlsAsync(options, cancellationToken))
+            checks.AddRange(await DatabaseChecks.CheckMemberKeyAsync(options, cancellationToken));
+        return [.. checks];
     }
 
     private static async Task<CheckResult> CheckSchemaAsync(PostgresOptions options, CancellationToken cancellationToken)

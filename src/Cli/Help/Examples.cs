@@ -83,6 +83,7 @@ internal static class Examples
         ["key"] = ["opsync key new --out opsync.key", "opsync key show opsync-silo-0 opsync-silo-1"],
         ["token"] = ["opsync token new --name grafana --scope read"],
         ["migrate"] = ["opsync migrate --postgres 'Host=10.0.0.5;Database=opsync'"],
+        ["member-key"] = ["opsync member-key new --postgres 'Host=10.0.0.5;Database=opsync'"],
         ["completion"] = ["source <(opsync completion bash)"],
     };
 

@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using OpSync.Hosting.Configuration;
+using OpSync.Storage.Postgres;
 using Orleans.Connections.Security;
 
 namespace OpSync.Hosting.Cluster;
@@ -39,6 +40,13 @@ internal sealed class ClusterTls
     {
         tls = TryRead(files, out Identity? identity, out fault) ? new ClusterTls(identity) : null;
         return tls is not null;
+    }
+
+    /// <summary>Returns credentials that accept only the holders of the same key.</summary>
+    public static ClusterTls From(MemberKey key)
+    {
+        X509Certificate2 own = key.CreateCertificate();
+        return new ClusterTls(new Identity(SslStreamCertificateContext.Create(own, null, offline: true), CreatePolicy([own])));
     }
 
     /// <summary>Requires a certificate from both ends of each connection.</summary>
@@ -101,13 +109,7 @@ internal sealed class ClusterTls
             return false;
         }
 
-        X509ChainPolicy policy = new()
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,   // an untrusted certificate can reference any URL
-        };
-        policy.CustomTrustStore.AddRange(authorities);
+        X509ChainPolicy policy = CreatePolicy(authorities);
         policy.ExtraStore.AddRange(chain);
         if (FindFault(own, policy, files) is { } problem)
         {
@@ -118,6 +120,18 @@ internal sealed class ClusterTls
         chain.RemoveAt(0);
         identity = new Identity(SslStreamCertificateContext.Create(own, chain, offline: true), policy);
         return true;
+    }
+
+    private static X509ChainPolicy CreatePolicy(X509Certificate2Collection authorities)
+    {
+        X509ChainPolicy policy = new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,   // an untrusted certificate can reference any URL
+        };
+        policy.CustomTrustStore.AddRange(authorities);
+        return policy;
     }
 
     private static string? FindFault(X509Certificate2 own, X509ChainPolicy policy, TlsFiles files)

@@ -11,12 +11,12 @@ internal sealed class ClusterConfigParser(SettingValues values)
     /// <summary>Width of the name columns in the cluster's tables.</summary>
     private const int NameLengthMax = 150;
 
-    /// <summary>TLS credentials for connections between cluster members, or null if TLS is disabled.</summary>
+    /// <summary>The credentials of <c>cluster.tls</c>, or null if it is not set.</summary>
     public ClusterTls? Tls { get; private set; }
 
     public string Service => Name(Settings.ClusterService, values.Get(Settings.ClusterService));
 
-    public SiloCluster Cluster(Role role)
+    public SiloCluster Cluster()
     {
         string siloName = Name(Settings.ClusterSiloName, values.Get(Settings.ClusterSiloName) ?? Environment.MachineName);
         int siloPort = values.Get(Settings.ClusterSiloPort);
@@ -25,14 +25,6 @@ internal sealed class ClusterConfigParser(SettingValues values)
             values.AddError(Settings.ClusterGatewayPort, $"{gatewayPort} is already used by cluster.siloPort.");
         IPAddress? address = Address();
         Tls = ReadTls();
-        if (role == Role.Silo && !values.Has(Settings.ClusterTlsCertificate)
-            && (address is null || !IPAddress.IsLoopback(address)))
-        {
-            values.Warnings.Add(new ConfigProblem(Settings.ClusterTlsCertificate.Path, "",
-                $"Ports {siloPort} and {gatewayPort} of this silo allow full access without a token. "
-                + "Restrict them to silos and gateways, or configure TLS certificates."));
-        }
-
         return new SiloCluster
         {
             ClusterId = Name(Settings.ClusterId, values.Get(Settings.ClusterId)),

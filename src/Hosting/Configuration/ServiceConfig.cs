@@ -75,8 +75,14 @@ internal sealed record ServiceConfig
 
     public required GatewaySettings? Gateway { get; init; }
 
-    /// <summary>TLS credentials for connections between cluster members, or null if TLS is disabled.</summary>
+    /// <summary>The credentials of <c>cluster.tls</c>, or null if it is not set.</summary>
     public required ClusterTls? ClusterTls { get; init; }
+
+    /// <summary>True for a silo or gateway that uses the member key, if its database has one.</summary>
+    public bool UsesMemberKey => Role != Role.Up && ClusterTls is null;
+
+    /// <summary>The member key in use, which is read at startup. Null if there is none.</summary>
+    public MemberKey? MemberKey { get; init; }
 
     /// <summary>Secret shared by all silos to encrypt stored secrets, or null.</summary>
     public Secret? ClusterSecret { get; init; }

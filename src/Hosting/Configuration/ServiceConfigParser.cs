@@ -46,7 +46,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         NodeConfigParser nodeParser = new(values) { HasSkippedChains = HasSkippedChains };
         IReadOnlyDictionary<string, NodeSetup> nodes = role == Role.Gateway
             ? new Dictionary<string, NodeSetup>() : nodeParser.Parse(chains);
-        SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster(role);
+        SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster();
         SiloSettings silo = Silo(chains, cluster) with
         {
             ObservedNodes = [.. nodes.Where(static n => n.Value.Driver == NodeSetup.Observe).Select(static n => n.Key)],
@@ -109,7 +109,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         bool? fastFailover = role == Role.Silo ? cluster.FastFailover : null;
         return postgres with
         {
-            Manner = new MemberSettings(_cluster.Tls is not null, fastFailover),
+            Manner = new MemberSettings(_cluster.Tls is null ? MemberTls.None : MemberTls.Certificates, fastFailover),
             ConnectionsMax = role == Role.Silo ? PostgresOptions.SiloConnectionsMax : postgres.ConnectionsMax,
         };
     }

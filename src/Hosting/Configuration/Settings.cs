@@ -452,7 +452,7 @@ internal static class Settings
         Secrecy = Secrecy.Value,
     };
     public static readonly Setting<string?> ClusterTlsCertificate = FilePath(
-        "cluster.tls.certificate", "PEM certificate of a silo or gateway; enables mutual TLS between cluster members") with
+        "cluster.tls.certificate", "PEM certificate of a silo or gateway, for mutual TLS in place of the member key") with
     { IsLive = true };
     public static readonly Setting<string?> ClusterTlsKey = FilePath(
         "cluster.tls.key", "PEM private key of that certificate") with

@@ -31,4 +31,7 @@ public enum DatabaseRefusal
 
     /// <summary>A connection pooler shares the server's sessions among its clients.</summary>
     SharedSessions = 10,
+
+    /// <summary>The stored member key cannot be decoded.</summary>
+    InvalidMemberKey = 11,
 }

@@ -291,7 +291,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
     }
 
     /// <summary>Creates the pool without connecting.</summary>
-    internal static PostgresDatabase Create(PostgresOptions options, TimeProvider? time)
+    public static PostgresDatabase Create(PostgresOptions options, TimeProvider? time)
     {
         options.Validate();
         NpgsqlConnectionStringBuilder text = options.CompleteForPool();

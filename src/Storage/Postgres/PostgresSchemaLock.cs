@@ -17,7 +17,13 @@ namespace OpSync.Storage.Postgres;
 /// </remarks>
 public sealed class PostgresSchemaLock : IAsyncDisposable
 {
-    private const string Key = "hashtextextended('opsync sole use ' || current_schema(), 0)";
+    internal const string Key = "hashtextextended('opsync sole use ' || current_schema(), 0)";
+
+    /// <summary>Settings for a session that holds a lock. The server then detects the loss of this machine within 30 s.</summary>
+    internal const string Keepalives = """
+        set_config('tcp_keepalives_idle', '10', false), set_config('tcp_keepalives_interval', '5', false),
+          set_config('tcp_keepalives_count', '4', false)
+        """;
 
     /// <summary>First half of every marker's key.</summary>
     private const string MarkerClass = "1330664313";
@@ -167,12 +173,10 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         bool? taken = null;
         try
         {
-            // With these keepalives, the server detects the loss of this machine within 30 s.
             await using NpgsqlCommand command = new($"""
                 SELECT CASE WHEN NOT pg_is_in_recovery()
                     THEN CASE WHEN {_lock}({Key}) THEN pg_try_advisory_lock_shared({MarkerClass}, {_marker}) ELSE false END END,
-                  set_config('tcp_keepalives_idle', '10', false), set_config('tcp_keepalives_interval', '5', false),
-                  set_config('tcp_keepalives_count', '4', false)
+                  {Keepalives}
                 """, connection);
             taken = await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) as bool?;
         }

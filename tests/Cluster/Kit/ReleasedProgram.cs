@@ -11,6 +11,9 @@ internal sealed class ReleasedProgram
     /// <summary>The commit of version 0.6.0.</summary>
     public const string LastRelease = "3ded59f2";
 
+    /// <summary>The commit of version 0.6.0, the last that creates a schema without a member key.</summary>
+    public const string BeforeMemberKey = "3ded59f2";
+
     private readonly string _program;
 
     private ReleasedProgram(string program) => _program = program;

@@ -135,7 +135,7 @@ public sealed class PreconditionTests : IDisposable
 
         Assert.Equal(["memory", "CPU"], Advise(config, new(300_000_000, 1, false)));
         Assert.Equal(
-            ["CPU", "cluster ports", "stored secrets"], Advise(config with { Role = Role.Silo }, new(750_000_000, 2, true)));
+            ["CPU", "stored secrets"], Advise(config with { Role = Role.Silo }, new(750_000_000, 2, true)));
         Assert.Equal(["memory of the gateway"], Advise(config with { Role = Role.Gateway }, new(400_000_000, 1, true)));
         Assert.Empty(Advise(config with { Role = Role.Gateway }, new(576L << 20, 1, true)));
 

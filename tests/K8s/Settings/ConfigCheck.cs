@@ -39,10 +39,7 @@ internal static partial class ConfigCheck
             ];
             (int exitCode, string output, string error) = await OpsyncAsync(
                 ["config", "check", "--role", arguments[0], .. mapped], variables, directory.FullName);
-            // The TLS warning is acceptable: network policies or the compose network protect the silo ports.
-            Assert.All(
-                error.Split('\n', StringSplitOptions.RemoveEmptyEntries),
-                line => Assert.StartsWith("warning: cluster.tls.certificate: ", line, StringComparison.Ordinal));
+            Assert.Equal("", error);
             Assert.Equal(0, exitCode);
             return output;
         }

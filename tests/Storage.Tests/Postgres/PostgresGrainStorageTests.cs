@@ -65,7 +65,7 @@ public sealed class PostgresGrainStorageTests : GrainStorageContract
             _options, c => PostgresSchema.MigrateAsync(c, [.. PostgresMigration.All.Take(3)], Token), Token);
         await ExecuteAsync("""
             INSERT INTO opsync_state (grain_type, grain_key, name, version, payload)
-            VALUES ('chain', '10', 'state', nextval('opsync_state_version') + 41, '\x01000000' || convert_to('{"epoch":7}', 'UTF8'))
+            VALUES ('chain', '10', 'state', 42, '\x01000000' || convert_to('{"epoch":7}', 'UTF8'))
             """);
         await ReopenAsync();
 

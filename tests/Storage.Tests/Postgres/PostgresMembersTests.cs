@@ -49,17 +49,22 @@ public sealed class PostgresMembersTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true, false, true, false, null)]
-    [InlineData(true, false, false, false, "cluster.tls")]
-    [InlineData(false, false, true, false, "cluster.tls")]
-    [InlineData(false, true, false, false, "cluster.fastFailover")]
-    [InlineData(false, false, false, true, "cluster.fastFailover")]
-    [InlineData(false, true, false, null, null)]   // a gateway
+    [InlineData(MemberTls.Certificates, false, MemberTls.Certificates, false, null)]
+    [InlineData(MemberTls.MemberKey, true, MemberTls.MemberKey, true, null)]
+    [InlineData(MemberTls.Certificates, false, MemberTls.None, false, "Set cluster.tls")]
+    [InlineData(MemberTls.Certificates, false, MemberTls.MemberKey, false, "Set cluster.tls")]
+    [InlineData(MemberTls.None, false, MemberTls.Certificates, false, "need cluster.tls")]
+    [InlineData(MemberTls.MemberKey, false, MemberTls.Certificates, null, "need cluster.tls")]
+    [InlineData(MemberTls.None, false, MemberTls.MemberKey, false, "Stop all members")]
+    [InlineData(MemberTls.MemberKey, false, MemberTls.None, false, "opsync member-key new")]
+    [InlineData(MemberTls.None, true, MemberTls.None, false, "cluster.fastFailover")]
+    [InlineData(MemberTls.None, false, MemberTls.None, true, "cluster.fastFailover")]
+    [InlineData(MemberTls.None, true, MemberTls.None, null, null)]   // a gateway
     public async Task Silo_whose_settings_differ_from_live_silos_is_rejected_naming_the_setting(
-        bool hasTls, bool isFast, bool joinsWithTls, bool? joinsFast, string? setting)
+        MemberTls tls, bool isFast, MemberTls joinsWithTls, bool? joinsFast, string? setting)
     {
         await using (PostgresDatabase database = await PostgresDatabase.OpenAsync(
-            _options with { Manner = new MemberSettings(hasTls, isFast) }, cancellationToken: Token))
+            _options with { Manner = new MemberSettings(tls, isFast) }, cancellationToken: Token))
         {
             await JoinAsync(database.Source, "silo-1", TimeProvider.System.GetUtcNow().UtcDateTime);
         }
@@ -70,6 +75,34 @@ public sealed class PostgresMembersTests : IAsyncLifetime
         if (setting is null) await check;
         else Assert.Matches($"silo-1.*{setting}|{setting}.*silo-1",
             (await Assert.ThrowsAsync<DatabaseRefusedException>(() => check)).Message);
+    }
+
+    [Fact]
+    public async Task Member_key_is_not_replaced_while_a_silo_without_a_session_is_live()
+    {
+        await MigrateAsync(PostgresMigration.All.Count);
+        await AddAsync("left", Dead, ageSeconds: 1);
+        await PostgresMemberKey.ReplaceAsync(_options, Token);
+        await AddAsync("silo-1", Active, ageSeconds: 2);
+
+        DatabaseRefusedException refused =
+            await Assert.ThrowsAsync<DatabaseRefusedException>(() => PostgresMemberKey.ReplaceAsync(_options, Token));
+
+        Assert.Contains("silo-1", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(MemberTls.None, true)]
+    [InlineData(MemberTls.Certificates, false)]
+    public async Task Cluster_without_TLS_is_recognized_by_its_last_silo(MemberTls tls, bool expected)
+    {
+        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(
+            _options with { Manner = new MemberSettings(tls, false) }, cancellationToken: Token);
+        Assert.False(await PostgresMembers.RanWithoutTlsAsync(_options, Token));
+
+        await JoinAsync(database.Source, "silo-1", Now);
+
+        Assert.Equal(expected, await PostgresMembers.RanWithoutTlsAsync(_options, Token));
     }
 
     private static async Task JoinAsync(NpgsqlDataSource source, string name, DateTime now)
