@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>Commands on a machine that runs only a silo, and therefore lacks the variable with the hash of the gateway's token.</summary>
+/// <summary>Commands on a machine that runs only a silo, and therefore lacks the variables of the gateway's token.</summary>
 public sealed class SiloCommandTests : IDisposable
 {
     private const string ClusterSecret = "0f1e2d3c4b5a69788796a5b4c3d2e1f0";

@@ -96,7 +96,7 @@ public sealed class ConfigFileTests : IDisposable
     [Theory]
     [InlineData(""" "engine": "http://a:8551", "jwtSecret": "not-created-yet.hex" """, true)]
     [InlineData(""" "engine": "http://a:8551", "jwtSecret": "not-created-yet.hex", "eachAddress": true """, true)]
-    [InlineData(""" "opNode": "http://user:password@a:9545" """, true)]
+    [InlineData(""" "opNode": "http://user:hunter-7-of-9@a:9545" """, true)]
     [InlineData(""" "driver": "observe", "rpc": "https://a/key" """, true)]
     [InlineData(""" "opNode": "http://a:9545" """, false)]
     public void Node_with_a_secret_requires_a_key_only_on_a_silo(string node, bool hasSecret)

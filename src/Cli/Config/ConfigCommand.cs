@@ -1,7 +1,7 @@
 using System.CommandLine;
 using OpSync.Cli.Arguments;
-using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;

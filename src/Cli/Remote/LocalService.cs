@@ -1,6 +1,5 @@
 using System.Net;
 using OpSync.Cli.Arguments;
-using OpSync.Cli.Diagnostics;
 using OpSync.Codec.Json;
 using OpSync.Gateway;
 using OpSync.Hosting;

@@ -1,8 +1,7 @@
 using System.Net.NetworkInformation;
-using OpSync.Cli.Remote;
 using OpSync.Hosting.Configuration;
 
-namespace OpSync.Cli.Diagnostics;
+namespace OpSync.Cli.Remote;
 
 /// <summary>
 /// Detects which role of a cluster runs on this machine. Silos and gateways share one configuration file, but each has only the
