@@ -22,7 +22,7 @@ public sealed record GatewaySettings
     /// <summary>The port of <c>opsync up</c>: 8545 and 8551 belong to execution clients, 9545 to op-node.</summary>
     public const int DefaultPort = 8645;
 
-    /// <summary>Access tokens. With no tokens and no <see cref="JwtSecret"/>, local callers have full access.</summary>
+    /// <summary>Access tokens. With no tokens and no <see cref="JwtSecret"/>, local callers can read and sync.</summary>
     public IReadOnlyList<GatewayToken> Tokens { get; init; } = [];
 
     /// <summary>32-byte secret for HS256 JWTs as used by the Engine API, or null. Such JWTs grant every scope.</summary>
@@ -30,6 +30,9 @@ public sealed record GatewaySettings
 
     /// <summary>Reads need no token.</summary>
     public bool OpenRead { get; init; }
+
+    /// <summary>Local callers also have the scope admin. Has no effect once <see cref="HasCredentials"/> is true.</summary>
+    public bool OpenAdmin { get; init; }
 
     /// <summary>
     /// Allowed host names, in addition to IP addresses and localhost. Empty allows any name. Protects against DNS rebinding.

@@ -12,9 +12,8 @@ internal static partial class Log
     public static partial void Unavailable(ILogger logger, string path, Exception exception);
 
     [LoggerMessage(6003, LogLevel.Warning,
-        "No token is configured: only local requests are accepted, and every local program has full access. Create a token "
-            + "with 'opsync token new'")]
-    public static partial void NoToken(ILogger logger);
+        "http.openAdmin is set: every local program has full access, as has every caller of a local proxy")]
+    public static partial void OpenAdmin(ILogger logger);
 
     [LoggerMessage(6004, LogLevel.Information, "HTTP on {Address}")]
     public static partial void Listening(ILogger logger, string address);

@@ -12,5 +12,6 @@ internal interface IHostConsole
     void WriteNotice(string message);
 
     /// <summary>Prints the addresses that the server listens on, each with the kind of client that it is for.</summary>
-    void WriteAddresses(List<(string Client, string Address)> addresses);
+    /// <param name="signInLink">The dashboard's URL with the generated token, which must not reach a log; or null.</param>
+    void WriteAddresses(List<(string Client, string Address)> addresses, string? signInLink);
 }

@@ -28,6 +28,15 @@ internal static partial class LogMessages
     [LoggerMessage(7006, LogLevel.Critical, "{Text}")]
     public static partial void Ended(ILogger logger, string text, Exception? fault);
 
+    [LoggerMessage(7030, LogLevel.Information,
+        "No token is configured: only local requests are accepted, and administration needs the token in {Path}")]
+    public static partial void AdminTokenCreated(ILogger logger, string path);
+
+    [LoggerMessage(7031, LogLevel.Warning,
+        "Failed to write the admin token, so no caller has the scope admin: {Problem} Configure a token ('opsync token new'), or "
+            + "set XDG_STATE_HOME to a writable directory")]
+    public static partial void AdminTokenFailed(ILogger logger, string problem);
+
     [LoggerMessage(7020, LogLevel.Information, "Shutting down: received a stop signal")]
     public static partial void Stopping(ILogger logger);
 

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
 using OpSync.Gateway.Hosting;
 using OpSync.Gateway.Telemetry;
+using OpSync.Hosting.AdminTokens;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
@@ -94,7 +95,8 @@ internal static class ServerHost
             throw;
         }
 
-        await AnnounceAsync(app, console);
+        using AdminTokenIssuer? adminToken = AdminTokenIssuer.Start(app, AdminTokenStore.OfCurrentUser());
+        await AnnounceAsync(app, console, adminToken?.SignInLink);
         new SystemdNotifier().Notify(ServiceState.Ready);   // a no-op unless systemd expects a notification
         onStarted?.Invoke(app);
         Task<string> end = BackgroundServiceSupervisor.WaitForExitAsync(app, cancellationToken);
@@ -241,7 +243,7 @@ internal static class ServerHost
     };
 
     /// <summary>Prints the addresses at which the service is reachable.</summary>
-    private static async Task AnnounceAsync(WebApplication app, IHostConsole console)
+    private static async Task AnnounceAsync(WebApplication app, IHostConsole console, string? signInLink)
     {
         List<(string, string)> addresses = [];
         foreach (string address in app.Urls)
@@ -254,7 +256,7 @@ internal static class ServerHost
             if (silo.Enode is { } enode) addresses.Add(("execution clients", enode));
         }
 
-        console.WriteAddresses(addresses);
+        console.WriteAddresses(addresses, signInLink);
         await Console.Out.FlushAsync();
     }
 }

@@ -96,6 +96,36 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     [Fact]
+    public async Task Sign_in_link_makes_the_tab_an_administrator_until_the_token_expires()
+    {
+        using TempDirectory temp = new();
+        await using Service service = await demo.StartServiceAsync(temp["data"], arguments: [Service.ClosedAdmin]);
+        await using Tab tab = await browser.OpenAsync();
+        ConcurrentQueue<string> requested = [];
+        tab.Page.Request += (_, request) => requested.Enqueue(request.Url.Split('#')[0]);
+
+        await tab.Page.GotoAsync(service.SignInLink);
+        string? token = await TestTime.UntilAsync(() => StoredAsync(tab, "sessionStorage"), static held => held is not null);
+        await tab.SeeAsync("#link-text", "connected");
+        Assert.EndsWith($"#token={token}", service.SignInLink, StringComparison.Ordinal);
+        Assert.Equal("", await tab.Page.EvaluateAsync<string>("location.hash"));
+        Assert.DoesNotContain(requested, url => url.Contains(token!, StringComparison.Ordinal));
+
+        // An old link does not replace a valid token.
+        await tab.Page.EvaluateAsync("location.hash = 'token=opsync_expired'");
+        await tab.SeeAsync("#token-form .fault", "has expired");
+        Assert.Equal(token, await StoredAsync(tab, "sessionStorage"));
+
+        // After a restart, the tab holds an unknown token, and continues without it.
+        await tab.Page.EvaluateAsync("sessionStorage.setItem('opsync.token', 'opsync_expired')");
+        await tab.Page.ReloadAsync();
+        await tab.SeeAsync("#link-text", "connected");
+        Assert.Null(await StoredAsync(tab, "sessionStorage"));
+        await tab.Page.ClickAsync("#open-token");
+        await tab.SeeAsync("#token-state", "You can read and post ranges");
+    }
+
+    [Fact]
     public async Task Lost_connection_is_shown_immediately_and_restored_when_the_service_returns()
     {
         using TempDirectory temp = new();

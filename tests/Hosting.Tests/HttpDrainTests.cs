@@ -57,7 +57,7 @@ public sealed class HttpDrainTests : IHostConsole
     {
     }
 
-    void IHostConsole.WriteAddresses(List<(string Client, string Address)> addresses)
+    void IHostConsole.WriteAddresses(List<(string Client, string Address)> addresses, string? signInLink)
     {
     }
 

@@ -94,7 +94,7 @@ internal sealed class RunningService : IHostConsole, ILoggerProvider, ILogger, I
 
     void IHostConsole.WriteNotice(string message) => Lines.Enqueue(message);
 
-    void IHostConsole.WriteAddresses(List<(string Client, string Address)> addresses)
+    void IHostConsole.WriteAddresses(List<(string Client, string Address)> addresses, string? signInLink)
     {
     }
 

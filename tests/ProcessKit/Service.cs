@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using OpSync.Hosting.AdminTokens;
 using OpSync.TestKit;
 using Xunit;
 
@@ -10,6 +11,9 @@ namespace OpSync.ProcessKit;
 /// <summary>An <c>opsync up</c> in a process of its own, unless the test has <see cref="InProcessAttribute"/>.</summary>
 internal sealed class Service : IAsyncDisposable
 {
+    /// <summary>The argument that restores the default, in which administration needs the generated token.</summary>
+    public const string ClosedAdmin = "--http-open-admin=false";
+
     private readonly Process? _process;
     private readonly Task<string>? _errors;
     private readonly InProcessCommand? _command;
@@ -37,6 +41,9 @@ internal sealed class Service : IAsyncDisposable
     /// <summary>HOST:PORT of <see cref="Address"/>.</summary>
     public string EndPoint => Address["http://".Length..].TrimEnd('/');
 
+    /// <summary>The dashboard's URL with the generated token, for a service with <see cref="ClosedAdmin"/>.</summary>
+    public string SignInLink => AdminTokenStore.OfCurrentUser().Find(new Uri(Address))!.SignInLink;
+
     /// <summary>An HTTP client for the service.</summary>
     public HttpClient Http { get; }
 
@@ -59,10 +66,12 @@ internal sealed class Service : IAsyncDisposable
     }
 
     /// <summary>Starts the process in the given role, such as a cluster's silo or gateway.</summary>
+    /// <remarks>Unless the arguments have <see cref="ClosedAdmin"/> or tokens, any client has full access.</remarks>
     public static async Task<Service> StartAsAsync(string role, params string[] arguments)
     {
         string[] quiet = role == "sidecar" || arguments.Contains("--log-level") ? [] : ["--log-level", "error"];
-        string[] command = [role, .. quiet, .. arguments];
+        string[] open = role is "up" or "gateway" && !arguments.Contains(ClosedAdmin) ? ["--http-open-admin"] : [];
+        string[] command = [role, .. quiet, .. open, .. arguments];
         if (role == "up" && InProcessAttribute.Applies)
         {
             if (arguments.Contains("--otlp-endpoint")) throw NoProcess();

@@ -113,9 +113,10 @@ internal static class ConfigCommand
         {
             string jwt = gateway.JwtSecret is null ? "" : " and a JWT secret";
             string reads = gateway.OpenRead ? "are open" : "need a token";
+            string admin = gateway.OpenAdmin ? "they have full access" : "administration needs the token generated at startup";
             yield return $"http on {string.Join(", ", gateway.Listen)}: " + (gateway.HasCredentials
                 ? $"{gateway.Tokens.Count} tokens{jwt}, reads {reads}"
-                : "no token, so only local requests are allowed, and they have full access");
+                : $"no token, so only local requests are allowed, and {admin}");
         }
 
         if (serviceConfig.Role != Role.Gateway)

@@ -5,6 +5,7 @@ using OpSync.Cli.Status;
 using OpSync.Contracts.Monitoring;
 using OpSync.Demo;
 using OpSync.Gateway.Json;
+using OpSync.Hosting.AdminTokens;
 
 namespace OpSync.Cli.Demo;
 
@@ -29,28 +30,43 @@ internal static class FleetDemo
             """);
         await using DemoFleet fleet = new();
         Uri url = await fleet.StartAsync(Directory.CreateDirectory(directory).FullName, verbose, cancellationToken);
+        AdminTokenFile? admin = AdminTokenStore.OfCurrentUser().Find(url);
+        try
+        {
+            if (!await ShowFailoverAsync(fleet, url, cancellationToken)) return ExitCode.Incomplete;
+            onDone();
+            if (!keepRunning) return ExitCode.Done;
+
+            Terminal.WriteError(
+                $"\nThe demo runs until Ctrl+C. Try 'opsync status --watch --gateway {url}', or open the dashboard:");
+            await Console.Out.WriteLineAsync(admin is not null && Terminal.MayShowSecrets ? admin.SignInLink : url.ToString());
+            await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return ExitCode.Done;
+        }
+        finally
+        {
+            admin?.Delete();   // the service is killed, so it cannot do that itself
+        }
+    }
+
+    /// <returns>False on timeout.</returns>
+    private static async Task<bool> ShowFailoverAsync(DemoFleet fleet, Uri url, CancellationToken cancellationToken)
+    {
         using GatewayClient client = new(url, token: null);
-        if (!await ShowWhenAsync(client, IsHealthy, cancellationToken)) return ExitCode.Incomplete;
+        if (!await ShowWhenAsync(client, IsHealthy, cancellationToken)) return false;
 
         ulong stoppedAt = fleet.StopOpNode();
         Terminal.WriteError(
             $"\n{DemoFleet.LaggingNode} has caught up. "
             + $"Stopping the op-node of {DemoFleet.FailoverNode} at block {stoppedAt} ...");
-        if (!await ShowWhenAsync(client, status => HasFailedOver(status, stoppedAt), cancellationToken))
-            return ExitCode.Incomplete;
+        if (!await ShowWhenAsync(client, status => HasFailedOver(status, stoppedAt), cancellationToken)) return false;
 
         Terminal.WriteError($"\nOpSync took over {DemoFleet.FailoverNode}. Starting its op-node again ...");
         fleet.StartOpNode();
-        if (!await ShowWhenAsync(client, IsHealthy, cancellationToken)) return ExitCode.Incomplete;
+        if (!await ShowWhenAsync(client, IsHealthy, cancellationToken)) return false;
 
         Terminal.WriteError($"\nOpSync is on standby for {DemoFleet.FailoverNode} again. All three replicas are at the tip.");
-        onDone();
-        if (!keepRunning) return ExitCode.Done;
-
-        Terminal.WriteError($"\nThe demo runs until Ctrl+C. Try 'opsync status --watch --gateway {url}', or open the dashboard:");
-        await Console.Out.WriteLineAsync(url.ToString());
-        await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return ExitCode.Done;
+        return true;
     }
 
     private static bool IsHealthy(StatusJson status) =>

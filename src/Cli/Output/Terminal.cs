@@ -20,6 +20,10 @@ internal static class Terminal
     /// <summary>Width of stderr in characters, or null if it is not a terminal.</summary>
     public static int? ErrorWidth => Console.IsErrorRedirected ? null : Measure();
 
+    /// <summary>Whether stdout is a terminal that is not a log. A container's log includes its terminal.</summary>
+    public static bool MayShowSecrets =>
+        !Console.IsOutputRedirected && Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") != "true";
+
     /// <summary>Whether stderr may be colored. See https://no-color.org.</summary>
     public static bool HasErrorColors => !Console.IsErrorRedirected && SupportsColors;
 

@@ -10,6 +10,7 @@ using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
 using OpSync.Hosting;
+using OpSync.Hosting.AdminTokens;
 using OpSync.Silo.Http;
 
 namespace OpSync.Cli.Remote;
@@ -35,11 +36,14 @@ internal sealed class GatewayClient : IDisposable
     private readonly bool _hasShortDeadline;
     private readonly LocalService? _own;
 
+    /// <summary>Null if the client has other credentials, or the gateway is not on loopback.</summary>
+    private readonly AdminTokenStore? _generatedTokens;
+
     /// <summary>Ignores unknown fields, which a newer gateway may send.</summary>
     private static readonly JsonSerializerOptions Lenient =
         new(GatewayJson.Default.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Skip };
 
-    /// <param name="token">The access token, or null.</param>
+    /// <param name="token">The access token; null to use the one that a local service generated, if any.</param>
     /// <param name="seconds">The command's timeout; 0 for none.</param>
     /// <param name="own">The locally configured service, if that is the target.</param>
     public GatewayClient(Uri address, string? token, double seconds = 0, LocalService? own = null)
@@ -49,6 +53,14 @@ internal sealed class GatewayClient : IDisposable
         // Behind a proxy the URL may have a path, whose last segment is lost if the base address has no trailing slash.
         string text = address.GetLeftPart(UriPartial.Path);
         SocketsHttpHandler handler = new();
+        if (token is null && own?.Secret is null && AdminTokenStore.AddressesOf(address).Length > 0)
+        {
+            _generatedTokens = AdminTokenStore.OfCurrentUser();
+
+            // An open connection may lead to a program that listened at this address before the service started.
+            handler.PooledConnectionLifetime = TimeSpan.Zero;
+        }
+
         handler.SslOptions.RemoteCertificateValidationCallback = static (_, certificate, chain, errors) =>
             CertificateValidationException.Find(certificate as X509Certificate2, chain, errors, TimeProvider.System.GetUtcNow())
                 is { } fault ? throw fault : true;   // returning false would lose the reason
@@ -151,7 +163,10 @@ internal sealed class GatewayClient : IDisposable
                 $"Nothing was changed: the service at {Address} may be another one. Fix {_own.File}, or use --gateway URL.");
         }
 
+        // Read the file for each request, because a restart replaces the token.
+        AdminTokenFile? generated = FindGeneratedToken();
         using HttpRequestMessage request = new(method, path.TrimStart('/'));
+        if (generated is not null) Authorize(request, generated);
         if (body is not null) request.Content = new StringContent(ToJson(body), new MediaTypeHeaderValue("application/json"));
         if (_own?.Identity is { } identity) request.Headers.Add(HostGuard.IdentityHeader, identity);
         if (_own?.Secret is { } secret && _http.DefaultRequestHeaders.Authorization is null)
@@ -163,10 +178,25 @@ internal sealed class GatewayClient : IDisposable
 
         using HttpResponseMessage response = await SendRequestAsync(request, cancellationToken);
         byte[] content = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-        return response.IsSuccessStatusCode ? content : throw Explain(method, response.StatusCode, content);
+        if (response.IsSuccessStatusCode) return content;
+
+        // The service stopped or started during the request, and changed nothing.
+        if (response.StatusCode == HttpStatusCode.Unauthorized && FindGeneratedToken()?.Token != generated?.Token)
+            return await SendAsync(method, path, body, cancellationToken);
+        throw Explain(method, response.StatusCode, content, lacksLocalToken: _generatedTokens is not null && generated is null);
     }
 
     public void Dispose() => _http.Dispose();
+
+    private AdminTokenFile? FindGeneratedToken() => _generatedTokens?.Find(_http.BaseAddress!);
+
+    /// <summary>Also replaces the host name, because another program may listen at the other address of localhost.</summary>
+    private void Authorize(HttpRequestMessage request, AdminTokenFile generated)
+    {
+        Uri exact = new($"http://{generated.Address}{_http.BaseAddress!.AbsolutePath}");
+        request.RequestUri = new Uri(exact, request.RequestUri?.OriginalString);
+        request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", generated.Token);
+    }
 
     private async Task<HttpResponseMessage> SendRequestAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -202,13 +232,15 @@ internal sealed class GatewayClient : IDisposable
 
     private static string DescribeLostResponse(HttpMethod method) => method == HttpMethod.Get ? "" : $" {Problem.OutcomeUnknown}";
 
-    private static RemoteException Explain(HttpMethod method, HttpStatusCode status, byte[] content)
+    private static RemoteException Explain(HttpMethod method, HttpStatusCode status, byte[] content, bool lacksLocalToken)
     {
         try
         {
             ProblemJson? problem = (ProblemJson?)JsonSerializer.Deserialize(content, Lenient.GetTypeInfo(typeof(ProblemJson)));
             string detail = problem?.Detail ?? $"The gateway returned HTTP {(int)status}.";
             if (status == HttpStatusCode.Unauthorized) detail += " Provide a token with --token-file or OPSYNC_TOKEN.";
+            if (status == HttpStatusCode.Forbidden && lacksLocalToken)
+                detail += " To administer, run the command as the service's user; under systemd, use sudo.";
 
             return new RemoteException(Advise(detail, problem?.Code), status, problem?.Code ?? "");
         }

@@ -63,6 +63,6 @@ internal sealed class HostConsole : IHostConsole
 
     public void WriteNotice(string message) => Terminal.WriteError(message);
 
-    public void WriteAddresses(List<(string Client, string Address)> addresses) =>
-        StartupBanner.Print(ServiceConfig.Version, addresses);
+    public void WriteAddresses(List<(string Client, string Address)> addresses, string? signInLink) =>
+        StartupBanner.Print(ServiceConfig.Version, addresses, signInLink);
 }

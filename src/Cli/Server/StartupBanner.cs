@@ -6,7 +6,8 @@ namespace OpSync.Cli.Server;
 internal static class StartupBanner
 {
     /// <summary>Prints the service's addresses, one per line, with labels if the output is a terminal.</summary>
-    public static void Print(string version, IReadOnlyList<(string For, string Address)> addresses)
+    /// <param name="signInLink">Printed only if <see cref="Terminal.MayShowSecrets"/>; or null.</param>
+    public static void Print(string version, IReadOnlyList<(string For, string Address)> addresses, string? signInLink)
     {
         if (Terminal.Width is null)
         {
@@ -17,6 +18,8 @@ internal static class StartupBanner
         Console.Out.WriteLine($"\nOpSync {version} runs until ctrl-C. It can be reached at\n");
         int margin = addresses.Max(static a => a.For.Length);
         foreach ((string use, string address) in addresses) Console.Out.WriteLine($"  {use.PadRight(margin)}  {address}");
+        if (signInLink is not null && Terminal.MayShowSecrets)
+            Console.Out.WriteLine($"\nThis link signs the dashboard in as an administrator:\n\n  {signInLink}");
         Console.Out.WriteLine("\n'opsync status --watch' in another terminal shows its status.\n");
     }
 }

@@ -48,7 +48,8 @@ internal static class StatusEndpoints
             UptimeSeconds = Math.Round(clock.Uptime.TotalSeconds, 1),
             Anonymous = settings switch
             {
-                { HasCredentials: false } => "all",
+                { HasCredentials: false, OpenAdmin: true } => "all",
+                { HasCredentials: false } => "sync",
                 { OpenRead: true } => "read",
                 _ => "none",
             },

@@ -119,6 +119,7 @@ public static class GatewayHosting
         // Register only the core: full authentication would store cookie keys in the home directory, and no cookies are used.
         services.AddAuthenticationCore(static o => o.DefaultScheme = BearerHandler.SchemeName);
         services.AddWebEncoders();
+        services.AddSingleton<GeneratedToken>();
         new AuthenticationBuilder(services).AddScheme<AuthenticationSchemeOptions, BearerHandler>(BearerHandler.SchemeName, null);
         builder.Logging.AddFilter(typeof(BearerHandler).FullName, LogLevel.Warning);   // its base class logs every invalid token
         services.AddAuthorizationBuilder()
@@ -192,12 +193,12 @@ public static class GatewayHosting
         return app;
     }
 
-    /// <summary>Logs the listen addresses, and warns if no token is configured.</summary>
+    /// <summary>Logs the listen addresses, and warns if administration needs no token.</summary>
     private static void Announce(WebApplication app, GatewaySettings settings)
     {
         ILogger log = app.Services.GetRequiredService<ILogger<GatewaySettings>>();
         foreach (string address in app.Urls) Log.Listening(log, address);
-        if (!settings.HasCredentials) Log.NoToken(log);
+        if (settings is { HasCredentials: false, OpenAdmin: true }) Log.OpenAdmin(log);
     }
 
     private static void Configure(CorsPolicyBuilder policy, IReadOnlyList<string> origins)

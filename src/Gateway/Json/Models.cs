@@ -101,8 +101,8 @@ internal sealed record StatusJson
 
     public required double UptimeSeconds { get; init; }
 
-    /// <summary>What a caller without a token may do.</summary>
-    [AllowedValues("none", "read", "all")]
+    /// <summary>What a caller without a token may do; "sync" includes reading.</summary>
+    [AllowedValues("none", "read", "sync", "all")]
     public required string Anonymous { get; init; }
 
     public required ChainJson[] Chains { get; init; }

@@ -12,11 +12,12 @@ namespace OpSync.Gateway.Security;
 
 /// <summary>
 /// Authenticates by <c>Authorization: Bearer</c>, or by the key that <see cref="PathKeys"/> extracted. Anonymous permissions
-/// depend on the settings: if no credentials are configured, direct local callers have full access.
+/// depend on the settings: if no credentials are configured, direct local callers can read and sync, and administration needs the
+/// <see cref="GeneratedToken"/>.
 /// </summary>
 internal sealed class BearerHandler(
     IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logs,
-    UrlEncoder encoder, GatewaySettings settings, TimeProvider time)
+    UrlEncoder encoder, GatewaySettings settings, GeneratedToken generated, TimeProvider time)
     : AuthenticationHandler<AuthenticationSchemeOptions>(options, logs, encoder)
 {
     public const string SchemeName = "Bearer";
@@ -27,7 +28,8 @@ internal sealed class BearerHandler(
 
     private const string Start = "Bearer ";
 
-    private readonly TokenRegistry _tokens = new(settings.Tokens, settings.JwtSecret, time);
+    private readonly TokenRegistry _tokens =
+        new(settings.HasCredentials ? settings.Tokens : generated.Accepted, settings.JwtSecret, time);
 
     /// <summary>Returns the token that a request presents, whether or not it is valid; or null.</summary>
     public static string? FindToken(HttpContext context)
@@ -48,6 +50,7 @@ internal sealed class BearerHandler(
         }
 
         if (header.Count == 0) return Task.FromResult(Anonymous());
+        if (LocalGuard.Refusal(Context, settings) is { } refusal) return Task.FromResult(AuthenticateResult.Fail(refusal));
         GatewayToken? token = FindToken(Context) is { } text ? _tokens.Find(text) : null;
         return Task.FromResult(token is null
             ? AuthenticateResult.Fail("The token is not known.")
@@ -72,7 +75,8 @@ internal sealed class BearerHandler(
 
         string Explain()
         {
-            if (!wrong) return LocalGuard.Refusal(Context, settings) ?? "This needs a token: send 'Authorization: Bearer TOKEN'.";
+            if (LocalGuard.Refusal(Context, settings) is { } refusal) return refusal;
+            if (!wrong) return DescribeMissingToken();
             return IsBearer(Request.Headers.Authorization)
                 ? "The token is not known here, or has expired."
                 : "The Authorization header must be 'Bearer TOKEN'.";
@@ -94,11 +98,24 @@ internal sealed class BearerHandler(
     private static bool IsBearer(StringValues header) =>
         header.Count == 1 && header.ToString().StartsWith(Start, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Omits the path of the generated token, because the caller may be a visitor behind a proxy.</summary>
+    private string DescribeMissingToken()
+    {
+        if (settings.HasCredentials || LocalGuard.IsForeignPage(Request))
+            return "This needs a token: send 'Authorization: Bearer TOKEN'.";
+        return generated.Accepted.Count > 0
+            ? "This needs the admin token. Run the command as the service's user; under systemd, use sudo. In the dashboard, "
+                + "open the link that 'opsync up' printed, or enter the token from the file that the service's log names."
+            : "This needs an admin token, but the service failed to write one; its log has the reason. Configure a token with "
+                + "'opsync token new'.";
+    }
+
     private AuthenticateResult Anonymous()
     {
         GatewayScopes scopes = GatewayScopes.None;
         bool hasLocalAccess = !settings.HasCredentials && LocalGuard.Refusal(Context, settings) is null;
-        if (hasLocalAccess) scopes = LocalGuard.IsForeignPage(Request) ? GatewayScopes.Read : GatewayScopes.All;
+        GatewayScopes local = settings.OpenAdmin ? GatewayScopes.All : GatewayScopes.Read | GatewayScopes.Sync;
+        if (hasLocalAccess) scopes = LocalGuard.IsForeignPage(Request) ? GatewayScopes.Read : local;
         if (settings.OpenRead) scopes |= GatewayScopes.Read;
         return scopes == GatewayScopes.None ? AuthenticateResult.NoResult() : Success(null, scopes);
     }

@@ -15,7 +15,7 @@ internal static class LocalGuard
     private static readonly string[] ProxyHeaders =
         ["Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"];
 
-    /// <summary>Returns why a request without a token is rejected, or null if it is allowed.</summary>
+    /// <summary>Returns why a gateway without credentials rejects a request, or null if it is allowed.</summary>
     public static string? Refusal(HttpContext context, GatewaySettings settings)
     {
         if (settings.HasCredentials) return null;

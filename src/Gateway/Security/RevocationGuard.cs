@@ -54,6 +54,7 @@ internal sealed record AccessGrant(GatewayScopes Scopes, GatewayToken? Token, Ga
     {
         null when Scopes == GatewayScopes.Read && current.OpenRead => true,
         null => !current.HasCredentials && (Scopes != GatewayScopes.Read || !Settings.OpenRead),
+        _ when !Settings.HasCredentials => !current.HasCredentials,   // the generated token
         { Hash: [] } => current.JwtSecret is { } secret && secret.Bytes.SequenceEqual(Settings.JwtSecret!.Bytes),
         { Hash: var hash } =>
             current.Tokens.LastOrDefault(t => t.Hash.AsSpan().SequenceEqual(hash))?.Scopes.HasFlag(Scopes) == true,

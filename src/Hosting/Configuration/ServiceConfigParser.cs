@@ -382,7 +382,11 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         if (secretFile is not null && !TextFile.TryReadSecret(secretFile, out secret, out string? error))
             values.AddError(Settings.HttpJwtSecret, $"the file {error}.");
         List<IPEndPoint> listen = HttpListen();
-        if (tokens.Count == 0 && secret is null && listen.Find(e => !IPAddress.IsLoopback(e.Address)) is { } open)
+        IPEndPoint? open = listen.Find(static e => !IPAddress.IsLoopback(e.Address));
+        bool openAdmin = values.Get(Settings.HttpOpenAdmin);
+        if (open is not null && openAdmin)
+            values.AddError(Settings.HttpOpenAdmin, $"it is only for loopback, but {open} can be reached from other machines.");
+        if (open is not null && tokens.Count == 0 && secret is null)
         {
             values.AddError(
                 Settings.HttpListen,
@@ -401,6 +405,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
             Hosts = HttpHosts(),
             CorsOrigins = CorsOrigins(),
             OpenRead = values.Get(Settings.HttpOpenRead),
+            OpenAdmin = openAdmin,
             OtlpEndpoint = otlp,
             Limits = defaults with
             {

@@ -47,7 +47,7 @@ internal sealed record ConfigDiff(
         {
             restart.Add(Settings.Tokens);
             warnings.Add("The last token was removed, so the gateway rejects all requests that need one. Add a token, or restart "
-                + "to give local callers full access.");
+                + "to serve local callers without one.");
         }
 
         SiloSettings silo = wanted.Silo with { Pair = started.Silo.Pair is null ? null : wanted.Silo.Pair ?? running.Silo.Pair };

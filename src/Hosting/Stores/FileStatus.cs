@@ -6,6 +6,9 @@ namespace OpSync.Hosting.Stores;
 /// <param name="Links">Number of hard links.</param>
 internal sealed partial record FileStatus(uint Owner, uint Group, uint Links, ulong Inode, ulong Device)
 {
+    /// <summary>The user that owns the files which this process creates; null on systems other than Linux.</summary>
+    public static uint? CurrentUser => OperatingSystem.IsLinux() ? GetUser() : null;
+
     /// <summary>Returns null if the path cannot be examined, and on systems other than Linux.</summary>
     public static FileStatus? Of(string path)
     {
@@ -32,6 +35,9 @@ internal sealed partial record FileStatus(uint Owner, uint Group, uint Links, ul
 
     /// <summary>Gives another path this owner and group, if the process is permitted to. Does not follow a symlink.</summary>
     public void CopyOwnerTo(string path) => _ = ChangeOwner(path, Owner, Group);
+
+    [LibraryImport("libc", EntryPoint = "geteuid")]
+    private static partial uint GetUser();
 
     [LibraryImport("libc", EntryPoint = "lchown", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int ChangeOwner(string path, uint owner, uint group);

@@ -68,7 +68,8 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <param name="tries">Maximum number of attempts if the process exits during startup.</param>
     public async Task StartAsync(int tries = 1)
     {
-        _process = Opsync.StartBehind(launcher, [.. arguments, .. ExtraArguments]);
+        // A variable, because the last release ignores an unknown one, but rejects an unknown flag.
+        _process = Opsync.StartBehind(["env", "OPSYNC_HTTP_OPEN_ADMIN=true", .. launcher], [.. arguments, .. ExtraArguments]);
         _process.ErrorDataReceived += (_, line) => Note(line.Data);
         _process.BeginErrorReadLine();
         string? address = await _process.StandardOutput.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token);

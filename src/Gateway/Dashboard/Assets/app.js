@@ -3,11 +3,12 @@
 import { actions } from './actions.js';
 import { byId, attribute, text } from './dom.js';
 import { clock, span } from './format.js';
-import { forms } from './forms.js';
+import { forms, showExpiredLink } from './forms.js';
 import { Live, token } from './gateway.js';
 import { lists } from './lists.js';
 import { Refresher, loadHistories, loadSnapshot, loadRest, loadRollout } from './loading.js';
 import { Model, areMany } from './model.js';
+import { dropExpiredToken, followLink, hasLinkToken } from './sign-in.js';
 import { ConnectionSlots } from './tab-connections.js';
 import { healthView } from './health.js';
 
@@ -177,7 +178,14 @@ function start() {
       retryAt = Date.now() + delay;
       draw();
     },
-    refused(error) {
+    async refused(error) {
+      const isDropped = await dropExpiredToken();
+      if (live !== mine) return;
+      if (isDropped) {
+        start();
+        return;
+      }
+
       link = 'locked';
       model = new Model();
       setState('locked');
@@ -190,6 +198,13 @@ function start() {
   mine.run();
 }
 
+async function signIn() {
+  if (await followLink()) start();
+  else showExpiredLink();
+}
+
+// A new link to a page that is already open changes only the fragment.
+addEventListener('hashchange', () => hasLinkToken() && signIn());
 byId('retry').addEventListener('click', () => live.retryNow());
 addEventListener('online', () => live.retryNow());
 document.addEventListener('visibilitychange', () => {
@@ -212,3 +227,4 @@ setInterval(() => {
 }, 1_000);
 slots.show(!document.hidden);
 start();
+if (hasLinkToken()) signIn();

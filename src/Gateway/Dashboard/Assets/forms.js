@@ -153,12 +153,20 @@ function accessForm(status, changed) {
     const held = token.get() !== null;
     forget.hidden = !held;
     text(byId('token-state'), held ? 'A token is in use.' : {
-      all: 'No token is configured: requests from this machine have full access.',
+      all: 'http.openAdmin is set: requests from this machine have full access.',
+      sync: 'You can read and post ranges. To administer, open the link that "opsync up" printed, or enter the token from the '
+        + 'file that its log names.',
       read: 'Anonymous read access is enabled; changes need a token.',
     }[status()?.anonymous] ?? 'This gateway needs a token.');
     text(form.querySelector('.fault'), '');
     byId('token-dialog').showModal();
   });
+}
+
+/** Opens the Access dialog with the reason why a sign-in link failed. */
+export function showExpiredLink() {
+  byId('open-token').click();
+  text(byId('token-form').querySelector('.fault'), 'The link is invalid or has expired. Each start of OpSync prints a new one.');
 }
 
 /** Returns open(name, values), which opens a form. hooks: chains(), status(), done(name, answer, values), tokenChanged(). */
