@@ -19,6 +19,7 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
     private readonly Dictionary<string, (int Status, string Body)> _answers = [];
     private WebApplication _gateway = null!;
     private string _posted = "";
+    private string? _query;
 
     public async ValueTask InitializeAsync()
     {
@@ -99,6 +100,18 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Ranges_cancel_reports_a_withdrawal_and_ends_the_range_with_force()
+    {
+        string request = $"DELETE /v1/ranges/{Range}6";
+        string[] cancel = ["ranges", "cancel", $"{Range}6", "--gateway", _gateway.Urls.Single()];
+        Assert.Contains("You have withdrawn", (await Opsync.RunAsync(cancel)).ExpectExit(0).Error, StringComparison.Ordinal);
+
+        _answers[request] = (200, _answers[request].Body.Replace("\"withdrawn\"", "\"ended\"", StringComparison.Ordinal));
+        Assert.Empty((await Opsync.RunAsync([.. cancel, "--force"])).ExpectExit(0).Error);
+        Assert.Equal("?force=true", _query);
+    }
+
+    [Fact]
     public async Task Nodes_add_sends_the_driver_flag_to_the_service()
     {
         string url = _gateway.Urls.Single();
@@ -151,6 +164,7 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
 
     private async Task AnswerAsync(HttpContext context)
     {
+        _query = context.Request.QueryString.Value;
         using StreamReader reader = new(context.Request.Body);
         if (context.Request.Method == "POST") _posted = await reader.ReadToEndAsync(context.RequestAborted);
         (context.Response.StatusCode, string body) = Answer(context.Request);

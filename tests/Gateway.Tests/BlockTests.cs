@@ -121,7 +121,7 @@ public sealed class BlockTests
         await gateway.FillAsync(1, 300);
         await gateway.CompleteAsync(await gateway.PostRangeAsync(400, 410));
 
-        byte[] ssz = await BytesAsync(gateway, $"{Blocks}?from=5&to=700", BlockFormats.SszStream);
+        byte[] ssz = await BytesAsync(gateway, $"{Blocks}?from=5", BlockFormats.SszStream);
         ReadOnlyMemory<byte> rest = ssz;
         ulong number = 5;
         for (; rest.Length > 0; number++)

@@ -136,7 +136,7 @@ public sealed class CallerErrorTests
             (string)(await gateway.GetAsync("/v1/chains/samples/blocks?from=4&to=9", HttpStatusCode.NotFound))["code"]!);
 
         using HttpResponseMessage known = await gateway.Client.GetAsync(
-            "/v1/chains/samples/blocks?from=3&to=9&format=header", Token);
+            "/v1/chains/samples/blocks?from=3&to=3&format=header", Token);
         Assert.Equal(3UL, (ulong)JsonNode.Parse(await known.Content.ReadAsStringAsync(Token))!["number"]!);
     }
 

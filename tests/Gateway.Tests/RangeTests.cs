@@ -112,35 +112,6 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Range_of_two_tokens_is_neither_paused_nor_canceled_by_one_of_them()
-    {
-        await using TestGateway gateway = await TestGateway.OpenAsync();
-        string id = await gateway.PostRangeAsync(1, 50);
-        string path = $"/v1/ranges/{id}";
-        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
-        HttpResponseMessage posted = await syncer.PostAsync("/v1/ranges", Json(TestGateway.RangeBody(1, 50)), Token);
-        Assert.Equal(id, (string)(await TestGateway.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!);
-
-        Assert.Equal("range-shared", (string)(await gateway.PostAsync($"{path}/pause", "", HttpStatusCode.Conflict))["code"]!);
-        Assert.Equal("running", (string)(await gateway.SendAsync(HttpMethod.Delete, path, null, HttpStatusCode.OK))["state"]!);
-
-        JsonNode ended = await TestGateway.ReadAsync(await syncer.DeleteAsync(path, Token), HttpStatusCode.OK);
-        Assert.Equal("cancelled", (string)ended["state"]!);
-    }
-
-    [Fact]
-    public async Task Range_is_canceled_through_a_silo_that_does_not_know_the_call_for_owners()
-    {
-        IRangeOwnerGrain unknown = StubProxy.Of<IRangeOwnerGrain>(
-            static (_, _) => Task.FromException<RangeCommandResult>(new TypeLoadException()));
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(
-            inner, (method, _) => method.ReturnType == typeof(IRangeOwnerGrain) ? unknown : null));
-        string path = $"/v1/ranges/{await gateway.PostRangeAsync(1, 50)}";
-
-        Assert.Equal("cancelled", (string)(await gateway.SendAsync(HttpMethod.Delete, path, null, HttpStatusCode.OK))["state"]!);
-    }
-
-    [Fact]
     public async Task Canceled_range_keeps_its_progress_after_a_restart()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();

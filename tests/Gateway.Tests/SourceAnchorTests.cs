@@ -41,6 +41,19 @@ public sealed class SourceAnchorTests
         Assert.Contains("\"anchor\": {\"number\": 200, ", (string)problem["detail"]!, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Range_whose_anchor_is_not_known_yet_gets_503_with_a_retry_delay()
+    {
+        await using TestGateway gateway = await OpenAsync(static _ => new(null, "Not yet.") { IsTemporary = true });
+        using StringContent body = new(Body, System.Text.Encoding.UTF8, "application/json");
+
+        HttpResponseMessage response = await gateway.Client.PostAsync("/v1/ranges", body, TestContext.Current.CancellationToken);
+
+        Assert.NotNull(response.Headers.RetryAfter);
+        JsonNode problem = await TestGateway.ReadAsync(response, HttpStatusCode.ServiceUnavailable);
+        Assert.Equal("no-anchor-yet", (string)problem["code"]!);
+    }
+
     /// <summary>One peer confirms the wrong anchor, which would prove the other one faulty if the chain trusted it.</summary>
     [Fact]
     public async Task Wrong_anchor_from_a_source_penalizes_no_peer()
@@ -56,10 +69,13 @@ public sealed class SourceAnchorTests
         Assert.Equal((0L, null), (honest.Rejected, honest.BannedUntil));
     }
 
-    private static Task<TestGateway> OpenWithSourceAsync(TestChain chain)
+    private static Task<TestGateway> OpenWithSourceAsync(TestChain chain) =>
+        OpenAsync(number => new SourceAnchorResult(chain.IdAt(number), null));
+
+    private static Task<TestGateway> OpenAsync(Func<ulong, SourceAnchorResult> find)
     {
-        ISourceAnchorGrain source = StubProxy.Of<ISourceAnchorGrain>((_, arguments) =>
-            Task.FromResult(new SourceAnchorResult(chain.IdAt((ulong)arguments[0]!), null)));
+        ISourceAnchorGrain source =
+            StubProxy.Of<ISourceAnchorGrain>((_, arguments) => Task.FromResult(find((ulong)arguments[0]!)));
         return TestGateway.OpenAsync(grains: inner => StubProxy.Over(
             inner, (method, _) => method.ReturnType == typeof(ISourceAnchorGrain) ? source : null));
     }

@@ -33,8 +33,10 @@ internal sealed class SimChains(GrainWorld world) : IBlockStores, IHeadSourcePol
     public Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken) =>
         Task.FromResult<BlockId?>(null);
 
-    /// <summary>Each source has all canonical blocks.</summary>
-    public Task<(BlockId? Block, string? Problem)> FindBlockAsync(
-        ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number) =>
-        Task.FromResult<(BlockId?, string?)>((world.Plan.Chain(chainId).IdAt(number), null));
+    /// <summary>Each source has all blocks of its branch, and the first one responds first.</summary>
+    public Task<SourceBlockResult> FindBlockAsync(ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number)
+    {
+        ulong branch = world.Plan.SourceBranches.GetValueOrDefault(sources[0].Key);
+        return Task.FromResult(new SourceBlockResult(world.Plan.Chain(chainId).IdAt(number, branch)));
+    }
 }

@@ -31,6 +31,9 @@ public sealed record WorldPlan
     /// <summary>Chain following settings; null to run without head grains.</summary>
     public FollowOptions? Following { get; init; }
 
+    /// <summary>The branch of each trusted source that is not on the canonical one, by its URL.</summary>
+    public IReadOnlyDictionary<string, ulong> SourceBranches { get; init; } = new Dictionary<string, ulong>();
+
     /// <summary>
     /// Adds the rest of the service at each start of the process; or null. The invariants of range sync are then not checked,
     /// because they assume a chain that reorgs at most once.

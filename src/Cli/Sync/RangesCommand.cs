@@ -24,10 +24,34 @@ internal static class RangesCommand
             "ranges", "Manage the block ranges that a running service syncs.",
             ranges.List("List the active and recently ended ranges that users requested, newest first."),
             ranges.One("show", "Show a range's progress, stall reason and blocks per source.", HttpMethod.Get, "", PrintMore),
-            ranges.One("cancel", "Cancel a range. Stored blocks are retained.", HttpMethod.Delete, ""),
-            ranges.One("pause", "Pause a range.", HttpMethod.Post, "/pause"),
+            Stop(
+                remote, ranges,
+                new Command("cancel", "Cancel a range, or withdraw from a shared one. Stored blocks are retained."),
+                HttpMethod.Delete, ""),
+            Stop(remote, ranges, new Command("pause", "Pause a range."), HttpMethod.Post, "/pause"),
             ranges.One("resume", "Resume a paused range.", HttpMethod.Post, "/resume"),
             Watch(remote, ranges));
+    }
+
+    /// <summary>Completes a command that stops a range, which other callers may share.</summary>
+    /// <param name="suffix">The path suffix after the ID.</param>
+    private static Command Stop(
+        RemoteOptions remote, RemoteCommands<RangeReport> ranges, Command command, HttpMethod method, string suffix)
+    {
+        Argument<string> id = ranges.Id();
+        Option<bool> force = new("--force") { Description = "Stop a shared range for all its owners; needs the scope admin" };
+        command.Arguments.Add(id);
+        command.Options.Add(force);
+        return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
+        {
+            string rest = parsed.GetValue(force) ? $"{suffix}?force=true" : suffix;
+            RangeReport range = await ranges.FindAsync(client, parsed.GetValue(id)!, found => ranges.SendAsync(
+                client, method, $"/{Uri.EscapeDataString(found)}{rest}", null, isJson, cancellationToken), cancellationToken);
+            if (isJson || range.Outcome != CancelOutcomes.Withdrawn) return;
+            Terminal.WriteError(
+                "You have withdrawn from the range, which continues for its other owners. "
+                + $"An administrator can end it with 'opsync ranges cancel {range.Id} --force'.");
+        });
     }
 
     private static Command Watch(RemoteOptions remote, RemoteCommands<RangeReport> ranges)

@@ -56,7 +56,7 @@ internal static class RemoteSync
         {
             Terminal.WriteError(
                 $"The range continues at {client.Address}: 'opsync ranges watch {range.Id}' shows its progress, "
-                + $"'opsync ranges cancel {range.Id}' cancels it.");
+                + $"'opsync ranges cancel {range.Id}' cancels your request.");
         }
 
         if (json) await Console.Out.WriteLineAsync(GatewayClient.ToJson(range));

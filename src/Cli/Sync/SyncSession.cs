@@ -179,18 +179,20 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
     }
 
     /// <summary>A single sync does not wait for a proof of finality, so an unproven block gets only the rank safe.</summary>
-    private static Anchor? SelectHead(HeadsReport heads, string name)
+    /// <remarks>A claim at or below the finalized head adds nothing, and its source may have stalled on a dead branch.</remarks>
+    internal static Anchor? SelectHead(HeadsReport heads, string name)
     {
         (BlockId? block, TrustRank rank) = name switch
         {
-            "safe" => (heads.ClaimedSafe ?? heads.Safe?.Id, TrustRank.Safe),
-            "finalized" when heads.ClaimedFinalized is { } claimed
-                && (heads.Finalized is not { } proven || claimed.Number > proven.Id.Number) =>
-                (heads.ClaimedFinalized, TrustRank.Safe),
+            "safe" => (IsAboveFinalized(heads.ClaimedSafe) ? heads.ClaimedSafe : heads.Safe?.Id, TrustRank.Safe),
+            "finalized" when IsAboveFinalized(heads.ClaimedFinalized) => (heads.ClaimedFinalized, TrustRank.Safe),
             "finalized" => (heads.Finalized?.Id, TrustRank.Finalized),
             _ => (heads.Unsafe?.Id, TrustRank.Signed),
         };
         return block is { } found ? new Anchor(found, rank) : null;
+
+        bool IsAboveFinalized(BlockId? claim) =>
+            claim is { } claimed && (heads.Finalized is not { } proven || claimed.Number > proven.Id.Number);
     }
 
     /// <summary>Waits for a head of the chain.</summary>

@@ -12,7 +12,8 @@ namespace OpSync.Contracts.Heads;
 public interface ISourceAnchorGrain : IGrainWithIntegerKey
 {
     /// <summary>
-    /// Returns a voting source's block at a finalized height. It has no quorum and no proof, so it has only a caller's rank.
+    /// Returns the block of a source that reports the height as finalized, and whose safe head is on OpSync's chain. No stored
+    /// blocks link it to that chain, so it has only a caller's rank.
     /// </summary>
     [Alias("find-anchor")]
     Task<SourceAnchorResult> FindAnchor(ulong number);
@@ -30,4 +31,8 @@ public static class SourceAnchorGrainKey
 /// <param name="Block">The block, or null.</param>
 /// <param name="Problem">Human-readable reason why there is no block; null if there is one.</param>
 [GenerateSerializer, Immutable, Alias("opsync.source-anchor")]
-public sealed record SourceAnchorResult([property: Id(0)] BlockId? Block, [property: Id(1)] string? Problem);
+public sealed record SourceAnchorResult([property: Id(0)] BlockId? Block, [property: Id(1)] string? Problem)
+{
+    /// <summary>True if there is no block now, but the same request may succeed later.</summary>
+    [Id(2)] public bool IsTemporary { get; init; }
+}

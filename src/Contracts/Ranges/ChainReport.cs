@@ -40,8 +40,11 @@ public sealed record ChainReport(
     /// <summary>True if the grain implements <see cref="IReadHoldGrain"/>. False up to 0.5.0.</summary>
     [Id(13)] public bool HasReadHolds { get; init; }
 
-    /// <summary>True if the grain implements <see cref="IRangeOwnerGrain"/>. False up to 0.5.0.</summary>
+    /// <summary>True if the grain implements <see cref="IRangeOwnerGrain"/>. Gateways of 0.6.0 read it.</summary>
     [Id(14)] public bool HasRangeOwners { get; init; }
+
+    /// <summary>True if the grain implements <see cref="IRangeCommandGrain"/>. False up to 0.6.0.</summary>
+    [Id(15)] public bool HasRangeCommands { get; init; }
 
     /// <summary>All data sources: peers, endpoints and nodes.</summary>
     public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds);

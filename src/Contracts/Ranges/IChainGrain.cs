@@ -126,7 +126,10 @@ public sealed record RangePost(
     /// </summary>
     public const ulong ToHead = ulong.MaxValue;
 
-    /// <summary>Name of the caller's token, which becomes an owner of the range. Callers without one are one owner.</summary>
+    /// <summary>
+    /// Name of the caller's token, which becomes an owner of the range. Empty for callers without one, who are one owner. Null if
+    /// OpSync posts the range itself.
+    /// </summary>
     [Id(10)] public string? Caller { get; init; }
 }
 

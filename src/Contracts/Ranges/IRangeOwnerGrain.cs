@@ -2,10 +2,10 @@ using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.Ranges;
 
-/// <summary>Commands of a caller for a range that other callers may share. Implemented by the chain grain.</summary>
+/// <summary>The range commands between members of 0.6.0 and later ones. Implemented by the chain grain.</summary>
 /// <remarks>
-/// Call it only if <see cref="ChainReport.HasRangeOwners"/> is set. It is separate from <see cref="IChainGrain"/> for the same
-/// reason as <see cref="IReadHoldGrain"/>.
+/// These calls do not tell an administrator from other callers, so they trust every caller that is no owner.
+/// <see cref="IRangeCommandGrain"/> replaces them.
 /// </remarks>
 [Alias("opsync.IRangeOwnerGrain"), Version(1)]
 public interface IRangeOwnerGrain : IGrainWithIntegerKey
@@ -27,17 +27,4 @@ public static class RangeOwnerGrainKey
     /// <summary>The range owners of a chain.</summary>
     public static IRangeOwnerGrain GetRangeOwners(this IGrainFactory grains, ulong chainId) =>
         grains.GetGrain<IRangeOwnerGrain>(unchecked((long)chainId));
-}
-
-/// <summary>Result of a caller's command for a range.</summary>
-public enum RangeCommandResult : byte
-{
-    /// <summary>The command has taken effect.</summary>
-    Done = 0,
-
-    /// <summary>Rejected, because the range is not open.</summary>
-    Ended = 1,
-
-    /// <summary>Rejected, because another owner needs the range.</summary>
-    Shared = 2,
 }

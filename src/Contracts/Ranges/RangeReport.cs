@@ -134,6 +134,13 @@ public sealed record RangeReport
     /// <summary>Hash conflicts, newest last, at most 16.</summary>
     [Id(13), JsonRequired] public HashConflict[] Contradictions { get; init; } = [];
 
+    /// <summary>
+    /// Only in the response to a cancellation: "ended" if the range has ended, or "withdrawn" if it stays open for other owners.
+    /// </summary>
+    [AllowedValues(CancelOutcomes.Ended, CancelOutcomes.Withdrawn), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [field: NonSerialized]
+    public string? Outcome { get; init; }
+
     /// <summary>Requests made by this activation, including hedged requests.</summary>
     [Id(20), JsonIgnore] public long Requests { get; init; }
 
@@ -182,6 +189,16 @@ public sealed record RangeReport
             return JsonNamingPolicy.CamelCase.ConvertName(StallCode == nameof(StallReason.None) ? stateCode : StallCode);
         }
     }
+}
+
+/// <summary>The values of <see cref="RangeReport.Outcome"/>.</summary>
+public static class CancelOutcomes
+{
+    /// <summary>The range has ended.</summary>
+    public const string Ended = "ended";
+
+    /// <summary>The range stays open for its other owners.</summary>
+    public const string Withdrawn = "withdrawn";
 }
 
 /// <summary>Reason for a stall.</summary>

@@ -35,14 +35,17 @@ internal static class BlockEndpoints
             .WithName("streamBlocks")
             .WithSummary("Streams blocks in ascending order from 'from' to 'to'. With follow=true, waits for missing blocks.")
             .WithDescription(
-                "To read a posted range, poll it until its state is complete, and pass range=ID before its readableUntil. "
-                    + "The stream then ends normally only at 'to' or at the range's last block. "
+                "A response with 'to' or range=ID has every requested block, or it fails: with an error status, or by an "
+                    + "aborted connection. "
+                    + "To read a posted range, poll it until its state is complete, and pass range=ID before its readableUntil. "
+                    + "404: a requested block is not stored. "
                     + "409: the range is not complete, or conflicts with stored blocks. "
                     + "410: its blocks were pruned or reorged out, so post it again. 503: retry. "
                     + "An aborted stream is incomplete: resume with 'from' after the last complete block. "
                     + "With format=json or format=header, each block is one line of JSON. "
                     + "Without range=ID, a stream omits blocks that only a range's own anchor verifies. "
-                    + "It ends at the first missing block, or with follow=true waits for it, even if its range was canceled.");
+                    + "With follow=true, it waits for a missing block, even if its range was canceled. "
+                    + "With neither 'to' nor follow, it ends at the first missing block.");
     }
 
     private static async Task<IResult> ShowAsync(
@@ -127,21 +130,22 @@ internal static class BlockEndpoints
         if (to < from) return Problem.Bad("bad-range", $"from {from} is above to {to}.");
         await onDemand.FetchAsync(found.Spec, from);
         RangeReport? completed = null;
-        ulong last = Math.Min(to ?? long.MaxValue, long.MaxValue);
+        ulong? last = to > long.MaxValue ? long.MaxValue : to;
         if (range is not null)
         {
             if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
                 return RangeEndpoints.NoRange(range);
+            if (to > owner.Last) return Problem.Bad("bad-range", $"to {to} is above the range, which ends at {owner.Last}.");
             if (await FindRangeFaultAsync(owner, from, context, grains, loader) is { } fault) return fault;
-            last = Math.Min(last, owner.Last);
+            last ??= owner.Last;
             follow = false;   // a block that a complete range lacks will not arrive
             completed = owner;
         }
-        else if (follow != true && (await grains.GetReader(found.ChainId).GetRuns(new BlockRange(from, from))).Runs is [])
+        else if (follow != true && await FindMissingAsync(grains.GetReader(found.ChainId), from, last ?? from) is { } missing)
         {
-            // An empty response would suggest that the requested blocks do not exist.
+            // An empty or short response would suggest that the other blocks do not exist.
             return Problem.NotFound(
-                "no-such-block", $"Block {from} is not stored; post a range that has it, or wait for it with follow=true.");
+                "no-such-block", $"Block {missing} is not stored; post a range that has it, or wait for it with follow=true.");
         }
 
         if (HttpMethods.IsHead(context.Request.Method))
@@ -151,6 +155,14 @@ internal static class BlockEndpoints
         }
 
         return await stream.RunAsync(context, new BlockStreamQuery(found, from, last, follow ?? false, blockFormat, completed));
+    }
+
+    /// <summary>Returns the lowest of the heights that is not stored, or null.</summary>
+    private static async Task<ulong?> FindMissingAsync(IBlockReaderGrain reader, ulong first, ulong last)
+    {
+        BlockRunList stored = await reader.GetRuns(new BlockRange(first, last));
+        if (stored.Runs is not [var run, ..] || run.Range.First > first) return first;
+        return run.Range.Last < last ? run.Range.Last + 1 : null;
     }
 
     /// <summary>Returns the reason why a range cannot be streamed from a height, or null.</summary>

@@ -16,6 +16,9 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>Routes for submitting block ranges and tracking their progress.</summary>
 internal static class RangeEndpoints
 {
+    /// <summary>Time for a few polls of the trusted sources.</summary>
+    private const string AnchorRetrySeconds = "5";
+
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder group = routes.MapGroup("/ranges").WithTags("ranges");
@@ -30,7 +33,8 @@ internal static class RangeEndpoints
                     + "Two ranges are the same if chain, heights, anchor, lower link and deadline are equal. "
                     + "The deadline is included so that one caller's deadline does not end another caller's range. "
                     + "Overlapping ranges share their downloads. "
-                    + "If a finalized range has no anchor, a trusted source supplies one. "
+                    + "If a finalized range has no anchor, a trusted source on OpSync's chain supplies one. "
+                    + "While none can, the response is 503 with the code no-anchor-yet. "
                     + "Give an urgent range an anchor at 'last', or it may first have to link up to 8,192 blocks above it.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<RangeReport>>().WithProblems(400, 404)
             .WithName("listRanges").WithSummary("Lists open and recently ended ranges, newest first.")
@@ -43,19 +47,25 @@ internal static class RangeEndpoints
                     + "If it is complete and 'stall' is null, stream the blocks with range=ID before readableUntil. "
                     + "Any other state is a final failure.");
         group.MapDelete("/{id}", CancelAsync).RequireAuthorization(Policies.Sync)
-            .Produces<RangeReport>().WithProblems(404, 409, 503)
-            .WithName("cancelRange").WithSummary("Cancels a range. Stored blocks are kept.")
+            .Produces<RangeReport>().WithProblems(403, 404, 409, 503)
+            .WithName("cancelRange").WithSummary("Cancels a range, or withdraws from a shared one. Stored blocks are kept.")
             .WithDescription(
                 "The owners are the token names that posted the range. One of several owners only withdraws, and the range "
-                    + "continues. The last owner, or a caller that never posted it, cancels it for all. "
-                    + "409: it has already ended, possibly by an earlier attempt that returned 503.");
+                    + "continues: 'outcome' is then withdrawn, and otherwise ended. "
+                    + "With force=true, an administrator ends it for all owners. "
+                    + "403: the caller is neither an owner nor an administrator, or used force without being an administrator. "
+                    + "409 range-shared: an administrator who is no owner needs force=true, because there are several. "
+                    + "409 range-ended: it has already ended, possibly by an earlier attempt that returned 503.");
         group.MapPost("/{id}/pause", PauseAsync).RequireAuthorization(Policies.Sync)
-            .Produces<RangeReport>().WithProblems(404, 409)
+            .Produces<RangeReport>().WithProblems(403, 404, 409, 503)
             .WithName("pauseRange").WithSummary("Pauses a range. Other ranges that need its heights take them over.")
-            .WithDescription("One of several owners cannot pause a range: the response is 409, with the code range-shared.");
+            .WithDescription(
+                "Only an owner or an administrator can pause a range; other callers get 403. With several owners, the response "
+                    + "is 409 with the code range-shared, unless an administrator passes force=true.");
         group.MapPost("/{id}/resume", ResumeAsync).RequireAuthorization(Policies.Sync)
-            .Produces<RangeReport>().WithProblems(404, 409)
-            .WithName("resumeRange").WithSummary("Resumes a paused range.");
+            .Produces<RangeReport>().WithProblems(403, 404, 409, 503)
+            .WithName("resumeRange").WithSummary("Resumes a paused range.")
+            .WithDescription("Only an owner or an administrator can resume a range; other callers get 403.");
     }
 
     private static async Task<IResult> PostAsync(
@@ -94,41 +104,37 @@ internal static class RangeEndpoints
         {
             Caller = Caller.NameOf(context),
         };
-        RangePostResult posted = await OpenAsync(chain.ChainId, post, grains);
-        if (posted.RangeId is not { } id) return Problem.Refused("range-refused", posted.Refusal ?? "The range was refused.");
-        RangeReport report = await grains.GetRange(chain.ChainId, id).GetReport();
-        return TypedResults.Accepted($"/v1/ranges/{RangeName.Format(chain.ChainId, id)}", report);
+        return await OpenAsync(chain.ChainId, post, context, grains);
     }
 
     /// <summary>Posts a range, with an anchor from a trusted source if it has no other.</summary>
     /// <remarks>The chain grain cannot request that anchor, because the head grain, which has the sources, awaits it.</remarks>
-    private static async Task<RangePostResult> OpenAsync(ulong chainId, RangePost post, IGrainFactory grains)
+    private static async Task<IResult> OpenAsync(ulong chainId, RangePost post, HttpContext context, IGrainFactory grains)
     {
         RangePostResult posted = await grains.GetChain(chainId).PostRange(post);
-        if (!posted.LacksAnchor) return posted;
-
-        SourceAnchorResult found = await FindAnchorAsync(chainId, post.Last, grains);
-        if (found.Block is not { } anchor)
+        if (posted.LacksAnchor)
         {
-            string advice = $"Pass the hash of block {post.Last} from a node that you trust: "
-                + $"\"anchor\": {{\"number\": {post.Last}, \"hash\": \"0x...\"}}, or --anchor {post.Last}:HASH.";
-            return posted with { Refusal = $"{posted.Refusal} {found.Problem} {advice}" };
+            SourceAnchorResult found = await grains.GetSourceAnchors(chainId).FindAnchor(post.Last);
+            if (found.Block is not { } anchor) return NoAnchor(context, post.Last, posted, found);
+
+            // The response of one source must not reach clients or penalize peers, even if an administrator posted the range.
+            posted = await grains.GetChain(chainId).PostRange(post with { Anchor = anchor, AnchorRank = TrustRank.Caller });
         }
 
-        // The response of one source must not reach clients or penalize peers, even if an administrator posted the range.
-        return await grains.GetChain(chainId).PostRange(post with { Anchor = anchor, AnchorRank = TrustRank.Caller });
+        if (posted.RangeId is not { } id) return Problem.Refused("range-refused", posted.Refusal ?? "The range was refused.");
+        RangeReport report = await grains.GetRange(chainId, id).GetReport();
+        return TypedResults.Accepted($"/v1/ranges/{RangeName.Format(chainId, id)}", report);
     }
 
-    private static async Task<SourceAnchorResult> FindAnchorAsync(ulong chainId, ulong number, IGrainFactory grains)
+    private static IResult NoAnchor(HttpContext context, ulong last, RangePostResult posted, SourceAnchorResult found)
     {
-        try
-        {
-            return await grains.GetSourceAnchors(chainId).FindAnchor(number);
-        }
-        catch (Exception e) when (IsUnknownCall(e))
-        {
-            return new SourceAnchorResult(null, "A trusted source supplies one only after all silos are upgraded.");
-        }
+        string hash = $"the hash of block {last} from a node that you trust: "
+            + $"\"anchor\": {{\"number\": {last}, \"hash\": \"0x...\"}}, or --anchor {last}:HASH.";
+        if (!found.IsTemporary) return Problem.Refused("range-refused", $"{posted.Refusal} {found.Problem} Pass {hash}");
+        context.Response.Headers.RetryAfter = AnchorRetrySeconds;
+        return Problem.Of(
+            StatusCodes.Status503ServiceUnavailable, "no-anchor-yet",
+            $"The range has no anchor. {found.Problem} Try again later, or pass {hash}");
     }
 
     private static async Task<IResult> ListAsync(
@@ -154,54 +160,50 @@ internal static class RangeEndpoints
     private static async Task<IResult> ShowAsync(string id, GatewayChains chains, IGrainFactory grains) =>
         await FindAsync(id, chains, grains) is { } report ? TypedResults.Ok(report) : NoRange(id);
 
-    private static Task<IResult> CancelAsync(string id, HttpContext context, GatewayChains chains, IGrainFactory grains) =>
-        ChangeAsync(id, chains, grains, async (chainId, range) =>
-            await TryAsOwnerAsync(chainId, grains, owners => owners.CancelRangeAs(range, Caller.NameOf(context)))
-                ?? ToResult(await grains.GetChain(chainId).CancelRange(range)));
+    private static Task<IResult> CancelAsync(
+        string id, bool? force, HttpContext context, GatewayChains chains, IGrainFactory grains) =>
+        ChangeAsync(id, RangeAction.Cancel, force ?? false, context, chains, grains);
 
-    private static Task<IResult> PauseAsync(string id, HttpContext context, GatewayChains chains, IGrainFactory grains) =>
-        ChangeAsync(id, chains, grains, async (chainId, range) =>
-            await TryAsOwnerAsync(chainId, grains, owners => owners.PauseRangeAs(range, Caller.NameOf(context)))
-                ?? ToResult(await grains.GetChain(chainId).PauseRange(range, true)));
+    private static Task<IResult> PauseAsync(
+        string id, bool? force, HttpContext context, GatewayChains chains, IGrainFactory grains) =>
+        ChangeAsync(id, RangeAction.Pause, force ?? false, context, chains, grains);
 
-    private static Task<IResult> ResumeAsync(string id, GatewayChains chains, IGrainFactory grains) => ChangeAsync(
-        id, chains, grains, async (chainId, range) => ToResult(await grains.GetChain(chainId).PauseRange(range, false)));
-
-    /// <returns>Null if a silo of 0.5.0, which does not track owners, has the chain or had to forward the call.</returns>
-    private static async Task<RangeCommandResult?> TryAsOwnerAsync(
-        ulong chainId, IGrainFactory grains, Func<IRangeOwnerGrain, Task<RangeCommandResult>> command)
-    {
-        if (!(await grains.GetChain(chainId).GetReport()).HasRangeOwners) return null;
-        try
-        {
-            return await command(grains.GetRangeOwners(chainId));
-        }
-        catch (Exception e) when (IsUnknownCall(e))
-        {
-            return null;
-        }
-    }
-
-    /// <summary>True if an older silo did not know a call, so that it was not executed.</summary>
-    private static bool IsUnknownCall(Exception e) =>
-        e.GetBaseException() is TypeLoadException || TransientErrors.IsVersionMismatch(e);
-
-    private static RangeCommandResult ToResult(bool wasOpen) => wasOpen ? RangeCommandResult.Done : RangeCommandResult.Ended;
+    private static Task<IResult> ResumeAsync(string id, HttpContext context, GatewayChains chains, IGrainFactory grains) =>
+        ChangeAsync(id, RangeAction.Resume, isForced: false, context, chains, grains);
 
     private static async Task<IResult> ChangeAsync(
-        string id, GatewayChains chains, IGrainFactory grains, Func<ulong, string, Task<RangeCommandResult>> change)
+        string id, RangeAction action, bool isForced, HttpContext context, GatewayChains chains, IGrainFactory grains)
     {
         if (await FindAsync(id, chains, grains) is not { } before) return NoRange(id);
-        RangeCommandResult result = await change(before.ChainId, before.RangeId);
+        RangeCommand command =
+            new(before.RangeId, action, Caller.NameOf(context), Caller.May(context.User, Policies.Admin), isForced);
+        RangeCommandResult result = await RangeCommandSender.SendAsync(grains, before.ChainId, command);
         RangeReport after = await grains.GetRange(before.ChainId, before.RangeId).GetReport();
         return result switch
         {
-            RangeCommandResult.Done => TypedResults.Ok(after),
-            RangeCommandResult.Shared => Problem.Conflict(
-                "range-shared", "Cannot pause the range, because another caller has posted it too. Cancel it to withdraw."),
-            _ => Problem.Conflict("range-ended", $"The range has ended: {EnumText<RangeState>.Of(after.State)}."),
+            RangeCommandResult.Forbidden => Problem.Of(StatusCodes.Status403Forbidden, "forbidden", ExplainForbidden(command)),
+            RangeCommandResult.Shared => Problem.Conflict("range-shared", ExplainShared(command)),
+            RangeCommandResult.Ended =>
+                Problem.Conflict("range-ended", $"The range has ended: {EnumText<RangeState>.Of(after.State)}."),
+            _ when action != RangeAction.Cancel => TypedResults.Ok(after),
+
+            // The state decides, because a silo of 0.6.0 reports a withdrawal as done, and the range may have ended since.
+            _ => TypedResults.Ok(
+                after with { Outcome = after.State >= RangeState.Complete ? CancelOutcomes.Ended : CancelOutcomes.Withdrawn }),
         };
     }
+
+    private static string ExplainForbidden(RangeCommand command) => command.IsForced
+        ? "Stopping a range for all its owners needs a token with the scope admin."
+        : $"Cannot {VerbOf(command)} the range, because this caller is not one of its owners. "
+            + "Use the token that posted it, or one with the scope admin.";
+
+    private static string ExplainShared(RangeCommand command) =>
+        $"Cannot {VerbOf(command)} the range, because it has several owners. " + (command.IsAdministrator
+            ? $"To {VerbOf(command)} it for all of them, pass force=true, or --force."
+            : "You can withdraw by canceling it, and it then continues for the others.");
+
+    private static string VerbOf(RangeCommand command) => command.Action.ToString().ToLowerInvariant();
 
     public static async Task<RangeReport?> FindAsync(string id, GatewayChains chains, IGrainFactory grains)
     {

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Archive;
-using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Json;
@@ -42,6 +41,7 @@ internal sealed class BlockStream(
     public int Open => _slots.Used;
 
     /// <summary>Streams until the last height, the first gap, or the caller disconnects.</summary>
+    /// <remarks>The status is sent before the first block, so every failure aborts the connection.</remarks>
     public async Task<IResult> RunAsync(HttpContext context, BlockStreamQuery query)
     {
         Caller caller = Caller.Of(context);
@@ -50,7 +50,7 @@ internal sealed class BlockStream(
         {
             using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
                 context.RequestAborted, lifetime.ApplicationStopping);
-            await SendAsync(context, caller, query, stop.Token);
+            if (!await TrySendAsync(context, caller, query, stop.Token)) context.Abort();
             return TypedResults.Empty;
         }
         catch (BudgetTimeoutException)
@@ -71,7 +71,9 @@ internal sealed class BlockStream(
         }
     }
 
-    private async Task SendAsync(HttpContext context, Caller caller, BlockStreamQuery query, CancellationToken cancellationToken)
+    /// <returns>False if the response is incomplete, or has blocks that were reorged out without notice.</returns>
+    private async Task<bool> TrySendAsync(
+        HttpContext context, Caller caller, BlockStreamQuery query, CancellationToken cancellationToken)
     {
         context.Response.Headers["OpSync-First"] = query.First.ToString(CultureInfo.InvariantCulture);
         PipeWriter target = LiveResponse.Begin(context, BlockFormats.StreamTypeOf(query.Format));
@@ -89,7 +91,7 @@ internal sealed class BlockStream(
         IBlockReaderGrain reader = grains.GetReader(query.Chain.ChainId);
         ReorgWatcher? reorgs = query.Follow ? new ReorgWatcher(grains, heads, query.Chain.ChainId) : null;
         if (reorgs is not null) await reorgs.BeginAsync();
-        Cursor cursor = new(query.First, isLinked: query.Follow || query.Range is not null);
+        StreamCursor cursor = new(query.First, canRewind: query.Follow);
         long sentAt = time.GetTimestamp();
         while (cursor.Next <= query.Last)
         {
@@ -107,42 +109,49 @@ internal sealed class BlockStream(
                 sentAt = time.GetTimestamp();
             }
 
-            Reorg? found = null;
-            if (reorgs is not null && cursor.IsBroken)
-            {
-                found = await reorgs.FindAsync(cursor.Next - 1, cancellationToken);
-                if (found is null) cursor.ResumeAt(cursor.Next);
-            }
-            else if (cursor.IsBroken || (!hasSent && !query.Follow))
-            {
-                EndAtGap(context, query);
-                return;
-            }
-            else if (!hasSent)
-            {
-                Task<BlockPage> next = reader.Read(Page(query, cursor.Next, 1, 1, WaitStep));
-                if (reorgs is null || cursor.IsNew) await next.WaitAsync(cancellationToken);
-                else found = await reorgs.WaitAsync(next, cursor.Next - 1, cancellationToken);
-            }
-
-            if (found is not { } reorg) continue;
-            if (query.Format == BlockFormat.Wire)
-            {
-                // An archive holds each height only once. Abort, so that it does not appear complete.
-                context.Abort();
-                return;
-            }
-
-            cursor.ResumeAt(Math.Max(reorg.First, query.First));
-            WriteLine(target, query, reorg);
+            if (hasSent && !cursor.IsBroken) continue;
+            if (reorgs is null) return !cursor.IsBroken && query.To is null;
+            if (!await TryFollowAsync(reader, reorgs, target, query, cursor, cancellationToken)) return false;
         }
+
+        return true;
     }
 
-    /// <summary>Aborts the stream of a range that was pruned or reorged, so that it does not appear complete.</summary>
-    private static void EndAtGap(HttpContext context, BlockStreamQuery query)
+    /// <summary>Waits for the next block of a following stream, and rewinds the stream after a reorg.</summary>
+    /// <returns>False if the stream cannot continue.</returns>
+    private static async Task<bool> TryFollowAsync(
+        IBlockReaderGrain reader, ReorgWatcher reorgs, PipeWriter target, BlockStreamQuery query, StreamCursor cursor,
+        CancellationToken cancellationToken)
     {
-        if (query.Range is not null) context.Abort();
+        Reorg? found = null;
+        if (cursor.IsBroken)
+        {
+            found = await reorgs.FindAsync(cursor.Next - 1, cancellationToken);
+        }
+        else
+        {
+            if (query.To is not null && await IsPrunedAsync(reader, query, cursor).WaitAsync(cancellationToken)) return false;
+            Task<BlockPage> next = reader.Read(Page(query, cursor.Next, 1, 1, WaitStep));
+            if (cursor.IsNew) await next.WaitAsync(cancellationToken);
+            else found = await reorgs.WaitAsync(next, cursor.Next - 1, cancellationToken);
+        }
+
+        // If no reorg explains a broken link, continuing would join two branches.
+        if (found is not { } reorg) return !cursor.IsBroken;
+
+        // An archive holds each height only once.
+        if (query.Format == BlockFormat.Wire) return false;
+        bool isLinkKnown = cursor.Rewind(reorg.First);
+        if (!isLinkKnown && query.To is not null) return false;
+        WriteLine(target, query, reorg);
+        return true;
     }
+
+    /// <summary>True if pruning has overtaken a stream, so that its next block will not arrive.</summary>
+    private static async Task<bool> IsPrunedAsync(IBlockReaderGrain reader, BlockStreamQuery query, StreamCursor cursor) =>
+        cursor.Next > query.First
+        && (await reader.GetRuns(new BlockRange(query.First, long.MaxValue))).Runs is [var lowest, ..]
+        && lowest.Range.First > cursor.Next;
 
     /// <summary>Writes a reorg line in JSON formats. In SSZ, a reorg shows only as a decreasing height.</summary>
     private static void WriteLine(PipeWriter target, BlockStreamQuery query, Reorg reorg)
@@ -154,10 +163,10 @@ internal sealed class BlockStream(
         target.Write("\n"u8);
     }
 
-    /// <summary>Sends the available blocks, stopping at one that does not link to its predecessor if links are checked.</summary>
+    /// <summary>Sends the available blocks, stopping at one that does not link to its predecessor.</summary>
     /// <returns>Whether any block was available.</returns>
     private async Task<bool> SendPageAsync(
-        IBlockReaderGrain reader, PipeWriter target, Caller caller, BlockStreamQuery query, Cursor cursor,
+        IBlockReaderGrain reader, PipeWriter target, Caller caller, BlockStreamQuery query, StreamCursor cursor,
         CancellationToken cancellationToken)
     {
         // Reserve memory before reading, and release it once the caller has consumed the page.
@@ -209,46 +218,18 @@ internal sealed class BlockStream(
     /// Other streams hold the entire memory budget. This is caused by callers, so it is counted but not logged.
     /// </summary>
     private sealed class BudgetTimeoutException : Exception;
-
-    /// <summary>The position of a stream.</summary>
-    /// <param name="isLinked">Whether each block must link to its predecessor.</param>
-    private sealed class Cursor(ulong first, bool isLinked)
-    {
-        private Hash32? _last;
-
-        public ulong Next { get; private set; } = first;
-
-        /// <summary>Nothing was sent yet.</summary>
-        public bool IsNew { get; private set; } = true;
-
-        /// <summary>The next block does not link to the last one.</summary>
-        public bool IsBroken { get; private set; }
-
-        public bool Accepts(StoredPayload block) => !(IsBroken = isLinked && _last is { } last && block.ParentHash != last);
-
-        public void Advance(StoredPayload block)
-        {
-            Next = block.Block.Number + 1;
-            _last = block.Block.Hash;
-            IsNew = false;
-        }
-
-        /// <summary>Resumes at a height without checking that block's parent.</summary>
-        public void ResumeAt(ulong next)
-        {
-            Next = next;
-            _last = null;
-            IsBroken = false;
-        }
-    }
 }
 
 /// <summary>The parameters of a block stream.</summary>
+/// <param name="To">The height that the response must reach; null if it has none.</param>
 /// <param name="Follow">True to wait for blocks that are not stored yet.</param>
 /// <param name="Range">The completed range to read, or null for the canonical chain.</param>
 internal sealed record BlockStreamQuery(
-    GatewayChain Chain, ulong First, ulong Last, bool Follow, BlockFormat Format, RangeReport? Range)
+    GatewayChain Chain, ulong First, ulong? To, bool Follow, BlockFormat Format, RangeReport? Range)
 {
+    /// <summary>The highest height to read.</summary>
+    public ulong Last => To ?? long.MaxValue;
+
     /// <summary>True if the stream follows the chain without a last height.</summary>
-    public bool IsEndless => Follow && Last == long.MaxValue;
+    public bool IsEndless => Follow && To is null;
 }

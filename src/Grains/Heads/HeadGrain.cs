@@ -230,8 +230,9 @@ internal sealed class HeadGrain(
 
     public Task<HeadsReport> GetReport() => Task.FromResult(BuildReport());
 
-    public Task<SourceAnchorResult> FindAnchor(ulong number) =>
-        SourceAnchorFinder.FindAsync(number, BuildReport(), _isServed ? _source : null, poller);
+    public Task<SourceAnchorResult> FindAnchor(ulong number) => _isServed && stores.Find(ChainId) is { } store
+        ? new SourceAnchorFinder(BuildReport(), store, poller).FindAsync(number, _source.ListReports())
+        : Task.FromResult(SourceAnchorFinder.NoSource);
 
     public async Task<HeadsReport> Wait(long after, TimeSpan wait)
     {

@@ -119,15 +119,19 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     public SourceUpdate[] GetFreshResponses() =>
         [.. _responses.Values.Where(r => r.Problem is null && steady.Now - r.At < FreshAge).Select(static r => r.Last!)];
 
-    /// <summary>Returns the sources that vote and have derived a height, each with its detected kind.</summary>
-    public SourceEndpoint[] ListVoting(ulong number) =>
-    [
-        .. from endpoint in Endpoints
-           where HealthOf(endpoint) is SourceHealth.Healthy or SourceHealth.Stopped
-           let last = _responses.GetValueOrDefault(endpoint.Key)?.Last
-           where last?.Safe?.Id.Number >= number
-           select endpoint with { Kind = last!.Kind },
-    ];
+    /// <summary>Returns this chain's sources with their detected kinds and recent reports. A diverged one has none.</summary>
+    public (SourceEndpoint Source, SourceHeads[] Reports)[] ListReports()
+    {
+        IReadOnlyList<SourceBallot> ballots = quorum.GetBallots(steady.Now).All;
+        return
+        [
+            .. from endpoint in Endpoints
+               let health = HealthOf(endpoint)
+               where health != SourceHealth.WrongChain
+               let ballot = health == SourceHealth.Diverged ? null : ballots.FirstOrDefault(b => b.Name == endpoint.Key)
+               select (endpoint with { Kind = _responses.GetValueOrDefault(endpoint.Key)?.Last?.Kind }, ballot?.Reports ?? []),
+        ];
+    }
 
     /// <summary>Records that the chain has a newer block.</summary>
     public void OnChainAdvanced() => quorum.OnChainAdvanced(steady.Now);

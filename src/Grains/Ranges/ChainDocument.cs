@@ -79,7 +79,7 @@ internal sealed class ChainDocument : IDocument
         /// <summary>The callers that posted the range. Null for an internal range, and for one that 0.5.0 has written.</summary>
         public List<RangeOwner>? Owners { get; set; }
 
-        /// <summary>The owner that last paused the range; null if another caller did, or none.</summary>
+        /// <summary>The owner that last paused the range; null if an administrator did, or none.</summary>
         public string? PausedBy { get; set; }
 
         /// <summary>True until the range may start. It neither fetches nor holds blocks until then.</summary>

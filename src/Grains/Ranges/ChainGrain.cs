@@ -25,7 +25,8 @@ internal sealed class ChainGrain(
     NextRangeId nextId,
     TimeProvider time,
     ILogger<ChainGrain> log)
-    : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IReadHoldGrain, IRangeOwnerGrain, IRemindable
+    : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IReadHoldGrain, IRangeCommandGrain,
+        IRangeOwnerGrain, IRemindable
 {
     /// <summary>Maximum number of recorded silos; the one that joined first is evicted first.</summary>
     private const int SilosMax = 256;
@@ -95,6 +96,7 @@ internal sealed class ChainGrain(
             Id = nextId(),
             Priority = post.Priority,
             Purpose = post.Purpose,
+            Owners = post.Purpose is null ? [] : null,
             Target = RangeDocument.From(
                 ToStartRequest(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
         };
@@ -160,14 +162,52 @@ internal sealed class ChainGrain(
         return true;
     }
 
-    public async Task<RangeCommandResult> PauseRangeAs(string rangeId, string caller)
+    public async Task<RangeCommandResult> ExecuteRangeCommand(RangeCommand command)
     {
-        if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return RangeCommandResult.Ended;
-        bool isOwner = RangeOwners.Includes(range, caller);
-        if (isOwner && RangeOwners.IsNeededByOthers(range, caller)) return RangeCommandResult.Shared;
-        range.PausedBy = isOwner ? caller : null;
-        await PauseAsync(range, on: true);
-        return RangeCommandResult.Done;
+        if (Document.Ranges.Find(r => r.Id == command.RangeId) is not { } range) return RangeCommandResult.Ended;
+        RangeCommandResult result = RangeOwners.Authorize(range, command);
+        switch (result, command.Action)
+        {
+            case (RangeCommandResult.Withdrawn, _):
+                RangeOwners.Withdraw(range, command.Caller);
+                _order.Prioritize(range);
+                await WriteAsync();
+                await NotifyRangesAsync();
+                break;
+            case (RangeCommandResult.Done, RangeAction.Cancel):
+                // Persist the withdrawals first, so that no caller joins a range whose cancellation is in flight.
+                RangeOwners.WithdrawAll(range);
+                await WriteAsync();
+                await CancelRange(range.Id);
+                break;
+            case (RangeCommandResult.Done, RangeAction.Pause):
+                range.PausedBy = !command.IsForced && RangeOwners.IsOwner(range, command.Caller) ? command.Caller : null;
+                await PauseAsync(range, on: true);
+                break;
+            case (RangeCommandResult.Done, RangeAction.Resume):
+                await PauseAsync(range, on: false);
+                break;
+        }
+
+        return result;
+    }
+
+    public Task<RangeCommandResult> PauseRangeAs(string rangeId, string caller) =>
+        ExecuteForPreviousGatewayAsync(new RangeCommand(rangeId, RangeAction.Pause, caller));
+
+    public Task<RangeCommandResult> CancelRangeAs(string rangeId, string caller) =>
+        ExecuteForPreviousGatewayAsync(new RangeCommand(rangeId, RangeAction.Cancel, caller));
+
+    /// <summary>Executes a call of <see cref="IRangeOwnerGrain"/>, with the results that a gateway of 0.6.0 knows.</summary>
+    private async Task<RangeCommandResult> ExecuteForPreviousGatewayAsync(RangeCommand command)
+    {
+        bool hasPosted = Document.Ranges.Exists(r => r.Id == command.RangeId && RangeOwners.Includes(r, command.Caller));
+        return await ExecuteRangeCommand(command with { IsAdministrator = !hasPosted, IsForced = !hasPosted }) switch
+        {
+            RangeCommandResult.Withdrawn => RangeCommandResult.Done,
+            RangeCommandResult.Forbidden => RangeCommandResult.Shared,
+            var result => result,
+        };
     }
 
     private async Task PauseAsync(ChainDocument.OpenRange range, bool on)
@@ -178,23 +218,6 @@ internal sealed class ChainGrain(
         await PersistPauseAsync(range, on);
         await grain.Pause(on);
         await NotifyRangesAsync();
-    }
-
-    public async Task<RangeCommandResult> CancelRangeAs(string rangeId, string caller)
-    {
-        if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return RangeCommandResult.Ended;
-        bool isOwner = RangeOwners.Includes(range, caller);
-        if (isOwner)
-        {
-            // Persist even the last owner's withdrawal first, so that no caller joins a range whose cancellation is in flight.
-            RangeOwners.Withdraw(range, caller);
-            _order.Prioritize(range);
-            await WriteAsync();
-        }
-
-        if (isOwner && !RangeOwners.IsAbandoned(range)) await NotifyRangesAsync();
-        else await CancelRange(rangeId);
-        return RangeCommandResult.Done;
     }
 
     public async Task<bool> CancelRange(string rangeId)
@@ -278,6 +301,7 @@ internal sealed class ChainGrain(
         NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
         HasReadHolds = true,
         HasRangeOwners = true,
+        HasRangeCommands = true,
     });
 
     public async Task RangeStateChanged(RangeStateChange change)

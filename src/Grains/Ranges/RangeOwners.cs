@@ -2,11 +2,30 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Tracks the callers that share an open range, and derives its priority from theirs.</summary>
+/// <summary>Tracks the callers that share an open range, authorizes their commands, and derives its priority.</summary>
 internal static class RangeOwners
 {
     /// <summary>Maximum number of owners of a range, including withdrawn ones. A further caller gets a separate range.</summary>
     private const int OwnersMax = 256;
+
+    /// <summary>The owner for OpSync itself, and for a caller that was not recorded. No token can have its name.</summary>
+    private const string Service = "OpSync itself, or an unrecorded caller (longer than the 64 characters of a token name)";
+
+    /// <summary>Returns the result that a command for an open range must have.</summary>
+    public static RangeCommandResult Authorize(ChainDocument.OpenRange range, RangeCommand command)
+    {
+        if (command.IsForced) return command.IsAdministrator ? RangeCommandResult.Done : RangeCommandResult.Forbidden;
+
+        // A withdrawn owner may repeat its cancellation, which must not end the range even if it is an administrator.
+        if (command.Action == RangeAction.Cancel && Includes(range, command.Caller))
+            return IsNeededByOthers(range, command.Caller) ? RangeCommandResult.Withdrawn : RangeCommandResult.Done;
+        if (!command.IsAdministrator && !IsOwner(range, command.Caller)) return RangeCommandResult.Forbidden;
+        bool isShared = range.Owners?.Count(static o => !o.HasWithdrawn) > 1;
+        return isShared && command.Action != RangeAction.Resume ? RangeCommandResult.Shared : RangeCommandResult.Done;
+    }
+
+    /// <summary>Returns true if the caller has posted the range, and has not withdrawn.</summary>
+    public static bool IsOwner(ChainDocument.OpenRange range, string caller) => Find(range, caller) is { HasWithdrawn: false };
 
     /// <summary>Returns true if all owners have withdrawn, so the range must be canceled.</summary>
     public static bool IsAbandoned(ChainDocument.OpenRange range) =>
@@ -14,10 +33,6 @@ internal static class RangeOwners
 
     /// <summary>Returns true if the caller has posted the range, even if it has withdrawn since.</summary>
     public static bool Includes(ChainDocument.OpenRange range, string caller) => Find(range, caller) is not null;
-
-    /// <summary>Returns true if an owner other than the caller still needs the range.</summary>
-    public static bool IsNeededByOthers(ChainDocument.OpenRange range, string caller) =>
-        range.Owners?.Exists(o => !o.HasWithdrawn && o.Name != caller) == true;
 
     /// <summary>Returns true if an owner paused the range before another one joined it.</summary>
     public static bool MustResume(ChainDocument.OpenRange range) =>
@@ -31,18 +46,24 @@ internal static class RangeOwners
     /// <returns>True if the owners have changed.</returns>
     public static bool Join(ChainDocument.OpenRange range, RangePost post)
     {
-        ChainDocument.RangeOwner? known = Find(range, NameOf(post));
-
-        // If no owners were recorded, the caller may be repeating its own post.
-        int? previous = range.Owners is null ? range.Priority : null;
-        if (known is { HasWithdrawn: false }) previous = known.Priority;
-        int priority = post.AnyPriority ? previous ?? post.Priority : post.Priority;
+        // If no owners were recorded, posting the range again must not entitle a caller to end it for the one that opened it.
+        range.Owners ??= [new ChainDocument.RangeOwner(Service, range.Priority)];
+        int priority = post.AnyPriority && Find(range, NameOf(post)) is { HasWithdrawn: false } known
+            ? known.Priority : post.Priority;
         return Set(range, new ChainDocument.RangeOwner(NameOf(post), priority));
     }
 
     /// <summary>Withdraws an owner.</summary>
     public static void Withdraw(ChainDocument.OpenRange range, string caller) =>
         Set(range, new ChainDocument.RangeOwner(caller, 0, HasWithdrawn: true));
+
+    /// <summary>Withdraws every owner.</summary>
+    public static void WithdrawAll(ChainDocument.OpenRange range) =>
+        range.Owners = range.Owners?.ConvertAll(static o => o with { HasWithdrawn = true });
+
+    /// <summary>Returns true if an owner other than the caller still needs the range.</summary>
+    private static bool IsNeededByOthers(ChainDocument.OpenRange range, string caller) =>
+        range.Owners?.Exists(o => !o.HasWithdrawn && o.Name != caller) == true;
 
     private static bool Set(ChainDocument.OpenRange range, ChainDocument.RangeOwner owner)
     {
@@ -57,5 +78,5 @@ internal static class RangeOwners
     private static ChainDocument.RangeOwner? Find(ChainDocument.OpenRange range, string caller) =>
         range.Owners?.Find(o => o.Name == caller);
 
-    private static string NameOf(RangePost post) => post.Caller ?? "";
+    private static string NameOf(RangePost post) => post.Caller ?? Service;
 }

@@ -41,7 +41,7 @@ internal sealed class BlockReaderGrain(IBlockStores stores, TimeProvider time) :
             IReadOnlyList<StoredBlock> blocks = await store.ReadAsync(
                 range, rankMin, Math.Clamp(query.CountMax, 1, CountMax),
                 Math.Clamp(query.BytesMax, 1, BytesMax), CancellationToken.None);
-            if (query.Descendant is { } descendant && blocks is [.., var top] && !await LinksAsync(store, top.Id, descendant))
+            if (query.Descendant is { } descendant && blocks is [.., var top] && !await store.LinksAsync(top.Id, descendant))
                 blocks = [];
             if (blocks.Count > 0 || time.GetElapsedTime(started) >= wait) return new BlockPage([.. blocks.Select(ToPayload)]);
             await Task.Delay(step, time);
@@ -64,15 +64,6 @@ internal sealed class BlockReaderGrain(IBlockStores stores, TimeProvider time) :
             && entry.Hash == block.Hash
             ? (byte)entry.Rank
             : null;
-
-    /// <summary>Returns true if a block is the given descendant, or stored blocks link the two.</summary>
-    private static async Task<bool> LinksAsync(IBlockStore store, BlockId block, BlockId descendant)
-    {
-        if (block.Number >= descendant.Number) return block == descendant;
-        BlockRange above = new(block.Number + 1, descendant.Number);
-        return await store.GetRunsAsync(above, TrustRank.Caller, CancellationToken.None) is [var run]
-            && run == new BlockRun(above, descendant.Hash, block.Hash);
-    }
 
     private static StoredPayload ToPayload(StoredBlock block) =>
         new(block.Id, block.ParentHash, block.Timestamp, block.WireArray, block.Signature);

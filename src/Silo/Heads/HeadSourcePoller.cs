@@ -87,8 +87,7 @@ internal sealed class HeadSourcePoller(
     public Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken) =>
         Find(chainId) is { } chain ? signed.FindAsync(chain.Spec, number, cancellationToken) : Task.FromResult<BlockId?>(null);
 
-    public Task<(BlockId? Block, string? Problem)> FindBlockAsync(
-        ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number) =>
+    public Task<SourceBlockResult> FindBlockAsync(ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number) =>
         new SourceBlockReader(client, chainId).FindAsync(sources, number, _stopping.Token);
 
     public IReadOnlyList<SourcePeers> FindSourcePeers(ulong chainId) =>

@@ -19,39 +19,48 @@ internal sealed class SourceBlockReader(JsonRpcClient client, ulong chainId)
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc cref="IHeadSourcePoller.FindBlockAsync"/>
-    public async Task<(BlockId? Block, string? Problem)> FindAsync(
+    public async Task<SourceBlockResult> FindAsync(
         IReadOnlyList<SourceEndpoint> sources, ulong number, CancellationToken cancellationToken)
     {
         // Query all sources concurrently, so that an unresponsive one delays nothing.
-        Task<(BlockId? Block, string? Problem)>[] queries = [.. sources.Select(s => QueryAsync(s, number, cancellationToken))];
-        List<string?> problems = [];
-        await foreach (Task<(BlockId? Block, string? Problem)> query in Task.WhenEach(queries).ConfigureAwait(false))
+        Task<SourceBlockResult>[] queries = [.. sources.Select(s => QueryAsync(s, number, cancellationToken))];
+        List<SourceBlockResult> failures = [];
+        await foreach (Task<SourceBlockResult> query in Task.WhenEach(queries).ConfigureAwait(false))
         {
-            (BlockId? block, string? problem) = await query.ConfigureAwait(false);
-            if (block is not null) return (block, null);
-            problems.Add(problem);
+            SourceBlockResult result = await query.ConfigureAwait(false);
+            if (result.Block is not null) return result;
+            failures.Add(result);
         }
 
-        return (null, string.Join("; ", problems));
+        return new SourceBlockResult(
+            null, string.Join("; ", failures.Select(static f => f.Problem)), failures.Exists(static f => f.IsTemporary));
     }
 
-    private async Task<(BlockId? Block, string? Problem)> QueryAsync(
-        SourceEndpoint source, ulong number, CancellationToken cancellationToken)
+    private async Task<SourceBlockResult> QueryAsync(SourceEndpoint source, ulong number, CancellationToken cancellationToken)
     {
         string height = string.Create(CultureInfo.InvariantCulture, $"\"0x{number:x}\"");
         string? failure = null;
+        bool isTemporary = false;
         foreach ((SourceEndpoint target, string method) in ListCalls(source))
         {
             string call = JsonRpcClient.Write(method, method == BlockMethod ? $"[{height},false]" : $"[{height}]");
             (JsonElement result, CallProblem? problem) = await client.CallAsync(
                 target, RequestBody.Of(call), JsonValueKind.Object, CallTimeout, cancellationToken).ConfigureAwait(false);
-            if (problem is null && ReadBlock(result, method) is { } block && block.Number == number) return (block, null);
+            if (problem is null && ReadBlock(result, method) is { } block && block.Number == number)
+                return new SourceBlockResult(block);
+            isTemporary |= !IsRejection(problem);
             failure ??= $"{source.DisplayAddress}: {method} failed: {Describe(problem)}";
             if (problem?.Fault is CallFault.Timeout or CallFault.Unreachable or CallFault.Limited) break;
         }
 
-        return (null, failure);
+        return new SourceBlockResult(null, failure, isTemporary);
     }
+
+    /// <summary>True if the source has responded that it cannot serve the call.</summary>
+    /// <remarks>An op-node whose client lacks the block's state returns an unspecific JSON-RPC error.</remarks>
+    private static bool IsRejection(CallProblem? problem) => problem is null
+        or { Fault: CallFault.Refused or CallFault.NotFound or CallFault.Unsupported }
+        or { Fault: CallFault.Failed, Code: < 0 };
 
     private IEnumerable<(SourceEndpoint Target, string Method)> ListCalls(SourceEndpoint source)
     {

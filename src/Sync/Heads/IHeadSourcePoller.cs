@@ -26,8 +26,8 @@ public interface IHeadSourcePoller
     Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken);
 
     /// <summary>Requests the block at a height from trusted sources, each with its detected kind.</summary>
-    /// <returns>The first block that a source returns, or else the human-readable failure of each source.</returns>
-    Task<(BlockId? Block, string? Problem)> FindBlockAsync(ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number);
+    /// <returns>The first block that a source returns, or else the failures.</returns>
+    Task<SourceBlockResult> FindBlockAsync(ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number);
 
     /// <summary>Returns the last known peers of the configured sources, and refreshes old results in the background.</summary>
     IReadOnlyList<SourcePeers> FindSourcePeers(ulong chainId) => [];

@@ -30,8 +30,10 @@ internal static class StubGrains
         grain == typeof(IChainGrain) ? Of<IChainGrain>(
             new ChainReport(
                 TestChain.Id, [new Anchor(Chain.IdAt(9), TrustRank.Finalized), new Anchor(Chain.IdAt(4), TrustRank.Configured)],
-                [Full], [Peer, Endpoint], [Peer], [], [Bare]),
+                [Full], [Peer, Endpoint], [Peer], [], [Bare])
+            { HasRangeCommands = true },
             true, new RangePostResult(Full, false, null), new AnchorPostResult(true, null), PeerOf(Peer))
+        : grain == typeof(IRangeCommandGrain) ? Of<IRangeCommandGrain>(RangeCommandResult.Done)
         : grain == typeof(ISyncRangeGrain) ? Of<ISyncRangeGrain>(
             RangeOf(arguments.OfType<string>().Single().Contains(Full, StringComparison.Ordinal)))
         : grain == typeof(IPeerGrain) ? Of<IPeerGrain>(PeerOf((string)arguments[0]!), true)

@@ -39,7 +39,7 @@ public sealed class SourceBlockReaderTests : IDisposable
     {
         _endpoint.Known = [supported];
 
-        Assert.Equal((Block, null), await FindAsync(200, SourceOf(kind)));
+        Assert.Equal(new SourceBlockResult(Block), await FindAsync(200, SourceOf(kind)));
         Assert.Contains($"\"params\":{parameters}", _endpoint.Asked, StringComparison.Ordinal);
     }
 
@@ -54,13 +54,23 @@ public sealed class SourceBlockReaderTests : IDisposable
         _endpoint.FailingMethod = "optimism_outputAtBlock";
         SourceEndpoint opNode = SourceOf(SourceKind.OpNode);
 
-        Assert.Equal((null, "source.example: optimism_outputAtBlock failed: error -32000"), await FindAsync(200, opNode));
-        Assert.Equal((Block, null), await FindAsync(200, opNode, SourceOf(SourceKind.Execution, "rpc")));
+        Assert.Equal(
+            new SourceBlockResult(null, "source.example: optimism_outputAtBlock failed: error -32000"),
+            await FindAsync(200, opNode));
+        Assert.Equal(new SourceBlockResult(Block), await FindAsync(200, opNode, SourceOf(SourceKind.Execution, "rpc")));
+    }
+
+    [Fact]
+    public async Task Failure_is_temporary_if_a_source_is_only_unavailable()
+    {
+        _endpoint.LimitedMethod = "eth_getBlockByNumber";
+
+        Assert.True((await FindAsync(200, SourceOf(SourceKind.Execution))).IsTemporary);
     }
 
     private static SourceEndpoint SourceOf(SourceKind kind, string path = "") =>
         new(new Uri($"http://source.example/{path}"), kind, []);
 
-    private Task<(BlockId? Block, string? Problem)> FindAsync(ulong number, params SourceEndpoint[] sources) =>
+    private Task<SourceBlockResult> FindAsync(ulong number, params SourceEndpoint[] sources) =>
         new SourceBlockReader(_client, 10).FindAsync(sources, number, TestContext.Current.CancellationToken);
 }

@@ -5,36 +5,126 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Heads;
 
-/// <summary>Checks for which heights, and when, the head grain requests an anchor from a trusted source.</summary>
+/// <summary>Checks for which heights, and from which trusted sources, the head grain requests an anchor.</summary>
 public sealed class SourceAnchorTests
 {
-    private readonly GrainWorld _world = new(Plan with { Following = new FollowOptions { Finality = FinalityMode.Source } });
+    private const string Healthy = "http://healthy.example/", Stalled = "http://stalled.example/";
+
+    private static readonly SourceUpdate HealthyHeads = new(RefOf(9_100), RefOf(9_090), RefOf(9_080), null, Source: Healthy);
+
+    /// <summary>On a dead branch, far below the stored blocks.</summary>
+    private static readonly SourceUpdate StalledHeads =
+        new(RefOf(420, Other), RefOf(410, Other), RefOf(400, Other), null, Source: Stalled);
+
+    private GrainWorld _world = null!;
 
     private IHeadGrain Heads => _world.Grains.GetHeads(Scenario.ChainId);
 
     [Fact]
-    public void Anchor_is_supplied_only_up_to_the_finalized_head_and_only_by_a_source_that_votes()
+    public void Anchor_is_supplied_only_up_to_the_finalized_head_of_a_source()
     {
-        Assert.Contains("no trusted source", Find(200).Problem, StringComparison.Ordinal);
-        _world.Store().Import(9_000, 9_100, TrustRank.Signed);
-        _world.Wait(Heads.OfferSource(new GatewaySourceConfig("http://source.example/", SourceKind.OpNode, [])));
-        _world.Until(() =>
-        {
-            _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(RefOf(9_100), RefOf(9_090), RefOf(9_080), null)));
-            return _world.Wait(Heads.GetReport()).Finalized?.Id == Id(9_080);
-        });
+        Follow(Healthy);
 
         Assert.True(_world.Offer(NewRangePost(101, 200) with { Anchor = null }).LacksAnchor);
         Assert.Equal(new SourceAnchorResult(Id(200), null), Find(200));
         Assert.Equal(Id(9_080), Find(9_080).Block);
-        Assert.Contains("not finalized", Find(9_081).Problem, StringComparison.Ordinal);
-
-        _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "another chain") { IsWrongChain = true }));
-        Assert.Contains("No trusted source is usable", Find(200).Problem, StringComparison.Ordinal);
+        AssertRefused(9_081, "not finalized", isTemporary: true);
+        AssertRefused(9_101, "above the head", isTemporary: false);
     }
 
-    private static L2BlockRef RefOf(ulong number) =>
-        new(Id(number), Chain.Parent(number), Chain.Block(number).Timestamp, null, 0);
+    [Fact]
+    public void Anchor_is_refused_permanently_without_a_source_of_the_chain()
+    {
+        Start(FinalityMode.Source);
+        AssertRefused(200, "no trusted source", isTemporary: false);
+
+        Follow(Healthy);
+        _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "another chain") { IsWrongChain = true }));
+        AssertRefused(200, "no trusted source", isTemporary: false);
+    }
+
+    [Fact]
+    public void Anchor_is_refused_temporarily_before_the_first_report_and_needs_no_finalized_head_of_OpSync()
+    {
+        Start(FinalityMode.Proven, Healthy);
+        AssertRefused(200, "yet", isTemporary: true);
+
+        _world.Until(() => Report(HealthyHeads).Unsafe?.Id == Id(9_100));
+
+        Assert.Null(Report(HealthyHeads).Finalized);
+        Assert.Equal(Id(200), Find(200).Block);
+    }
+
+    /// <param name="isStored">True if OpSync once followed the dead branch, and still stores its blocks below a gap.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Source_on_an_unlinked_dead_branch_supplies_no_anchor_while_the_other_is_down_after_a_restart(bool isStored)
+    {
+        Follow(Stalled, Healthy);
+        if (isStored) _world.Store().Import(390, 420, TrustRank.Signed, Other);
+        _world.Restart();
+
+        for (int seconds = 0; seconds < 180; seconds += 5)
+        {
+            Report(StalledHeads);
+            Report(new SourceUpdate(null, null, null, null, "connection refused", Source: Healthy));
+            AssertRefused(320, "OpSync's chain", isTemporary: true);
+            _world.Pass(5);
+        }
+
+        Report(StalledHeads);
+        Report(HealthyHeads);
+        Assert.Equal(Id(320), Find(320).Block);
+    }
+
+    [Fact]
+    public void Source_with_a_node_on_a_dead_branch_behind_its_URL_supplies_no_anchor()
+    {
+        Follow(Healthy);
+
+        Report(StalledHeads with { Source = Healthy });
+        Report(HealthyHeads);
+
+        AssertRefused(320, "OpSync's chain", isTemporary: true);
+    }
+
+    private static L2BlockRef RefOf(ulong number, ulong fork = 0) =>
+        new(Id(number, fork), Chain.Parent(number, fork), Chain.Block(number, fork).Timestamp, null, 0);
+
+    private void Start(FinalityMode finality, params string[] sources)
+    {
+        _world = new GrainWorld(Plan with
+        {
+            Following = new FollowOptions
+            {
+                Finality = finality,
+                Sources = [.. sources.Select(static s => new SourceEndpoint(new Uri(s), SourceKind.OpNode, []))],
+            },
+            SourceBranches = new Dictionary<string, ulong> { [Stalled] = Other },
+        });
+        _world.Store().Import(9_000, 9_100, TrustRank.Signed);
+    }
+
+    /// <summary>Starts a service, and runs it until it has finalized what the healthy source reports.</summary>
+    private void Follow(params string[] sources)
+    {
+        Start(FinalityMode.Source, sources);
+        _world.Until(() => Report(HealthyHeads).Finalized?.Id == Id(9_080));
+    }
+
+    private HeadsReport Report(SourceUpdate update)
+    {
+        _world.Wait(Heads.ReportSourceHeads(update));
+        return _world.Wait(Heads.GetReport());
+    }
+
+    private void AssertRefused(ulong number, string reason, bool isTemporary)
+    {
+        SourceAnchorResult result = Find(number);
+        Assert.Equal((null, isTemporary), (result.Block, result.IsTemporary));
+        Assert.Contains(reason, result.Problem, StringComparison.Ordinal);
+    }
 
     private SourceAnchorResult Find(ulong number) =>
         _world.Wait(_world.Grains.GetSourceAnchors(Scenario.ChainId).FindAnchor(number));

@@ -9,6 +9,7 @@ namespace OpSync.Simulation.Ranges;
 
 /// <summary>
 /// One seed of G14: four callers post, pause and cancel ranges whose blocks are all due for pruning, while silos are lost.
+/// Other callers try to stop those ranges, and only an administrator's explicit command may succeed for a shared one.
 /// In every third seed, they compete with a large backfill for a peer's rate limit.
 /// </summary>
 internal sealed class CallerRun
@@ -48,8 +49,6 @@ internal sealed class CallerRun
 
     public GrainWorld World => _world;
 
-    private IRangeOwnerGrain Owners => _world.Silo.Grains.GetRangeOwners(Scenario.ChainId);
-
     /// <exception cref="SimulationKit.SimulationException">G14 was violated.</exception>
     public void Run()
     {
@@ -83,11 +82,13 @@ internal sealed class CallerRun
     private void Act()
     {
         string caller = Callers[_random.Next(Callers.Length)];
-        switch (_random.Next(10))
+        switch (_random.Next(12))
         {
             case 0: _world.Restart(); break;
             case 1: LoseGrains(GrainType.Create(LostGrains[_random.Next(LostGrains.Length)])); break;
             case 2 or 3: ShareAndLeave(caller, Callers[_random.Next(Callers.Length)]); break;
+            case 4: Intrude(Post(caller, DrawRange())); break;
+            case 5: StopAsAdministrator(); break;
             default: Post(caller, DrawRange()); break;
         }
     }
@@ -113,12 +114,41 @@ internal sealed class CallerRun
         RangePost range = DrawRange();
         string id = Post(caller, range);
         bool pausesFirst = _random.Next(2) == 0;
-        if (pausesFirst) Retry(() => Owners.PauseRangeAs(id, caller));
+        if (pausesFirst) Send(new RangeCommand(id, RangeAction.Pause, caller));
         Post(other, range);
-        if (!pausesFirst) Retry(() => Owners.PauseRangeAs(id, caller));
+        if (!pausesFirst) Send(new RangeCommand(id, RangeAction.Pause, caller));
         _jobs[id].Owners.Remove(caller);
-        for (int i = _random.Next(1, 3); i > 0; i--) Retry(() => Owners.CancelRangeAs(id, caller));
+        for (int i = _random.Next(1, 3); i > 0; i--) Send(new RangeCommand(id, RangeAction.Cancel, caller));
     }
+
+    /// <summary>A caller that never posts, with or without a token, sends any command.</summary>
+    private void Intrude(string id)
+    {
+        RangeAction[] actions = Enum.GetValues<RangeAction>();
+        RangeCommand command = new(
+            id, actions[_random.Next(actions.Length)], _random.Next(2) == 0 ? "" : "stranger", IsForced: _random.Next(4) == 0);
+        RangeCommandResult result = Send(command);
+        Require(result is RangeCommandResult.Forbidden or RangeCommandResult.Ended, $"{command} had the result {result}");
+    }
+
+    /// <summary>An administrator cancels a range of two callers, without force and then with it.</summary>
+    private void StopAsAdministrator()
+    {
+        RangePost range = DrawRange();
+        string id = Post(Callers[0], range);
+        if (Post(Callers[1], range) != id) return;   // the first one has already completed
+        RangeCommand command = new(id, RangeAction.Cancel, "operator", IsAdministrator: true);
+        RangeCommandResult result = Send(command);
+        Require(result is RangeCommandResult.Shared or RangeCommandResult.Ended, $"{command} had the result {result}");
+
+        _jobs[id].Owners.Clear();
+        Send(command with { IsForced = true });
+        RangeState state = Retry(() => _world.Grains.GetRange(Scenario.ChainId, id).GetReport()).State;
+        Require(state >= RangeState.Complete, $"{id} is still {state} after a forced cancellation");
+    }
+
+    private RangeCommandResult Send(RangeCommand command) =>
+        Retry(() => _world.Silo.Grains.GetRangeCommands(Scenario.ChainId).ExecuteRangeCommand(command));
 
     /// <summary>Ends activations as the loss of one silo of a cluster does, while the other grains continue.</summary>
     private void LoseGrains(GrainType type)

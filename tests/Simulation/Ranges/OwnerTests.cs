@@ -5,12 +5,10 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>Checks that callers who share a range cannot end, pause or slow it for each other.</summary>
+/// <summary>Checks that no caller can end, pause or slow a range for another, unless it is an administrator.</summary>
 public sealed class OwnerTests
 {
     private readonly GrainWorld _world = Start();
-
-    private IRangeOwnerGrain Owners => _world.Grains.GetRangeOwners(Scenario.ChainId);
 
     [Fact]
     public void Shared_range_is_canceled_only_by_its_last_owner_even_if_another_repeats_its_cancellation_after_a_restart()
@@ -25,16 +23,76 @@ public sealed class OwnerTests
         Assert.Equal(RangeState.Cancelled, Cancel(id, "b"));
     }
 
+    [Theory]
+    [InlineData("stranger")]
+    [InlineData("")]
+    public void Caller_that_is_no_owner_has_no_command_for_any_kind_of_range(string caller)
+    {
+        string[] ranges =
+        [
+            Post("a"),
+            _world.Post(NewRangePost(51, 60) with { Purpose = "head/chain" }),
+            _world.Post(NewRangePost(61, 70)),   // as for a sync target
+        ];
+        foreach (string id in ranges)
+        {
+            foreach (RangeAction action in Enum.GetValues<RangeAction>())
+                Assert.Equal(RangeCommandResult.Forbidden, Send(new RangeCommand(id, action, caller)));
+            Assert.Equal(RangeState.Running, _world.Range(id).State);
+
+            Assert.Equal(RangeCommandResult.Done, Send(new RangeCommand(id, RangeAction.Cancel, caller, IsAdministrator: true)));
+            Assert.Equal(RangeState.Cancelled, _world.Range(id).State);
+            Assert.Equal(RangeCommandResult.Ended, Send(new RangeCommand(id, RangeAction.Cancel, caller)));
+        }
+    }
+
     [Fact]
-    public void Caller_that_is_no_owner_pauses_and_cancels_a_shared_range()
+    public void Owner_that_has_withdrawn_cannot_pause_or_resume_the_range()
     {
         string id = Post("a");
-        Assert.Equal(RangeCommandResult.Done, _world.Wait(Owners.PauseRangeAs(id, "operator")));
         Post("b");
+        Cancel(id, "a");
+
+        Assert.Equal(RangeCommandResult.Forbidden, Send(new RangeCommand(id, RangeAction.Pause, "a")));
+        Assert.Equal(RangeCommandResult.Forbidden, Send(new RangeCommand(id, RangeAction.Resume, "a")));
+    }
+
+    [Theory]
+    [InlineData("operator", RangeCommandResult.Shared)]
+    [InlineData("a", RangeCommandResult.Withdrawn)]
+    public void Administrator_stops_a_shared_range_only_with_force(string caller, RangeCommandResult unforced)
+    {
+        string id = Post("a");
+        Post("b");
+        RangeCommand pause = new(id, RangeAction.Pause, caller, IsAdministrator: true);
+        RangeCommand cancel = pause with { Action = RangeAction.Cancel };
+
+        Assert.Equal(RangeCommandResult.Shared, Send(pause));
+        Assert.Equal(RangeCommandResult.Done, Send(pause with { IsForced = true }));
+        Post("c");
+        Assert.Equal((unforced, unforced), (Send(cancel), Send(cancel)));
         _world.Pass(10);
         Assert.Equal(RangeState.Paused, _world.Range(id).State);
 
-        Assert.Equal(RangeState.Cancelled, Cancel(id, "operator"));
+        Assert.Equal(RangeCommandResult.Forbidden, Send(new RangeCommand(id, RangeAction.Cancel, "b", IsForced: true)));
+        Assert.Equal(RangeCommandResult.Done, Send(cancel with { IsForced = true }));
+        Assert.Equal(RangeState.Cancelled, _world.Range(id).State);
+    }
+
+    [Fact]
+    public void Calls_of_the_previous_gateway_keep_their_rules_and_results()
+    {
+        IRangeOwnerGrain owners = _world.Grains.GetRangeOwners(Scenario.ChainId);
+        string id = Post("a");
+        Post("b");
+        Post("c");
+
+        Assert.Equal(RangeCommandResult.Done, _world.Wait(owners.CancelRangeAs(id, "a")));
+        Assert.Equal(RangeCommandResult.Shared, _world.Wait(owners.PauseRangeAs(id, "a")));
+        Assert.Equal(RangeCommandResult.Done, _world.Wait(owners.PauseRangeAs(id, "operator")));
+        Assert.Equal(RangeState.Paused, _world.Range(id).State);
+        Assert.Equal(RangeCommandResult.Done, _world.Wait(owners.CancelRangeAs(id, "operator")));
+        Assert.Equal(RangeState.Cancelled, _world.Range(id).State);
     }
 
     [Fact]
@@ -56,13 +114,13 @@ public sealed class OwnerTests
     public void Range_that_its_only_owner_paused_resumes_when_another_joins_and_cannot_be_paused_again()
     {
         string id = Post("a");
-        Assert.Equal(RangeCommandResult.Done, _world.Wait(Owners.PauseRangeAs(id, "a")));
+        Assert.Equal(RangeCommandResult.Done, Send(new RangeCommand(id, RangeAction.Pause, "a")));
         Post("a");
         Assert.Equal(RangeState.Paused, _world.Range(id).State);
 
         Post("b");
 
-        Assert.Equal(RangeCommandResult.Shared, _world.Wait(Owners.PauseRangeAs(id, "a")));
+        Assert.Equal(RangeCommandResult.Shared, Send(new RangeCommand(id, RangeAction.Pause, "a")));
         Assert.Equal(RangeState.Running, _world.Range(id).State);
     }
 
@@ -96,7 +154,7 @@ public sealed class OwnerTests
     }
 
     [Fact]
-    public void Range_stored_without_owners_keeps_its_priority_and_is_canceled_by_the_caller_that_posts_it_again()
+    public void Range_stored_without_owners_keeps_its_priority_and_is_not_ended_by_a_caller_that_posts_it_again()
     {
         string id = Post("a", 7);
         GrainId chain = SimSilo.IdOf(_world.ChainGrain);
@@ -105,11 +163,12 @@ public sealed class OwnerTests
         _world.Disk.Put(chain, 1, System.Text.Encoding.UTF8.GetBytes(document.ToJsonString()));
         _world.Restart();
 
+        Assert.Equal(RangeCommandResult.Forbidden, Send(new RangeCommand(id, RangeAction.Cancel, "a")));
         Assert.Equal(id, Post("a"));
 
         _world.Pass(5);   // the range reports its priority once it runs again
         Assert.Equal(7, _world.Range(id).Priority);
-        Assert.Equal(RangeState.Cancelled, Cancel(id, "a"));
+        Assert.Equal(RangeState.Running, Cancel(id, "a"));
     }
 
     private string Post(string caller, int? priority = null) =>
@@ -117,7 +176,12 @@ public sealed class OwnerTests
 
     private RangeState Cancel(string id, string caller)
     {
-        Assert.Equal(RangeCommandResult.Done, _world.Wait(Owners.CancelRangeAs(id, caller)));
-        return _world.Range(id).State;
+        RangeCommandResult result = Send(new RangeCommand(id, RangeAction.Cancel, caller));
+        RangeState state = _world.Range(id).State;
+        Assert.Equal(state == RangeState.Cancelled ? RangeCommandResult.Done : RangeCommandResult.Withdrawn, result);
+        return state;
     }
+
+    private RangeCommandResult Send(RangeCommand command) =>
+        _world.Wait(_world.Grains.GetRangeCommands(Scenario.ChainId).ExecuteRangeCommand(command));
 }

@@ -19,6 +19,23 @@ export function actions({ model, draw, open, reload }) {
 
   const take = (request, set) => model().answer(request, thing => model()[set](thing));
 
+  /** Pauses or cancels a range with send(query). If other owners keep it open, offers to stop it for all of them. */
+  async function stopRange(verb, range, send) {
+    let reason = 'You have withdrawn from';
+    try {
+      const request = send('');
+      await take(request, 'setRange');
+      if ((await request).outcome !== 'withdrawn') return;
+    } catch (error) {
+      if (error.code !== 'range-shared') throw error;
+      reason = 'Several callers have posted';
+    }
+
+    const what = `${reason} ${rangeName(range)}. It was not stopped, because other owners need it. `
+      + 'Only an administrator can stop it for all of them.';
+    if (await ask('The range is shared', what, `${verb} for all owners`)) await take(send('?force=true'), 'setRange');
+  }
+
   return {
     node: (verb, node) => runAction(async () => {
       if (verb === 'pause') return open('pause', { node: node.name });
@@ -37,17 +54,19 @@ export function actions({ model, draw, open, reload }) {
       return model().remove('node', node.name);
     }),
     range: (verb, range) => runAction(async () => {
-      if (verb !== 'cancel') return take(call('POST', `v1/ranges/${range.id}/${verb}`), 'setRange');
+      const path = `v1/ranges/${range.id}`;
+      if (verb === 'resume') return take(call('POST', `${path}/resume`), 'setRange');
+      if (verb === 'pause') return stopRange('Pause', range, query => call('POST', `${path}/pause${query}`));
       if (
         !(await ask(
           'Cancel this range?',
-          `Stops fetching ${rangeName(range)}. Stored blocks are kept.`,
+          `Stops fetching ${rangeName(range)}, unless it has other owners. Stored blocks are kept.`,
           'Cancel the range',
         ))
       ) {
         return undefined;
       }
-      return take(call('DELETE', `v1/ranges/${range.id}`), 'setRange');
+      return stopRange('Cancel', range, query => call('DELETE', `${path}${query}`));
     }),
     peer: (verb, peer) => runAction(async () => {
       const path = `v1/peers/${encodeURIComponent(peer.peerId)}`;

@@ -1,0 +1,89 @@
+using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
+using OpSync.Contracts.Ranges;
+using OpSync.Gateway.Tests.Kit;
+using OpSync.SimulationKit;
+using Xunit;
+
+namespace OpSync.Gateway.Tests;
+
+/// <summary>The permissions for pausing, resuming and canceling a range, and the responses.</summary>
+public sealed class RangeOwnerTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Token_that_did_not_post_a_range_gets_403_unless_it_is_an_administrator()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
+        string path = $"/v1/ranges/{await gateway.PostRangeAsync(1, 50)}";
+
+        await TestGateway.ReadAsync(await syncer.PostAsync($"{path}/pause", null, Token), HttpStatusCode.Forbidden);
+        await TestGateway.ReadAsync(await syncer.PostAsync($"{path}/resume", null, Token), HttpStatusCode.Forbidden);
+        await DeleteAsync(syncer, path, HttpStatusCode.Forbidden);
+        Assert.Equal("running", (string)(await gateway.GetAsync(path))["state"]!);
+
+        Assert.Equal(("cancelled", "ended"), await CancelAsync(gateway.Client, await PostAsync(syncer, 60)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Owner_of_a_shared_range_cannot_pause_it_and_learns_that_it_only_withdrew(bool hasPreviousSilo)
+    {
+        await using TestGateway gateway = await OpenAsync(hasPreviousSilo);
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
+        string path = await PostAsync(gateway.Client, 50);
+        Assert.Equal(path, await PostAsync(syncer, 50));
+
+        Assert.Equal("range-shared", (string)(await gateway.PostAsync($"{path}/pause", "", HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal(("running", "withdrawn"), await CancelAsync(gateway.Client, path));
+        Assert.Equal(("cancelled", "ended"), await CancelAsync(syncer, path));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_an_administrator_stops_a_shared_range_with_force(bool hasPreviousSilo)
+    {
+        await using TestGateway gateway = await OpenAsync(hasPreviousSilo);
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
+        string path = await PostAsync(gateway.Client, 50);
+        await PostAsync(syncer, 50);
+
+        await DeleteAsync(syncer, $"{path}?force=true", HttpStatusCode.Forbidden);
+        Assert.Equal("paused", (string)(await gateway.PostAsync($"{path}/pause?force=true", "", HttpStatusCode.OK))["state"]!);
+        JsonNode resumed = await TestGateway.ReadAsync(await syncer.PostAsync($"{path}/resume", null, Token), HttpStatusCode.OK);
+        Assert.Equal("running", (string)resumed["state"]!);
+        Assert.Equal(("cancelled", "ended"), await CancelAsync(gateway.Client, $"{path}?force=true"));
+        Assert.Equal("range-ended", (string)(await DeleteAsync(syncer, path, HttpStatusCode.Conflict))["code"]!);
+    }
+
+    /// <param name="hasPreviousSilo">True if a silo of 0.6.0 forwards the calls, and fails those that it does not know.</param>
+    private static Task<TestGateway> OpenAsync(bool hasPreviousSilo)
+    {
+        IRangeCommandGrain unknown = StubProxy.Of<IRangeCommandGrain>(
+            static (_, _) => Task.FromException<RangeCommandResult>(new TypeLoadException()));
+        return TestGateway.OpenAsync(grains: inner => StubProxy.Over(
+            inner, (method, _) => hasPreviousSilo && method.ReturnType == typeof(IRangeCommandGrain) ? unknown : null));
+    }
+
+    /// <returns>The path of the range.</returns>
+    private static async Task<string> PostAsync(HttpClient client, ulong last)
+    {
+        using StringContent body = new(TestGateway.RangeBody(1, last), Encoding.UTF8, "application/json");
+        JsonNode range = await TestGateway.ReadAsync(await client.PostAsync("/v1/ranges", body, Token), HttpStatusCode.Accepted);
+        return $"/v1/ranges/{range["id"]}";
+    }
+
+    private static async Task<JsonNode> DeleteAsync(HttpClient client, string path, HttpStatusCode expected) =>
+        await TestGateway.ReadAsync(await client.DeleteAsync(path, Token), expected);
+
+    private static async Task<(string? State, string? Outcome)> CancelAsync(HttpClient client, string path)
+    {
+        JsonNode range = await DeleteAsync(client, path, HttpStatusCode.OK);
+        return ((string?)range["state"], (string?)range["outcome"]);
+    }
+}

@@ -1,0 +1,123 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using OpSync.Contracts.Serving;
+using OpSync.Gateway.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
+using Xunit;
+
+namespace OpSync.Gateway.Tests;
+
+/// <summary>A block stream with 'to' has all its blocks, from one branch, or it fails.</summary>
+public sealed class WholeDownloadTests
+{
+    private const string Blocks = "/v1/chains/samples/blocks";
+
+    private static readonly string[] Formats = ["ssz", "wire", "json", "header"];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Download_with_a_missing_block_is_rejected_with_its_height()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 10);
+        string id = await gateway.PostRangeAsync(12, 20);
+        await gateway.CompleteAsync(id);
+
+        foreach (string format in Formats)
+        {
+            await AssertMissingAsync($"from=1&to=20&format={format}", 11);
+            await AssertMissingAsync($"from=12&to=21&format={format}", 21);
+            await AssertMissingAsync($"from=12&to={ulong.MaxValue}&format={format}", 21);
+            await gateway.GetAsync($"{Blocks}?from=12&to=21&range={id}&format={format}", HttpStatusCode.BadRequest);
+        }
+
+        async Task AssertMissingAsync(string query, int number)
+        {
+            JsonNode problem = await gateway.GetAsync($"{Blocks}?{query}", HttpStatusCode.NotFound);
+            Assert.StartsWith($"Block {number} is not stored", (string)problem["detail"]!, StringComparison.Ordinal);
+        }
+    }
+
+    /// <summary>The branches share the blocks up to 299, and the first page ends at 301.</summary>
+    [Theory]
+    [InlineData(false, "to=305")]
+    [InlineData(false, "to=305&follow=true")]
+    [InlineData(true, "to=305")]
+    [InlineData(true, "follow=false")]
+    public async Task Download_is_aborted_if_its_blocks_are_pruned_or_reorged_out_after_the_first_page(bool isReorg, string query)
+    {
+        ChangingReader reader = new(isReorg);
+        await using TestGateway gateway = await reader.OpenAsync();
+
+        foreach (string format in Formats)
+        {
+            await AssertAbortedAsync(format, "identity", HttpVersion.Version11);
+            await AssertAbortedAsync(format, "gzip", HttpVersion.Version11);
+
+            // By default, nginx sends HTTP/1.0, where a normal close would mark the end of the body.
+            await AssertAbortedAsync(format, "identity", HttpVersion.Version10);
+        }
+
+        async Task AssertAbortedAsync(string format, string encoding, Version version)
+        {
+            reader.HasChanged = false;
+            using HttpRequestMessage request = new(HttpMethod.Get, $"{Blocks}?from=298&{query}&format={format}");
+            request.Version = version;
+            request.Headers.AcceptEncoding.ParseAdd(encoding);
+            await Assert.ThrowsAsync<HttpRequestException>(() => gateway.Client.SendAsync(request, Token));
+            Assert.True(reader.HasChanged);
+        }
+    }
+
+    /// <summary>The chain is not followed, so no reorg is reported.</summary>
+    [Fact]
+    public async Task Following_download_is_aborted_instead_of_joining_two_branches()
+    {
+        await using TestGateway gateway = await new ChangingReader(isReorg: true).OpenAsync();
+
+        await Assert.ThrowsAsync<HttpRequestException>(
+            () => gateway.Client.GetStringAsync($"{Blocks}?from=298&to=305&follow=true&format=header", Token));
+    }
+
+    /// <summary>Serves blocks 298 to 305. After the first page, they are pruned below 304, or from another branch.</summary>
+    private sealed class ChangingReader(bool isReorg)
+    {
+        public bool HasChanged { get; set; }
+
+        private TestChain Chain => HasChanged && isReorg ? TestChain.Fork : TestChain.Right;
+
+        private ulong Lowest => HasChanged && !isReorg ? 304UL : 298;
+
+        public Task<TestGateway> OpenAsync()
+        {
+            IBlockReaderGrain reader = StubProxy.Of<IBlockReaderGrain>((_, arguments) => arguments switch
+            {
+                [BlockPageQuery query] => Task.FromResult(Read(query.First)),
+                [BlockRange span] => Task.FromResult(ListRuns(span)),
+                _ => Task.CompletedTask,
+            });
+            return TestGateway.OpenAsync(grains: inner => StubProxy.Over(
+                inner, (method, _) => method.ReturnType == typeof(IBlockReaderGrain) ? reader : null));
+        }
+
+        private BlockPage Read(ulong first)
+        {
+            if (first > 305 || first < Lowest) return new BlockPage([]);
+            List<StoredPayload> blocks = [];
+            for (ulong n = first; n <= Math.Min(first + 3, 305); n++)
+                blocks.Add(new StoredPayload(Chain.IdAt(n), Chain[n].ParentHash, Chain[n].Timestamp, Chain.WireAt(n), null));
+            HasChanged = true;
+            return new BlockPage([.. blocks]);
+        }
+
+        private BlockRunList ListRuns(BlockRange span)
+        {
+            ulong first = Math.Max(span.First, Lowest);
+            ulong last = Math.Min(span.Last, 305);
+            return new BlockRunList(
+                first > last ? [] : [new BlockRun(new BlockRange(first, last), Chain.HashAt(last), Chain.HashAt(first - 1))]);
+        }
+    }
+}
