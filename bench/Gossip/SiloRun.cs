@@ -7,12 +7,13 @@ using Microsoft.Extensions.Hosting;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Demo.Samples;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
 using OpSync.Storage;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using static OpSync.Bench.Gossip.Measurement;
 
 namespace OpSync.Bench.Gossip;

@@ -2,8 +2,8 @@ using System.Globalization;
 using OpSync.Bench.Simulation;
 using OpSync.GrainSimulationKit;
 using OpSync.GrainSimulationKit.WholeService;
+using OpSync.SimulationKit.Fleet;
 using OpSync.SimulationKit.Following;
-using OpSync.SimulationKit.Nodes;
 
 CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
 switch (args)

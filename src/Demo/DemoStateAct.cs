@@ -5,7 +5,6 @@ using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
 using OpSync.Demo.Samples;
 using OpSync.Storage;
-using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Demo;

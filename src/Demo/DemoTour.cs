@@ -7,11 +7,12 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
 using OpSync.Storage;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Demo;
 

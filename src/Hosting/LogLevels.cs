@@ -7,6 +7,9 @@ namespace OpSync.Hosting;
 /// <summary>Configures log filters: OpSync logs at the chosen level, libraries log only failures.</summary>
 internal static class LogLevels
 {
+    /// <summary>Log categories of the components that call grains.</summary>
+    private static readonly string[] GrainCallers = ["OpSync.Grains", "OpSync.Modules", "OpSync.Silo.Hosting"];
+
     /// <remarks>Calls between components fail while the host shuts down, which is logged only when debugging.</remarks>
     /// <param name="stop">Signals a shutdown that begins before the host has started.</param>
     /// <param name="hasQuietShutdown">True to omit the failures during shutdown even when debugging.</param>
@@ -40,7 +43,7 @@ internal static class LogLevels
         logging.AddFilter("Polly", LogLevel.None);
 
         // They warn about failed calls, including calls to grains that stopped earlier in the shutdown.
-        foreach (string caller in (string[])["OpSync.Grains", "OpSync.Silo.Hosting"])
+        foreach (string caller in GrainCallers)
             logging.AddFilter(caller, level => level >= chosen && !(level == LogLevel.Warning && IsQuiet()));
         return logging;
 

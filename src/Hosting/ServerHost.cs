@@ -14,7 +14,7 @@ using OpSync.Hosting.Reload;
 using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.Monitoring;
+using OpSync.Silo.Http;
 using OpSync.Storage.Postgres;
 
 namespace OpSync.Hosting;

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Storage;
 

@@ -6,8 +6,9 @@ using OpSync.Cli.Nodes;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Json;
-using OpSync.Grains.Nodes;
 using OpSync.Model;
+using OpSync.Modules.Fleet.Nodes;
+using OpSync.Modules.Fleet.Pair;
 using OpSync.TestKit;
 using Xunit;
 

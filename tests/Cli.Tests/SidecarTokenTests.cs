@@ -1,7 +1,7 @@
 using System.Net;
 using OpSync.Cli.Sidecar;
 using OpSync.Model;
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
 using OpSync.TestKit;
 using Xunit;
 

@@ -3,7 +3,7 @@ using OpSync.Cli.States;
 using OpSync.Codec.Primitives;
 using OpSync.ProcessKit;
 using OpSync.Storage;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
 

@@ -187,7 +187,7 @@ public sealed class StatusTests
     {
         using StringWriter output = new();
         LogEntry<string> entry = new(
-            LogLevel.Warning, "OpSync.Silo.Heads.SourceWatch", new EventId(5015), "The source does not answer", null,
+            LogLevel.Warning, "OpSync.Modules.Heads.Polling", new EventId(5015), "The source does not answer", null,
             static (s, _) => s);
         new PlainFormatter(TimeProvider.System).Write(entry, null, output);
         Assert.Matches("^[0-9]{2}:[0-9]{2}:[0-9]{2}  warning: The source does not answer\n$", output.ToString());

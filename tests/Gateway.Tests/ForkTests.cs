@@ -4,7 +4,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;

@@ -2,10 +2,8 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
-using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
-using OpSync.SimulationKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;

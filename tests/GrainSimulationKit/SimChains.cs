@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads;
+using OpSync.Modules.Heads.Following;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit;

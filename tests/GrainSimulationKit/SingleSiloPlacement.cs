@@ -1,5 +1,5 @@
 using OpSync.Contracts.Nodes;
-using OpSync.Grains.Nodes;
+using OpSync.Grains.Cluster;
 
 namespace OpSync.GrainSimulationKit;
 

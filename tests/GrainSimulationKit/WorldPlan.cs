@@ -1,5 +1,5 @@
-using OpSync.Grains.Nodes;
-using OpSync.Sync.Heads;
+using OpSync.Modules.Fleet.Pair;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Ranges;
 using OpSync.Sync.Storing;

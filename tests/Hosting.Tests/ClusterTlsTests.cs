@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Contracts.Monitoring;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
-using OpSync.Silo.Monitoring;
+using OpSync.Silo.Http;
 using OpSync.SimulationKit;
 using OpSync.TestKit;
 using Xunit;

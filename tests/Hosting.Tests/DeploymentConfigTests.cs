@@ -4,7 +4,6 @@ using OpSync.Gateway.Security;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.Nodes;
 using OpSync.TestKit;
 using Xunit;
 

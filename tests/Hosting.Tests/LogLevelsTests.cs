@@ -11,8 +11,8 @@ public sealed class LogLevelsTests
     [InlineData("Orleans.Messaging", LogLevel.Error, LogLevel.Information, false)]
     [InlineData("Orleans.Messaging", LogLevel.Error, LogLevel.Debug, true)]
     [InlineData("Orleans.Messaging", LogLevel.Error, LogLevel.Debug, false, true)]
-    [InlineData("OpSync.Grains.Heads", LogLevel.Warning, LogLevel.Information, false)]
-    [InlineData("OpSync.Grains.Heads", LogLevel.Error, LogLevel.Information, true)]
+    [InlineData("OpSync.Modules.Heads.Following", LogLevel.Warning, LogLevel.Information, false)]
+    [InlineData("OpSync.Modules.Heads.Following", LogLevel.Error, LogLevel.Information, true)]
     public async Task Failed_calls_during_shutdown_are_logged_only_when_debugging(
         string category, LogLevel level, LogLevel chosen, bool isLogged, bool hasQuietShutdown = false)
     {

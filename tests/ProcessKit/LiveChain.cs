@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Demo.Samples;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 using OpSync.TestKit;
 
 namespace OpSync.ProcessKit;

@@ -1,7 +1,8 @@
 using System.Text;
 using OpSync.Codec.StateTrie;
+using OpSync.Modules.State.Tries;
 using OpSync.Storage;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 using Xunit;
 
 namespace OpSync.SiloKit;

@@ -1,8 +1,8 @@
 using OpSync.Codec.StateTrie;
 using OpSync.Silo.Chains;
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.Storage;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 using OpSync.TestKit;
 
 namespace OpSync.SiloKit;

@@ -1,5 +1,5 @@
 using OpSync.SimulationKit;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 using OpSync.TestKit;
 
 namespace OpSync.Simulation;

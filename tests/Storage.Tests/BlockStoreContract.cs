@@ -1,7 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Modules.Heads.ForkChoice;
 using OpSync.StorageCrashHost;
-using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Storing;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using OpSync.Storage.Sqlite;
 using OpSync.StorageCrashHost;
-using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;

@@ -1,6 +1,6 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Tests;
 

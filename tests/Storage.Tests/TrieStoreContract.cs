@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 using Xunit;
 
 namespace OpSync.Storage.Tests;

@@ -6,8 +6,8 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
+using OpSync.SimulationKit.Fleet;
 
 namespace OpSync.TestKit;
 

@@ -4,7 +4,7 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 
 namespace OpSync.TestKit;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
-using OpSync.Sync.Nodes.Engine;
+using OpSync.Modules.Fleet.Engine;
 
 namespace OpSync.Bench.Gossip.CatchUp;
 

@@ -7,11 +7,12 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Demo.Samples;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
 using OpSync.Storage;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Bench.Micro.Feeding;

@@ -10,6 +10,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Demo.Samples;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;

@@ -12,6 +12,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Demo.Samples;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;

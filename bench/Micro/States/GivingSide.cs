@@ -7,10 +7,10 @@ using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Serving;
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.SimulationKit;
 using OpSync.Storage;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Bench.Micro.States;
 

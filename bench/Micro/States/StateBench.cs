@@ -2,8 +2,9 @@ using System.Globalization;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
 using OpSync.Demo.Samples;
+using OpSync.Modules.State.Tries;
 using OpSync.Storage;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Bench.Micro.States;
 

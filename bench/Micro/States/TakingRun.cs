@@ -7,11 +7,12 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.Demo.Samples;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.Storage;
 using OpSync.Sync.Storing;
 

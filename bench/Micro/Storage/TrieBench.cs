@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using OpSync.Codec.Primitives;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 using OpSync.TestKit;
 
 namespace OpSync.Bench.Micro.Storage;

@@ -11,7 +11,7 @@ using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Serving;
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.Storage;
 
 namespace OpSync.Cli.Blocks;

@@ -6,7 +6,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
-using OpSync.Silo.Nodes;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Cli.Config;
 

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Modules.Health.Notifications;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Http;
-using OpSync.Silo.Monitoring;
 
 namespace OpSync.Cli.Diagnostics;
 

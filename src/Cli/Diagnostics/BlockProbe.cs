@@ -8,10 +8,10 @@ using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Libp2p.Swarms;
+using OpSync.Modules.Fleet.Calls;
+using OpSync.Modules.Fleet.Driving;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Http;
-using OpSync.Silo.Nodes;
-using OpSync.Sync.Nodes;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Diagnostics;

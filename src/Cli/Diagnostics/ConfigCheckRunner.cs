@@ -1,7 +1,6 @@
 using System.Globalization;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Http;
-using OpSync.Silo.Monitoring;
 
 namespace OpSync.Cli.Diagnostics;
 

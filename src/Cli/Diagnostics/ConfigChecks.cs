@@ -10,7 +10,8 @@ using OpSync.Gateway.Json;
 using OpSync.Gateway.Rpc;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
-using OpSync.Silo.Nodes;
+using OpSync.Modules.Fleet.Discovery;
+using OpSync.Silo.Hosting;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Diagnostics;

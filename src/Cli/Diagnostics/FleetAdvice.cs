@@ -2,8 +2,8 @@ using OpSync.Codec.OpStack;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting.Configuration;
-using OpSync.Silo.Nodes;
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Cli.Diagnostics;
 

@@ -5,9 +5,9 @@ using OpSync.Contracts.Heads;
 using OpSync.Devp2p.Discovery;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Multiaddrs;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Heads.Polling;
 using OpSync.Silo.Http;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Cli.Diagnostics;
 

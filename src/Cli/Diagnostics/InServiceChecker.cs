@@ -6,8 +6,8 @@ using OpSync.Contracts.Nodes;
 using OpSync.Gateway;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
+using OpSync.Modules.Heads.Gossip;
 using OpSync.Silo.Cluster;
-using OpSync.Silo.Heads;
 
 namespace OpSync.Cli.Diagnostics;
 

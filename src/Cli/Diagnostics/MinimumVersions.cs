@@ -1,4 +1,4 @@
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
 
 namespace OpSync.Cli.Diagnostics;
 

@@ -7,11 +7,11 @@ using OpSync.Codec.OpStack;
 using OpSync.Devp2p.Records;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Multiaddrs;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Fleet.Calls;
+using OpSync.Modules.Fleet.Driving;
+using OpSync.Modules.Heads.Polling;
 using OpSync.Silo.Http;
-using OpSync.Silo.Nodes;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Cli.Diagnostics;
 

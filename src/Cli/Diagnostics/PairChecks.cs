@@ -5,8 +5,8 @@ using OpSync.Contracts.Nodes;
 using OpSync.Gateway;
 using OpSync.Gateway.Security;
 using OpSync.Hosting.Configuration;
+using OpSync.Modules.Fleet.Pair;
 using OpSync.Silo.Http;
-using OpSync.Silo.Nodes;
 
 namespace OpSync.Cli.Diagnostics;
 

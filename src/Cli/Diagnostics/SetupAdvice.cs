@@ -3,7 +3,8 @@ using OpSync.Contracts.Nodes;
 using OpSync.Devp2p.Records;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Multiaddrs;
-using OpSync.Sync.Heads;
+using OpSync.Modules.Heads.SourceReports;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Cli.Diagnostics;
 

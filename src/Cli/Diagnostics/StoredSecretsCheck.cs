@@ -1,5 +1,5 @@
 using OpSync.Contracts.Nodes;
-using OpSync.Silo.Hosting;
+using OpSync.Modules.Fleet.Nodes;
 using OpSync.Storage.Postgres;
 
 namespace OpSync.Cli.Diagnostics;
@@ -13,7 +13,7 @@ internal static class StoredSecretsCheck
     /// <exception cref="IOException">The database is unreachable.</exception>
     public static async Task<CheckResult[]> RunAsync(PostgresOptions options, Severity level, CancellationToken cancellationToken)
     {
-        string[] nodes = await StoredSecrets.FindUnencryptedNodesAsync(options, cancellationToken);
+        string[] nodes = await StoredNodes.FindUnencryptedAsync(options, cancellationToken);
         if (nodes is []) return [];
         string names = string.Join(", ", nodes.Take(NamesMax));
         if (nodes.Length > NamesMax) names += $" and {nodes.Length - NamesMax} more";

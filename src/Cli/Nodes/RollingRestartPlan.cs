@@ -2,7 +2,7 @@ using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
-using OpSync.Sync.Nodes.Restarts;
+using OpSync.Modules.Fleet.RestartRules;
 
 namespace OpSync.Cli.Nodes;
 

@@ -1,4 +1,4 @@
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Output;
 

@@ -3,7 +3,7 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Silo.Http;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Cli.Sidecar;
 

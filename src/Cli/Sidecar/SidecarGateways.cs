@@ -6,9 +6,9 @@ using OpSync.Cli.Remote;
 using OpSync.Codec.Json;
 using OpSync.Gateway.Endpoints;
 using OpSync.Hosting;
+using OpSync.Modules.Fleet.Driving;
 using OpSync.Silo.Http;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Cli.Sidecar;
 

@@ -2,8 +2,8 @@ using Microsoft.AspNetCore.Http;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Gateway.Endpoints;
+using OpSync.Modules.Fleet.Driving;
 using OpSync.Silo.Http;
-using OpSync.Sync.Nodes;
 
 namespace OpSync.Cli.Sidecar;
 

@@ -5,7 +5,7 @@ using OpSync.Cli.Output;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
 using OpSync.Hosting;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.States;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using OpSync.Cli.Blocks;
 using OpSync.Cli.Output;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.States;
 

@@ -1,6 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
-using OpSync.Sync.StateSync;
+using OpSync.Modules.State.Tries;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.States;
 

@@ -3,7 +3,7 @@ using OpSync.Cli.Blocks;
 using OpSync.Cli.Output;
 using OpSync.Codec.Primitives;
 using OpSync.Hosting;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.States;
 

@@ -1,7 +1,8 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
-using OpSync.Sync.StateSync;
+using OpSync.Modules.State.Tries;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.States;
 

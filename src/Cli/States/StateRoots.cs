@@ -1,7 +1,6 @@
 using OpSync.Cli.Blocks;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.States;

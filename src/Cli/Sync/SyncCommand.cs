@@ -11,7 +11,7 @@ using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Identity;
 using OpSync.Storage;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Ranges;
 
 namespace OpSync.Cli.Sync;

@@ -4,7 +4,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Http;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Sync;

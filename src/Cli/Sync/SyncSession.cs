@@ -15,10 +15,9 @@ using OpSync.Libp2p.Identity;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.StateSync;
 using OpSync.Silo.Storing;
 using OpSync.Storage;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Sync;

@@ -15,6 +15,9 @@ internal interface IDocument
     /// <summary>Version of the format.</summary>
     static abstract int CurrentVersion { get; }
 
+    /// <summary>The generated JSON metadata of this type.</summary>
+    static abstract JsonTypeInfo JsonType { get; }
+
     /// <summary>Epoch of the latest activation that wrote. Not persisted by grains that send no commands.</summary>
     long Epoch { get => 0; set { } }
 
@@ -85,7 +88,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
     private string Name => this.GetGrainId().ToString();
 
-    private static JsonTypeInfo<T> Json => (JsonTypeInfo<T>)StateJson.Default.GetTypeInfo(typeof(T))!;
+    private static JsonTypeInfo<T> Json => (JsonTypeInfo<T>)T.JsonType;
 
     void ILifecycleParticipant<IGrainLifecycle>.Participate(IGrainLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(Document), GrainLifecycleStage.Activate, ReadAsync, EndAsync);

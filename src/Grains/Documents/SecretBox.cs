@@ -34,7 +34,7 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
         byte[] dataKey = RandomNumberGenerator.GetBytes(KeySize);
         return JsonSerializer.SerializeToUtf8Bytes(
             new SealedDocument([.. keys.Select(k => Encrypt(k, name, dataKey))], Encrypt(dataKey, name, json)),
-            StateJson.Default.SealedDocument);
+            CoreDocumentJson.Default.SealedDocument);
     }
 
     /// <summary>
@@ -43,7 +43,7 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
     /// <returns>False if none of the keys decrypts it.</returns>
     public bool TryDecrypt(string name, byte[] stored, [NotNullWhen(true)] out byte[]? json)
     {
-        SealedDocument? document = JsonSerializer.Deserialize(stored, StateJson.Default.SealedDocument);
+        SealedDocument? document = JsonSerializer.Deserialize(stored, CoreDocumentJson.Default.SealedDocument);
         json = document?.Text is null ? stored : null;
         foreach (byte[] dataKey in document?.Keys ?? [])
         {

@@ -20,13 +20,13 @@ internal sealed class UnreadVersions
     /// <summary>Returns the version of a stored document that the keys decrypt, or null. Retains the undecrypted ones.</summary>
     public byte[]? Read(SecretBox box, string name, byte[] stored)
     {
-        SealedDocument? document = JsonSerializer.Deserialize(stored, StateJson.Default.SealedDocument);
+        SealedDocument? document = JsonSerializer.Deserialize(stored, CoreDocumentJson.Default.SealedDocument);
         bool isEncrypted = document?.Text is not null;
         List<byte[]> encrypted = [.. document?.Unread ?? []];
         if (isEncrypted)
         {
             SealedDocument current = document! with { Unread = null };
-            encrypted.Add(JsonSerializer.SerializeToUtf8Bytes(current, StateJson.Default.SealedDocument));
+            encrypted.Add(JsonSerializer.SerializeToUtf8Bytes(current, CoreDocumentJson.Default.SealedDocument));
         }
 
         byte[]? latest = isEncrypted ? null : stored;

@@ -52,7 +52,7 @@ public sealed class SourceFailoverClient(IGrainFactory grains, TimeProvider time
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
-            Log.CallFailed(log, "peer", e);
+            SharedLog.CallFailed(log, "peer", e);
             return new PeerResponse(FetchOutcome.OurFault);
         }
     }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Peers;
 
@@ -7,6 +8,8 @@ namespace OpSync.Grains.Peers;
 internal sealed class ClusterDocument : IDocument
 {
     public static int CurrentVersion => 1;
+
+    public static JsonTypeInfo JsonType => CoreDocumentJson.Default.ClusterDocument;
 
     /// <summary>Version of the <see cref="ClusterBlocklist"/>.</summary>
     public long Version { get; set; }

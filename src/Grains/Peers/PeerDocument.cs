@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using System.Text.Json.Serialization;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Peers;
@@ -8,6 +9,8 @@ namespace OpSync.Grains.Peers;
 internal sealed class PeerDocument : IDocument
 {
     public static int CurrentVersion => 1;
+
+    public static JsonTypeInfo JsonType => CoreDocumentJson.Default.PeerDocument;
 
     public List<string> Addresses { get; set; } = [];
 

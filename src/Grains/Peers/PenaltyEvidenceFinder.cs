@@ -30,7 +30,7 @@ internal sealed class PenaltyEvidenceFinder(IBlockStores stores, ILogger log)
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            Log.CallFailed(log, "store", e);
+            SharedLog.CallFailed(log, "store", e);
             return false;
         }
     }
@@ -53,7 +53,7 @@ internal sealed class PenaltyEvidenceFinder(IBlockStores stores, ILogger log)
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            Log.CallFailed(log, "store", e);
+            SharedLog.CallFailed(log, "store", e);
         }
 
         return found;

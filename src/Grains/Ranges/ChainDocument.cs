@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
 using OpSync.Grains.Documents;
@@ -8,6 +9,8 @@ namespace OpSync.Grains.Ranges;
 internal sealed class ChainDocument : IDocument
 {
     public static int CurrentVersion => 1;
+
+    public static JsonTypeInfo JsonType => CoreDocumentJson.Default.ChainDocument;
 
     public List<AnchorEntry> Anchors { get; set; } = [];
 

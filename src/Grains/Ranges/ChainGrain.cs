@@ -336,7 +336,7 @@ internal sealed class ChainGrain(
             catch (Exception e) when (TransientErrors.IsTransient(e))
             {
                 // One failing range must not block the others.
-                Log.CallFailed(log, "range", e);
+                SharedLog.CallFailed(log, "range", e);
             }
         }
 
@@ -396,7 +396,7 @@ internal sealed class ChainGrain(
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            Log.CallFailed(log, "peer", e);
+            SharedLog.CallFailed(log, "peer", e);
         }
     }
 
@@ -415,7 +415,7 @@ internal sealed class ChainGrain(
 
     private async Task RaiseAsync()
     {
-        if (_anchors.Raise(e => Log.CallFailed(log, "store", e))) await WriteAsync();
+        if (_anchors.Raise(e => SharedLog.CallFailed(log, "store", e))) await WriteAsync();
     }
 
     /// <summary>True if an open range already covers the request.</summary>

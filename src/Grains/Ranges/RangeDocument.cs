@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
@@ -12,6 +13,8 @@ namespace OpSync.Grains.Ranges;
 internal sealed class RangeDocument : IDocument
 {
     public static int CurrentVersion => 1;
+
+    public static JsonTypeInfo JsonType => CoreDocumentJson.Default.RangeDocument;
 
     public ulong First { get; set; }
 

@@ -1,5 +1,5 @@
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Heads;
+using OpSync.Grains.Storing;
 using OpSync.Sync.Ranges;
 using OpSync.Sync.Storing;
 

@@ -132,7 +132,7 @@ internal sealed class SyncManagerGrain(
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            Log.CallFailed(log, "target", e);   // the next tick retries
+            SharedLog.CallFailed(log, "target", e);   // the next tick retries
         }
     }
 
@@ -158,7 +158,7 @@ internal sealed class SyncManagerGrain(
         }
         catch (Exception e)
         {
-            Log.CallFailed(log, "target", e);   // this task is not awaited; a later tick retries
+            SharedLog.CallFailed(log, "target", e);   // this task is not awaited; a later tick retries
         }
 
         _walkAfter = time.GetTimestamp() + (long)(RetryAfter.TotalSeconds * time.TimestampFrequency);
@@ -231,7 +231,7 @@ internal sealed class SyncManagerGrain(
             return true;
         }
 
-        Log.BackfillRejected(log, ChainId, lowest, top.Number, refusal);
+        SharedLog.BackfillRejected(log, ChainId, lowest, top.Number, refusal);
         return await EndAsync(target, TargetState.SourcesFailed);
     }
 

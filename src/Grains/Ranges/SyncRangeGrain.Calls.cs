@@ -90,7 +90,7 @@ internal sealed partial class SyncRangeGrain
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            Log.CallFailed(log, grain, e);
+            SharedLog.CallFailed(log, grain, e);
             return default;
         }
     }

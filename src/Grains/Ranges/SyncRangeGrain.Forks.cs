@@ -1,5 +1,4 @@
-using OpSync.Grains.Heads;
-using OpSync.Sync.Heads;
+using OpSync.Grains.Storing;
 using OpSync.Sync.Ranges;
 using OpSync.Sync.Storing;
 

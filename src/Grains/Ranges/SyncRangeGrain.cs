@@ -50,7 +50,7 @@ internal sealed partial class SyncRangeGrain(
 
     private readonly long _start = time.GetTimestamp();
     private readonly List<HashConflict> _conflicts = [];
-    private readonly PrunedBlockCounter _pruned = new(time, e => Log.CallFailed(log, "store", e));
+    private readonly PrunedBlockCounter _pruned = new(time, e => SharedLog.CallFailed(log, "store", e));
     private RangeRunner? _runner;
     private HeaderDownloader? _headers;
     private TimeSpan _confirmAt;

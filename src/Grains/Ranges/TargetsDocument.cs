@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using OpSync.Codec.Primitives;
 using OpSync.Grains.Documents;
 
@@ -7,6 +8,8 @@ namespace OpSync.Grains.Ranges;
 internal sealed class TargetsDocument : IDocument
 {
     public static int CurrentVersion => 1;
+
+    public static JsonTypeInfo JsonType => CoreDocumentJson.Default.TargetsDocument;
 
     /// <summary>Targets, oldest first.</summary>
     public List<TargetEntry> Targets { get; set; } = [];

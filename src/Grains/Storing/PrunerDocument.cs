@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Storing;
@@ -6,6 +7,8 @@ namespace OpSync.Grains.Storing;
 internal sealed record PrunerDocument : IDocument
 {
     public static int CurrentVersion => 1;
+
+    public static JsonTypeInfo JsonType => CoreDocumentJson.Default.PrunerDocument;
 
     /// <summary>The changed block retention policy, until its delay ends; otherwise null.</summary>
     public string? DelayedKeep { get; init; }

@@ -6,8 +6,8 @@ using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
+using OpSync.Grains.Cluster;
 using OpSync.Grains.Documents;
-using OpSync.Grains.Nodes;
 using OpSync.Grains.Ranges;
 using OpSync.Sync.Storing;
 
@@ -268,7 +268,7 @@ internal sealed class PrunerGrain(
         }
         catch (Exception e)
         {
-            if (!_cannotPruneReceipts) Log.ReceiptsFailed(log, ChainId, e);   // not awaited; the next pass retries
+            if (!_cannotPruneReceipts) SharedLog.ReceiptsFailed(log, ChainId, e);   // not awaited; the next pass retries
             _cannotPruneReceipts = true;
         }
     }

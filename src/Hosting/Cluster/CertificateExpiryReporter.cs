@@ -2,7 +2,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Monitoring;
 using OpSync.Hosting.Configuration;
-using OpSync.Silo.Monitoring;
+using OpSync.Silo.Http;
 
 namespace OpSync.Hosting.Cluster;
 

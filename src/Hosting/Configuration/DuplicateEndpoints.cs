@@ -1,5 +1,5 @@
-using OpSync.Silo.Nodes;
-using OpSync.Sync.Nodes;
+using OpSync.Silo.Http;
+using OpSync.Sync.Peers;
 
 namespace OpSync.Hosting.Configuration;
 

@@ -3,7 +3,7 @@ using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Gateway.Rpc;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Hosting.Configuration;

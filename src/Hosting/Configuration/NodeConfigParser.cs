@@ -1,6 +1,6 @@
 using OpSync.Codec.Json;
 using OpSync.Contracts.Nodes;
-using OpSync.Silo.Nodes;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Hosting.Configuration;
 

@@ -1,4 +1,4 @@
-using OpSync.Silo.Nodes;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Hosting.Configuration;
 

@@ -9,11 +9,10 @@ using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Reload;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.Nodes;
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 

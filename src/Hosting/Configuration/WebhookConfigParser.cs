@@ -1,4 +1,4 @@
-using OpSync.Silo.Monitoring;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Hosting.Configuration;
 

@@ -3,7 +3,6 @@ using OpSync.Gateway;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.Nodes;
 
 namespace OpSync.Hosting.Reload;
 

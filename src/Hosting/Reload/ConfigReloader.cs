@@ -10,10 +10,9 @@ using OpSync.Contracts.Storing;
 using OpSync.Gateway;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
+using OpSync.Modules.Health.Notifications;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.Monitoring;
-using OpSync.Silo.Nodes;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 

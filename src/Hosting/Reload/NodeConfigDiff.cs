@@ -1,6 +1,6 @@
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting.Configuration;
-using OpSync.Silo.Nodes;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Hosting.Reload;
 

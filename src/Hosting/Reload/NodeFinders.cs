@@ -3,7 +3,8 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OpSync.Hosting.Configuration;
-using OpSync.Silo.Nodes;
+using OpSync.Modules.Fleet.Discovery;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Hosting.Reload;
 

@@ -1,4 +1,4 @@
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.Storage;
 using OpSync.Sync.Storing;
 

@@ -1,5 +1,5 @@
 using System.Reflection;
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.Storage;
 using OpSync.Sync.Storing;
 

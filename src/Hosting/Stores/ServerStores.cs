@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Chains;
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
 

@@ -1,4 +1,4 @@
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 

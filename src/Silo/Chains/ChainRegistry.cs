@@ -2,7 +2,6 @@ using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Rlp;
-using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Chains;

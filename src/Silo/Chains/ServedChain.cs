@@ -3,7 +3,7 @@ using System.Text;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts;
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Chains;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using OpSync.Grains.Nodes;
+using OpSync.Grains.Cluster;
 using OpSync.Silo.Chains;
 using Orleans.Metadata;
 

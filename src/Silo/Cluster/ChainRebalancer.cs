@@ -5,7 +5,8 @@ using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Receipts;
-using OpSync.Grains.Nodes;
+using OpSync.Grains;
+using OpSync.Grains.Cluster;
 using OpSync.Silo.Chains;
 using Orleans.Runtime.Placement;
 
@@ -98,7 +99,7 @@ internal sealed class ChainRebalancer(
         return (await chain.GetReport().ConfigureAwait(false)).OpenRangeIds.Any() ? null : activation;
     }
 
-    private void LogFailure(Exception e) => Log.DeliveryFailed(log, nameof(ChainRebalancer), 1, e);
+    private void LogFailure(Exception e) => SharedLog.DeliveryFailed(log, nameof(ChainRebalancer), 1, e);
 
     /// <param name="Assigned">The chain's assigned silo at that time, if that was another one.</param>
     private sealed record Arrival(SiloAddress? Assigned, long At);

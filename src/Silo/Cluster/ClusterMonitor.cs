@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Peers;
+using OpSync.Grains;
 using OpSync.Silo.Peers;
 
 namespace OpSync.Silo.Cluster;
@@ -57,7 +58,7 @@ internal sealed class ClusterMonitor(
     public Task<bool> ProbeStoreAsync(CancellationToken stop) => SucceedsAsync(CallStoreAsync(), Period, stop);
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        Loop.RunPeriodicAsync(Period, time, ProbeAsync, e => Log.Failed(log, nameof(ClusterMonitor), e), stoppingToken);
+        Loop.RunPeriodicAsync(Period, time, ProbeAsync, e => SharedLog.Failed(log, nameof(ClusterMonitor), e), stoppingToken);
 
     private async Task ProbeAsync(CancellationToken stop)
     {

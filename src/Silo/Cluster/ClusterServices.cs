@@ -1,9 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
-using OpSync.Grains.Monitoring;
-using OpSync.Grains.Nodes;
+using OpSync.Grains.Cluster;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Http;
-using OpSync.Silo.Monitoring;
 using Orleans.Metadata;
 using Orleans.Runtime.GrainDirectory;
 
@@ -21,13 +19,6 @@ internal static class ClusterServices
         services.AddSingleton<SiloProbeClient>();
         services.AddSingleton<ClusterMonitor>();
         services.AddHostedService(static s => s.GetRequiredService<ClusterMonitor>());
-        if (settings.Database is not null)
-        {
-            services.AddSingleton<ClusterStatusService>();
-            services.AddSingleton<IClusterStatus>(static s => s.GetRequiredService<ClusterStatusService>());
-            services.AddHostedService(static s => s.GetRequiredService<ClusterStatusService>());
-        }
-
         if (settings.Cluster is not null) services.AddHostedService<MembershipRefresher>();
         services.AddSingleton<PlacementStrategy, HealthySiloPlacement>();
         services.AddSingleton<IGrainPropertiesProvider, ChainAdvertiser>();

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Heads;
+using OpSync.Grains;
 using OpSync.Silo.Chains;
 using Orleans.Runtime.Placement;
 
@@ -16,7 +17,7 @@ internal sealed class HeadRelocator(
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
         Period, time, stop => Task.WhenAll(chains.Chains.Select(CheckAsync)).WaitAsync(stop),
-        e => Log.DeliveryFailed(log, nameof(IHeadGrain), 1, e), stoppingToken);
+        e => SharedLog.DeliveryFailed(log, nameof(IHeadGrain), 1, e), stoppingToken);
 
     private async Task CheckAsync(ServedChain chain)
     {

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Grains;
 
 namespace OpSync.Silo.Cluster;
 
@@ -15,7 +16,7 @@ internal sealed class MembershipRefresher(
     [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time, ILogger<MembershipRefresher> log) : BackgroundService
 {
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
-        ClusterMonitor.Period, time, RefreshAsync, e => Log.Failed(log, nameof(MembershipRefresher), e), stoppingToken);
+        ClusterMonitor.Period, time, RefreshAsync, e => SharedLog.Failed(log, nameof(MembershipRefresher), e), stoppingToken);
 
     private async Task RefreshAsync(CancellationToken stop)
     {

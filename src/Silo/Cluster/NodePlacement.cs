@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
-using OpSync.Grains.Nodes;
+using OpSync.Grains.Cluster;
 using OpSync.Silo.Hosting;
 
 namespace OpSync.Silo.Cluster;

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Grains;
 using OpSync.Silo.Hosting;
 
 namespace OpSync.Silo.Cluster;
@@ -44,7 +45,7 @@ internal sealed class SiloEvacuator(
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
-        ClusterMonitor.Period, time, CheckAsync, e => Log.Failed(log, nameof(SiloEvacuator), e), stoppingToken);
+        ClusterMonitor.Period, time, CheckAsync, e => SharedLog.Failed(log, nameof(SiloEvacuator), e), stoppingToken);
 
     private static bool Migrates(IGrainContext grain) =>
         grain.GrainId.Type == LocalActivations.NodeType || grain.GrainId.Type == LocalActivations.HeadType;

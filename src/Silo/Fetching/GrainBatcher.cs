@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using OpSync.Grains;
 
 namespace OpSync.Silo.Fetching;
 
@@ -109,7 +110,7 @@ internal sealed class GrainBatcher<TKey, TItem>(
             catch (Exception e)
             {
                 // The lane continues after any failure. Receivers detect lost items by timeout.
-                Log.DeliveryFailed(log, typeof(TItem).Name, attempt, e);
+                SharedLog.DeliveryFailed(log, typeof(TItem).Name, attempt, e);
                 if (attempt == TriesMax)
                 {
                     Drop(batch.Length);

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
+using OpSync.Grains;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
@@ -54,7 +55,7 @@ internal sealed class PeerRequestSender(
         }
         catch (Exception e)
         {
-            Log.BlockHandlingFailed(log, e);
+            SharedLog.BlockHandlingFailed(log, e);
         }
         finally
         {

@@ -11,7 +11,7 @@ using OpSync.Contracts.Fetching;
 using OpSync.Contracts.StateSync;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Silo.Http;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;

@@ -3,6 +3,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
+using OpSync.Grains;
 
 namespace OpSync.Silo.Fetching;
 
@@ -230,7 +231,7 @@ internal abstract class SourceLink : IFetchSource
         }
     }
 
-    private void LogFailure(Exception e) => Log.Failed(Logger, $"The link to {Key.Value}", e);
+    private void LogFailure(Exception e) => SharedLog.Failed(Logger, $"The link to {Key.Value}", e);
 
     /// <summary>Waits for a signal. False if none came in the given time.</summary>
     private async Task<bool> WokenAsync(Task wake, TimeSpan wait)
@@ -273,7 +274,7 @@ internal abstract class SourceLink : IFetchSource
             }
             catch (Exception e)
             {
-                Log.DeliveryFailed(Logger, nameof(LinkState), 1, e);
+                SharedLog.DeliveryFailed(Logger, nameof(LinkState), 1, e);
                 lock (_lock) _stale = !Stopped.IsCancellationRequested;
                 await Task.Delay(Options.RedialFirst, Time).ConfigureAwait(false);
             }

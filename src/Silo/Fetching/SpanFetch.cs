@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Grains;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
@@ -140,7 +141,7 @@ internal sealed class SpanFetch
         }
         catch (Exception e)
         {
-            Log.BlockHandlingFailed(_log, e);
+            SharedLog.BlockHandlingFailed(_log, e);
         }
 
         reservation.Lease.Dispose();

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Ranges;
+using OpSync.Grains;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Storing;
@@ -81,7 +82,7 @@ internal sealed class Verifier(
                     catch (Exception e)
                     {
                         // An internal error on one block must not stop the worker.
-                        Log.BlockHandlingFailed(log, e);
+                        SharedLog.BlockHandlingFailed(log, e);
                         End(fetched, FetchOutcome.OurFault, 0);
                     }
                 }
@@ -168,7 +169,7 @@ internal sealed class Verifier(
         }
         catch (Exception e)
         {
-            Log.BlockHandlingFailed(log, e);
+            SharedLog.BlockHandlingFailed(log, e);
         }
 
         // Ownership of the lease shows whether the grain accepted the block. The reply does not, because it may be lost after a

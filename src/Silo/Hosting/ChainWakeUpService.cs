@@ -6,6 +6,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Receipts;
 using OpSync.Contracts.StateSync;
+using OpSync.Grains;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Peers;
 
@@ -70,7 +71,7 @@ internal sealed class ChainWakeUpService(
             catch (Exception e)
             {
                 if (IsStopping) return;
-                if (attempt is 1 or AttemptsMax) Log.DeliveryFailed(log, grain, attempt, e);
+                if (attempt is 1 or AttemptsMax) SharedLog.DeliveryFailed(log, grain, attempt, e);
             }
 
             await Task.Delay(RetryBackoff.After(attempt - 1), time).ConfigureAwait(false);

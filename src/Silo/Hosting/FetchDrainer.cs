@@ -1,9 +1,11 @@
 using OpSync.Silo.Fetching;
-using OpSync.Silo.Nodes;
 using OpSync.Silo.Peers;
 using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Hosting;
+
+/// <summary>Returns the bytes that a module's cache holds of the memory budget.</summary>
+internal delegate long CachedBytes();
 
 /// <summary>Drains in-flight blocks at shutdown, so that they need not be fetched again.</summary>
 /// <remarks>
@@ -17,7 +19,7 @@ namespace OpSync.Silo.Hosting;
 /// </remarks>
 internal sealed class FetchDrainer(
     PeerLinks links, PeerRequestSender sender, Verifier verifier, FetchReporter reports, IByteBudget budget,
-    PayloadCallCache payloadCalls, TimeProvider time)
+    IEnumerable<CachedBytes> caches, TimeProvider time)
 {
     /// <summary>Maximum wait for responses at shutdown, including retries with another peer.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(3);
@@ -43,8 +45,8 @@ internal sealed class FetchDrainer(
     /// <summary>Interval for polling the in-flight requests and the budget usage.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The budget usage without the calls for nodes, which need no draining.</summary>
-    private long FetchedBytes => budget.Used - payloadCalls.ReservedBytes;
+    /// <summary>The budget usage without the caches of modules, which need no draining.</summary>
+    private long FetchedBytes => budget.Used - caches.Sum(static bytes => bytes());
 
     public async Task DrainAsync(CancellationToken cancellationToken)
     {

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Grains;
 
 namespace OpSync.Silo.Hosting;
 
@@ -20,7 +21,7 @@ internal sealed class MembershipMonitor(
     private string _known = "";
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
-        RetryAfter, time, WatchAsync, e => Log.Failed(log, nameof(MembershipMonitor), e), stoppingToken);
+        RetryAfter, time, WatchAsync, e => SharedLog.Failed(log, nameof(MembershipMonitor), e), stoppingToken);
 
     private async Task WatchAsync(CancellationToken stop)
     {

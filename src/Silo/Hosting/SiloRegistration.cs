@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.Grains;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Peers;
 
@@ -48,7 +49,7 @@ internal sealed class SiloRegistration(
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             // Start even if a ban cannot be read. It takes effect when its peer is next used.
-            Log.DeliveryFailed(log, nameof(IPeerGrain), 1, e);
+            SharedLog.DeliveryFailed(log, nameof(IPeerGrain), 1, e);
         }
     }
 }

@@ -1,13 +1,9 @@
-using OpSync.Grains.Nodes;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Fetching;
-using OpSync.Silo.Heads;
 using OpSync.Silo.Http;
-using OpSync.Silo.Monitoring;
-using OpSync.Silo.Nodes;
 using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
 using OpSync.Silo.Storing;
@@ -141,10 +137,5 @@ public sealed record SiloSettings
         Serve = updated.Serve,
         Webhooks = updated.Webhooks,
         Pair = updated.Pair,
-    };
-
-    internal ObserveOptions ToObserveOptions() => new(IsObserving)
-    {
-        IsObservedInFile = name => ObservedNodes.Contains(name) || ObservedGroups.Any(g => g.Observes(name)),
     };
 }

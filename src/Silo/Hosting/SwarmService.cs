@@ -2,7 +2,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
-using OpSync.Silo.Heads;
 using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
 using OpSync.Sync.Peers;
@@ -12,8 +11,9 @@ namespace OpSync.Silo.Hosting;
 /// <summary>Starts the silo's swarm and its protocols once grains can be called, and stops them before the grains.</summary>
 internal sealed class SwarmService(
     SiloSettings settings, SwarmHolder holder, AccessList access, SwarmEventDispatcher events, PeerLinks links,
-    ServeProtocol serve, BlockGossip gossip, ExecutionNetwork executionNetwork, PeerFinder finder, BlocklistSync blocklistSync,
-    SiloRegistration registration, FetchDrainer drainer, TimeProvider time, ILogger<SwarmService> log) : IHostedService
+    ServeProtocol serve, IEnumerable<ISwarmProtocol> protocols, ExecutionNetwork executionNetwork, PeerFinder finder,
+    BlocklistSync blocklistSync, SiloRegistration registration, FetchDrainer drainer, TimeProvider time,
+    ILogger<SwarmService> log) : IHostedService
 {
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -21,7 +21,7 @@ internal sealed class SwarmService(
         events.Add(links);
         Swarm swarm = new(OptionsFor(settings.Chains.Count), settings.Identity, log, time, events, access);
         serve.Register(swarm);
-        gossip.Begin(swarm);
+        foreach (ISwarmProtocol protocol in protocols) protocol.Begin(swarm);
         if (settings.Network.ServesClients) executionNetwork.Open(swarm);
         Multiaddr? own = settings.Network.ClientListen;
         foreach (Multiaddr address in settings.Listen)
@@ -38,7 +38,7 @@ internal sealed class SwarmService(
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         await finder.DisposeAsync().ConfigureAwait(false);
-        await gossip.DisposeAsync().ConfigureAwait(false);
+        foreach (ISwarmProtocol protocol in protocols) await protocol.DisposeAsync().ConfigureAwait(false);
         await drainer.DrainAsync(cancellationToken).ConfigureAwait(false);
         await executionNetwork.DisposeAsync().ConfigureAwait(false);
         await blocklistSync.StopAsync().ConfigureAwait(false);

@@ -6,7 +6,7 @@ using OpSync.Codec.Json;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Libp2p.Protocols.RequestResponse;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Silo.Http;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.WebSockets;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Silo.Http;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Peers;
+using OpSync.Grains;
 using OpSync.Libp2p.Identity;
 using OpSync.Sync.Peers;
 
@@ -71,7 +72,8 @@ internal sealed class BlocklistSync(
 
     /// <summary>Starts the periodic refresh.</summary>
     public void Begin() => _running = Loop.RunPeriodicAsync(
-        BlocklistOptions.AccessReadPeriod, time, TryRefreshAsync, e => Log.Failed(log, nameof(BlocklistSync), e), _stop.Token);
+        BlocklistOptions.AccessReadPeriod, time, TryRefreshAsync,
+        e => SharedLog.Failed(log, nameof(BlocklistSync), e), _stop.Token);
 
     public async Task StopAsync()
     {

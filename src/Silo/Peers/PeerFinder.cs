@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Discovery;
 using OpSync.Devp2p.Records;
+using OpSync.Grains;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
 using OpSync.Silo.Chains;
@@ -64,7 +65,7 @@ internal sealed class PeerFinder(
     }
 
     private Task RunPeriodicallyAsync(TimeSpan interval, Func<CancellationToken, Task> work) =>
-        Loop.RunPeriodicAsync(interval, time, work, e => Log.Failed(log, nameof(PeerFinder), e), _stopping.Token);
+        Loop.RunPeriodicAsync(interval, time, work, e => SharedLog.Failed(log, nameof(PeerFinder), e), _stopping.Token);
 
     private DiscoveryService Start(DiscoveryNetwork network, NodeKey key, IReadOnlyList<Multiaddr> listening)
     {

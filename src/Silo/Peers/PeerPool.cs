@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.Grains;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Peers;
@@ -155,7 +156,8 @@ internal sealed class PeerPool(
         }
         catch (Exception e)
         {
-            if (!stop.IsCancellationRequested) Log.DeliveryFailed(log, nameof(IPeerGrain), 1, e);   // the next review retries
+            // The next review retries.
+            if (!stop.IsCancellationRequested) SharedLog.DeliveryFailed(log, nameof(IPeerGrain), 1, e);
         }
     }
 }

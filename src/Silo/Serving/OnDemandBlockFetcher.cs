@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Ranges;
+using OpSync.Grains;
 using OpSync.Grains.Fetching;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Chains;
@@ -116,7 +117,7 @@ internal sealed class OnDemandBlockFetcher(
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
             {
-                Log.DeliveryFailed(log, nameof(PostedBlock), 1, e);
+                SharedLog.DeliveryFailed(log, nameof(PostedBlock), 1, e);
             }
         }
 

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 using OpSync.Codec.Bulk;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
-using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
 using OpSync.Sync.Fetching;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Serving;
 

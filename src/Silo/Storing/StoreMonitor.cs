@@ -3,6 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Storing;
+using OpSync.Grains;
 using OpSync.Silo.Chains;
 
 namespace OpSync.Silo.Storing;
@@ -21,7 +22,7 @@ internal sealed class StoreMonitor(ChainRegistry chains, IGrainFactory grains, T
     /// <summary>Runs one loop per chain, so that a slow or broken store does not delay the others.</summary>
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(chains.ChainIds.Select(
         chain => Loop.RunPeriodicAsync(
-            Period, time, stop => CheckAsync(chain, stop), e => Log.DeliveryFailed(log, nameof(IPrunerGrain), 1, e),
+            Period, time, stop => CheckAsync(chain, stop), e => SharedLog.DeliveryFailed(log, nameof(IPrunerGrain), 1, e),
             stoppingToken)));
 
     private async Task CheckAsync(ulong chain, CancellationToken stop)

@@ -9,6 +9,7 @@ using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
+using OpSync.Grains;
 using OpSync.Silo.Chains;
 using OpSync.Storage;
 using OpSync.Sync.Fetching;
@@ -159,7 +160,7 @@ internal sealed class StoreWriter(
         {
             // The store rejects this particular group, so drop it. Its ranges repeat their promotions, find nothing, and fetch
             // again.
-            Log.BlockHandlingFailed(log, e);
+            SharedLog.BlockHandlingFailed(log, e);
             foreach (StoreJob job in jobs)
             {
                 _queued.TryRemove((lane.ChainId, job.Item.Block.Hash), out _);
@@ -262,7 +263,7 @@ internal sealed class StoreWriter(
         }
         catch (Exception e)
         {
-            Log.DeliveryFailed(log, nameof(StoreAck), 1, e);
+            SharedLog.DeliveryFailed(log, nameof(StoreAck), 1, e);
         }
     }
 
@@ -298,7 +299,7 @@ internal sealed class StoreWriter(
         }
         catch (Exception e)
         {
-            Log.DeliveryFailed(log, nameof(StoreJob), 1, e);
+            SharedLog.DeliveryFailed(log, nameof(StoreJob), 1, e);
         }
     }
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Npgsql;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;

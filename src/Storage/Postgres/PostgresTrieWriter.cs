@@ -2,7 +2,7 @@ using System.Globalization;
 using Npgsql;
 using NpgsqlTypes;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
 

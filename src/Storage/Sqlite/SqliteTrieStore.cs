@@ -1,5 +1,4 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;

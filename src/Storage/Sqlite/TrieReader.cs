@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Schema;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Schema;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
 

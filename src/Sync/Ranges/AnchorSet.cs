@@ -1,4 +1,3 @@
-
 namespace OpSync.Sync.Ranges;
 
 /// <summary>The anchors of one chain: at most one per height, with the highest rank that confirmed it.</summary>

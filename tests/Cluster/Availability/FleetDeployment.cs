@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using Npgsql;
 using OpSync.Cluster.Kit;
 using OpSync.Codec.OpStack;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 using OpSync.TestKit;
 using Xunit;
 

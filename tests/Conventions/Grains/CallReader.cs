@@ -21,7 +21,7 @@ internal sealed class CallReader
     private readonly SourceFile[] _files;
     private readonly ILookup<string, string> _grains;   // grain classes by file
 
-    /// <param name="grains">The sources of src/Grains.</param>
+    /// <param name="grains">The sources of src/Grains and src/Modules.</param>
     /// <param name="contracts">The sources of src/Contracts: how grains are found, and which methods are one-way.</param>
     public CallReader(IEnumerable<SourceFile> grains, IEnumerable<SourceFile> contracts)
     {

@@ -29,7 +29,8 @@ public class CallTableTests
 
     [Fact]
     public void Grain_calls_match_the_call_table() =>
-        Faults.None(CallTable.Faults(new CallReader(SourceTree.CSharp("src/Grains"), SourceTree.CSharp("src/Contracts"))));
+        Faults.None(CallTable.Faults(new CallReader(
+            [.. SourceTree.CSharp("src/Grains"), .. SourceTree.CSharp("src/Modules")], SourceTree.CSharp("src/Contracts"))));
 
     [Fact]
     public void Awaited_grain_calls_in_the_call_table_form_no_cycle() => Assert.Null(CallTable.FindCircle());

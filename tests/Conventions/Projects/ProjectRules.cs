@@ -11,6 +11,12 @@ internal static partial class ProjectRules
     /// <summary>The grain API.</summary>
     public const string Orleans = "Orleans";
 
+    /// <summary>The core and the projects below it. None of them references a module.</summary>
+    private static readonly string[] Core =
+        ["Silo", "Grains", "Sync", "Contracts", "Storage", "Libp2p", "Devp2p", "Model", "Codec", Orleans];
+
+    private static readonly string[] Modules = ["Modules.Heads", "Modules.State", "Modules.Fleet", "Modules.Health"];
+
     /// <summary>Allowed references. Adding one is a design decision that needs an ADR first.</summary>
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
@@ -23,11 +29,14 @@ internal static partial class ProjectRules
         ["Grains"] = ["Contracts", "Sync", "Model", "Codec", Orleans],
         ["Storage"] = ["Sync", "Model", "Codec", Orleans],
         ["Silo"] = ["Codec", "Model", "Sync", "Libp2p", "Devp2p", "Storage", "Contracts", "Grains", Orleans],
+        ["Modules.Heads"] = Core,
+        ["Modules.State"] = [.. Core, "Modules.Heads"],
+        ["Modules.Fleet"] = [.. Core, "Modules.Heads", "Modules.State"],
+        ["Modules.Health"] = [.. Core, "Modules.Heads", "Modules.State", "Modules.Fleet"],
         ["Gateway"] = ["Contracts", "Model", "Codec", Orleans],
-        ["Demo"] = ["Silo", "Storage", "Libp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
-        ["Hosting"] = ["Silo", "Gateway", "Storage", "Libp2p", "Devp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
-        ["Cli"] =
-            ["Hosting", "Demo", "Silo", "Gateway", "Storage", "Libp2p", "Devp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
+        ["Hosting"] = [.. Core, .. Modules, "Gateway"],
+        ["Demo"] = [.. Core, "Hosting"],
+        ["Cli"] = [.. Core, .. Modules, "Gateway", "Hosting", "Demo"],
     };
 
     /// <summary>The only packages that these projects may reference.</summary>
@@ -41,7 +50,7 @@ internal static partial class ProjectRules
     /// <summary>Returns the references of a project under src that the architecture does not allow.</summary>
     public static IEnumerable<string> ForbiddenArrows(SourceFile project)
     {
-        string name = project.Parts[1];
+        string name = NameOf(project.Parts);
         if (!Arrows.TryGetValue(name, out string[]? allowed))
         {
             yield return $"{project.Path} is not in the map of projects.";
@@ -70,7 +79,7 @@ internal static partial class ProjectRules
     /// </summary>
     public static IEnumerable<string> HiddenArrows(SourceFile project, IEnumerable<SourceFile> code)
     {
-        string name = project.Parts[1];
+        string name = NameOf(project.Parts);
         XDocument document = XDocument.Parse(project.Text);
         IEnumerable<string> everywhere = document.Descendants("Using").Select(u => u.Attribute("Include")?.Value ?? "");
         string[] used =
@@ -122,16 +131,19 @@ internal static partial class ProjectRules
             string path = Path.GetRelativePath(
                 "/", Path.GetFullPath(Path.Combine("/", Path.GetDirectoryName(project.Path)!, include)));
             string[] parts = path.Replace('\\', '/').Split('/');
-            yield return parts is ["src", _, _] ? parts[1] : path;
+            yield return parts[0] == "src" ? NameOf(parts) : path;
         }
     }
+
+    /// <summary>Returns the name of a project under src, such as <c>Silo</c> or <c>Modules.Heads</c>.</summary>
+    private static string NameOf(string[] pathParts) => string.Join('.', pathParts[1..^1]);
 
     private static string List(string[] names) => names.Length == 0 ? "nothing" : string.Join(", ", names);
 
     private static IEnumerable<string> QualifiedProjectNames(SourceFile file) =>
         file.Nodes<IdentifierNameSyntax>().Where(n => n.Identifier.Text == "OpSync").Select(n => $"{n.Parent}");
 
-    [GeneratedRegex(@"\bOpSync\.(\w+)")]
+    [GeneratedRegex(@"\bOpSync\.(Modules\.\w+|\w+)")]
     private static partial Regex ProjectName();
 
     [GeneratedRegex("\"([^\"]+\\.csproj)\"")]

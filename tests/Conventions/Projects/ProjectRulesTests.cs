@@ -31,7 +31,8 @@ public class ProjectRulesTests
 
     [Fact]
     public void Project_references_match_what_the_code_uses() => Faults.None(
-        SourceTree.Below("src", ".csproj").SelectMany(p => ProjectRules.HiddenArrows(p, SourceTree.CSharp($"src/{p.Parts[1]}"))));
+        SourceTree.Below("src", ".csproj")
+            .SelectMany(p => ProjectRules.HiddenArrows(p, SourceTree.CSharp(string.Join('/', p.Parts[..^1])))));
 
     [Fact]
     public void Solution_lists_every_project()
@@ -56,6 +57,10 @@ public class ProjectRulesTests
     [InlineData("Gateway", "<ProjectReference Include=\"../Sync/OpSync.Sync.csproj\" />", false)]
     [InlineData("Silo", "<ProjectReference Include=\"../Gateway/OpSync.Gateway.csproj\" />", false)]
     [InlineData("Silo", "<ProjectReference Include=\"../../tests/TestKit/OpSync.TestKit.csproj\" />", false)]
+    [InlineData("Silo", "<ProjectReference Include=\"../Modules/Heads/OpSync.Modules.Heads.csproj\" />", false)]
+    [InlineData("Grains", "<ProjectReference Include=\"../Modules/Fleet/OpSync.Modules.Fleet.csproj\" />", false)]
+    [InlineData("Modules/Fleet", "<ProjectReference Include=\"../Heads/OpSync.Modules.Heads.csproj\" />", true)]
+    [InlineData("Modules/Heads", "<ProjectReference Include=\"../Fleet/OpSync.Modules.Fleet.csproj\" />", false)]
     [InlineData("Common", "", false)]
     public void Forbidden_reference_is_detected(string project, string content, bool allowed)
     {

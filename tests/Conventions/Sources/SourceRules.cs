@@ -11,16 +11,29 @@ internal static partial class SourceRules
     /// <summary>Maximum number of lines for a public type that shares another type's file.</summary>
     private const int CompanionLinesMax = 30;
 
-    /// <summary>Files in Sync that are adapters between the pure logic and its asynchronous callers.</summary>
-    private static readonly string[] AdaptersInSync =
+    /// <summary>The folders that hold pure rules, with their subfolders.</summary>
+    public static readonly string[] PureFolders =
+    [
+        "src/Sync",
+        "src/Modules/Heads/ForkChoice", "src/Modules/Heads/GossipRules", "src/Modules/Heads/SourceReports",
+        "src/Modules/Heads/Tip",
+        "src/Modules/State/Tries",
+        "src/Modules/Fleet/Driving", "src/Modules/Fleet/Engine", "src/Modules/Fleet/OpNode", "src/Modules/Fleet/PairRules",
+        "src/Modules/Fleet/RestartRules",
+        "src/Modules/Health/Tracking", "src/Modules/Health/Rules",
+    ];
+
+    /// <summary>Files in pure folders that are adapters between the pure logic and its asynchronous callers.</summary>
+    private static readonly string[] Adapters =
     [
         "src/Sync/Fetching/ByteBudget.cs",
 
         // These execute the decisions of the pure logic through ports only, so simulations can run them unchanged.
-        "src/Sync/Heads/ForkChoice/HeadReconciler.cs",
-        "src/Sync/Heads/ForkChoice/HeadBackfill.cs", "src/Sync/Heads/ForkChoice/HeadStore.cs",
-        "src/Sync/Heads/ForkChoice/StoredBranches.cs",
-        "src/Sync/Nodes/NodeRunner.cs", "src/Sync/Nodes/NodeStepExecutor.cs",
+        "src/Modules/Heads/ForkChoice/HeadReconciler.cs",
+        "src/Modules/Heads/ForkChoice/HeadBackfill.cs",
+        "src/Modules/Heads/ForkChoice/HeadStore.cs",
+        "src/Modules/Heads/ForkChoice/StoredBranches.cs",
+        "src/Modules/Fleet/Driving/NodeRunner.cs", "src/Modules/Fleet/Driving/NodeStepExecutor.cs",
     ];
 
     public static IEnumerable<string> Conditions(SourceFile file)
@@ -80,15 +93,15 @@ internal static partial class SourceRules
     }
 
     /// <summary>
-    /// The logic in Sync must not use clocks, tasks, threads, loggers, files or sockets; their results arrive as events. Ports
+    /// Pure logic must not use clocks, tasks, threads, loggers, files or sockets; their results arrive as events. Ports
     /// are interfaces to the callers and may be asynchronous.
     /// </summary>
     public static IEnumerable<string> Impurities(SourceFile file)
     {
-        if (AdaptersInSync.Contains(file.Path) || IsPort(file.Parts[^1])) yield break;
+        if (Adapters.Contains(file.Path) || IsPort(file.Parts[^1])) yield break;
         foreach (SyntaxToken token in file.Root.DescendantTokens().Where(IsImpure))
         {
-            yield return $"{file.At(token)} uses {token.Text}: Sync is pure.";
+            yield return $"{file.At(token)} uses {token.Text} in a folder of pure rules.";
         }
     }
 

@@ -38,8 +38,8 @@ public class SourceRulesTests
     public void Sources_have_no_unfinished_work_markers() => Holds(SourceRules.LeftOvers, SourceTree.CSharp("src"));
 
     [Fact]
-    public void Sync_project_uses_no_clocks_threads_tasks_logging_or_sockets_outside_exempt_files() =>
-        Holds(SourceRules.Impurities, SourceTree.CSharp("src/Sync"));
+    public void Pure_folders_use_no_clocks_threads_tasks_logging_or_sockets_outside_exempt_files() =>
+        Assert.All(SourceRules.PureFolders, static folder => Holds(SourceRules.Impurities, SourceTree.CSharp(folder)));
 
     [Fact]
     public void Only_the_gate_builds_forkchoice_updates() =>

@@ -4,7 +4,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Hosting.Configuration;
 using OpSync.Model;
 using OpSync.ProcessKit;
-using OpSync.Silo.Nodes;
+using OpSync.Silo.Hosting;
 using OpSync.TestKit;
 using Xunit;
 

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using OpSync.Codec.OpStack;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 using OpSync.TestKit;
 using Xunit;
 

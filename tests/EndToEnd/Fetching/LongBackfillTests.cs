@@ -3,12 +3,13 @@ using Microsoft.Extensions.Hosting;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.ProcessKit;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
 using OpSync.Storage;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.TestKit;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
-using OpSync.EndToEnd.Monitoring;
+using OpSync.EndToEnd.Health;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;

@@ -3,7 +3,6 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
 using OpSync.SiloKit;
-using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;

@@ -1,5 +1,4 @@
 using System.Reflection;
-using OpSync.Grains;
 using Orleans.Concurrency;
 
 namespace OpSync.GrainSimulationKit.Hosting;
@@ -12,7 +11,7 @@ internal sealed class GrainClass(Type type)
 
     private static readonly GrainClass[] All =
     [
-        .. typeof(GrainStorageNames).Assembly.GetTypes().Where(static t => t.IsDefined(typeof(GrainTypeAttribute)))
+        .. GrainAssemblies.Types.Where(static t => t.IsDefined(typeof(GrainTypeAttribute)))
             .Select(static t => new GrainClass(t)),
     ];
 

@@ -1,5 +1,5 @@
 using OpSync.Contracts;
-using OpSync.Grains.Nodes;
+using OpSync.Modules.Fleet.Nodes;
 
 namespace OpSync.GrainSimulationKit.Hosting;
 

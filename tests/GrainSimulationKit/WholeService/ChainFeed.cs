@@ -2,8 +2,8 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.GrainSimulationKit.WholeService.Sources;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Nodes.Tip;
+using OpSync.Modules.Heads.GossipRules;
+using OpSync.Modules.Heads.Tip;
 using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit.WholeService;

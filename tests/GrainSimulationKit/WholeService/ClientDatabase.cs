@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

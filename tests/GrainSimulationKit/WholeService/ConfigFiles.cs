@@ -3,7 +3,6 @@ using OpSync.Contracts.Nodes;
 using OpSync.Gateway;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.Nodes;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

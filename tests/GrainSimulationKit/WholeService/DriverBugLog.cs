@@ -15,7 +15,9 @@ internal sealed class DriverBugLog<T>(ViolationLog violations) : ILogger<T>
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
-        if (eventId.Id != ForkchoiceViolation && exception is not InvalidOperationException { Source: "OpSync.Sync" }) return;
+        bool isIllegalTransition =
+            exception is InvalidOperationException { Source: "OpSync.Sync" or "OpSync.Modules.Heads" or "OpSync.Modules.Fleet" };
+        if (eventId.Id != ForkchoiceViolation && !isIllegalTransition) return;
         violations.Fail("Driver", "the driver broke an invariant", $"{formatter(state, exception)} {exception}");
     }
 }

@@ -4,10 +4,9 @@ using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Views;
-using OpSync.Grains.Nodes;
 using OpSync.GrainSimulationKit.Hosting;
 using OpSync.GrainSimulationKit.WholeService.Sources;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 
@@ -19,7 +18,7 @@ internal sealed class Instance
 
     private static readonly string[] GrainTypes =
     [
-        .. typeof(NodeServices).Assembly.GetTypes().SelectMany(static type => type.CustomAttributes)
+        .. GrainAssemblies.Types.SelectMany(static type => type.CustomAttributes)
             .Where(static attribute => attribute.AttributeType == typeof(GrainTypeAttribute))
             .Select(static attribute => (string)attribute.ConstructorArguments[0].Value!),
     ];

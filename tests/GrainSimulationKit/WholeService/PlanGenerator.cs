@@ -1,6 +1,6 @@
 using OpSync.Contracts.Nodes;
 using OpSync.GrainSimulationKit.WholeService.Sources;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService;

@@ -1,5 +1,5 @@
 using OpSync.Contracts.Nodes;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService;

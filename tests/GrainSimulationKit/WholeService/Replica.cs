@@ -1,7 +1,7 @@
 using System.Net;
 using OpSync.Codec.Primitives;
-using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
+using OpSync.SimulationKit.Fleet;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

@@ -1,6 +1,7 @@
 using OpSync.Codec.Primitives;
-using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
+using OpSync.SimulationKit.Fleet;
+using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit.WholeService;

@@ -1,5 +1,5 @@
 using OpSync.Contracts.Nodes;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

@@ -1,6 +1,6 @@
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

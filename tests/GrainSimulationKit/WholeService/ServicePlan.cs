@@ -1,5 +1,5 @@
 using OpSync.GrainSimulationKit.WholeService.Sources;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

@@ -1,7 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Views;
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

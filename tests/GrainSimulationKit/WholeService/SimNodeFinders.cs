@@ -2,7 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Hosting.Reload;
-using OpSync.Silo.Nodes;
+using OpSync.Modules.Fleet.Discovery;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

@@ -1,8 +1,8 @@
 using OpSync.Codec.Primitives;
 using OpSync.GrainSimulationKit.WholeService.Oracles;
-using OpSync.Silo.Nodes;
-using OpSync.Sync.Nodes;
-using OpSync.Sync.Nodes.Tip;
+using OpSync.Modules.Fleet.Driving;
+using OpSync.Modules.Fleet.Payloads;
+using OpSync.Modules.Heads.Tip;
 using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit.WholeService;

@@ -3,8 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Views;
-using OpSync.Grains.Nodes;
-using OpSync.Silo.Nodes;
+using OpSync.Modules.Fleet.Pair;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

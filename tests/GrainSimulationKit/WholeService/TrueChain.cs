@@ -1,7 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Derivation;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 
 namespace OpSync.GrainSimulationKit.WholeService;
 

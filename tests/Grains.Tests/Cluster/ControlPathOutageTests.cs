@@ -1,9 +1,9 @@
 using OpSync.Contracts.Nodes;
-using OpSync.Grains.Nodes;
+using OpSync.Grains.Cluster;
 using OpSync.Silo.Hosting;
 using OpSync.Storage;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Fetching;
-using OpSync.Sync.Heads;
 using OpSync.TestKit;
 using Orleans.TestingHost;
 using Xunit;

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Nodes;
+using OpSync.Grains.Cluster;
 using OpSync.Silo.Cluster;
 using OpSync.SiloKit;
 using OpSync.TestKit;

@@ -1,10 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Peers;
+using OpSync.Modules.Fleet.Calls;
+using OpSync.Modules.Fleet.Driving;
 using OpSync.Silo.Cluster;
-using OpSync.Silo.Nodes;
 using OpSync.SimulationKit;
-using OpSync.Sync.Nodes;
 using OpSync.TestKit;
 
 namespace OpSync.Grains.Tests.Cluster;

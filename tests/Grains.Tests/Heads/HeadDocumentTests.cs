@@ -1,7 +1,8 @@
 using System.Text.Json;
 using OpSync.Codec.Primitives;
-using OpSync.Grains.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Heads.ForkChoice;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Heads;
@@ -14,8 +15,8 @@ public sealed class HeadDocumentTests
         BlockId[] excluded = [new(101, default)];
         HeadDocument written = HeadDocument.Of(new(), new ChainHeads { PersistedRejected = excluded });
 
-        string json = JsonSerializer.Serialize(written, StateJson.Default.HeadDocument);
-        HeadDocument read = JsonSerializer.Deserialize(json, StateJson.Default.HeadDocument)!;
+        string json = JsonSerializer.Serialize(written, HeadsDocumentJson.Default.HeadDocument);
+        HeadDocument read = JsonSerializer.Deserialize(json, HeadsDocumentJson.Default.HeadDocument)!;
 
         Assert.Equal(excluded, read.ToView().FindPersistedExclusions(read.ToRecord().Inputs));
     }

@@ -11,7 +11,7 @@ using OpSync.Silo.Chains;
 using OpSync.SiloKit;
 using OpSync.Storage;
 using OpSync.Storage.GrainStorage;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Orleans.Core.Internal;

@@ -2,10 +2,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
-using OpSync.Grains.Heads;
-using OpSync.Grains.Monitoring;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Modules.Health.Rules;
+using OpSync.Sync.Chains;
 using OpSync.TestKit;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
-using OpSync.Grains.Heads;
-using OpSync.Sync.Heads;
+using OpSync.Modules.Heads.Following;
+using OpSync.Sync.Chains;
 using OpSync.TestKit;
 using Xunit;
 

@@ -2,10 +2,11 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
-using OpSync.Grains.Heads;
-using OpSync.Grains.Monitoring;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Modules.Heads.SourceReports;
+using OpSync.Modules.Health.Rules;
+using OpSync.Sync.Chains;
 using OpSync.TestKit;
 using Xunit;
 

@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
 using OpSync.Codec.Primitives;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Heads.Polling;
 using OpSync.Silo.Http;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.TestKit;
 using Xunit;
 

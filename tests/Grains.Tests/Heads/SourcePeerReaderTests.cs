@@ -3,12 +3,13 @@ using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Monitoring;
 using OpSync.Libp2p.Identity;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Heads.Polling;
+using OpSync.Modules.Health.Rules;
 using OpSync.Silo.Http;
 using OpSync.SimulationKit;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.TestKit;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Heads.Polling;
 using OpSync.TestKit;
 using Xunit;
 

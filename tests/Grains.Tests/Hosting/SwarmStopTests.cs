@@ -3,13 +3,13 @@ using Microsoft.Extensions.Options;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
+using OpSync.Modules.Heads.Gossip;
+using OpSync.Modules.Heads.Tip;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Cluster;
 using OpSync.Silo.Fetching;
-using OpSync.Silo.Heads;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.Monitoring;
-using OpSync.Silo.Nodes;
+using OpSync.Silo.Http;
 using OpSync.Silo.Peers;
 using OpSync.SiloKit;
 using OpSync.Sync.Fetching;
@@ -86,10 +86,10 @@ public sealed class SwarmStopTests
             new ClusterPeerIds(), new ClockSkewMonitor(time), new LocalActivations(), time, NullLogger<BlockGossip>.Instance);
         ExecutionNetwork nodes = new(chains, settings.Identity, time, NullLogger.Instance);
         return new SwarmService(
-            settings, holder, access, new SwarmEventDispatcher(), links, null!, gossip, nodes,
+            settings, holder, access, new SwarmEventDispatcher(), links, null!, [gossip], nodes,
             new PeerFinder(settings, chains, nodes, links, null!, null!, null!, null!, time, NullLogger<PeerFinder>.Instance),
             clusterAccess, null!,
-            new FetchDrainer(links, asker, verifier, reports, budget, new PayloadCallCache(budget, time), time), time,
+            new FetchDrainer(links, asker, verifier, reports, budget, [], time), time,
             NullLogger<SwarmService>.Instance);
     }
 }

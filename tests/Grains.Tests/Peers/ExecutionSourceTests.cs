@@ -11,6 +11,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Devp2p.Discovery;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Transport;

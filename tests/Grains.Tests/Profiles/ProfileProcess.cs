@@ -4,12 +4,14 @@ using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Heads;
-using OpSync.Grains.Monitoring;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Heads.Polling;
+using OpSync.Modules.Health.Tracking;
+using OpSync.Modules.Health.Monitoring;
+using OpSync.Modules.Health.Rules;
 using OpSync.Silo.Http;
 using OpSync.SimulationKit.Following;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Grains.Tests.Profiles;
 

@@ -3,13 +3,14 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
-using OpSync.Grains.Heads;
-using OpSync.Grains.Monitoring;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Health;
+using OpSync.Modules.Health.Monitoring;
 using OpSync.Silo.Http;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using OpSync.SimulationKit.Following;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 
@@ -130,8 +131,8 @@ internal sealed class ProfileWorld : IDisposable
 
     private void Restart()
     {
-        string stored = JsonSerializer.Serialize(_monitor, StateJson.Default.HealthMonitorDocument);
-        _monitor = JsonSerializer.Deserialize(stored, StateJson.Default.HealthMonitorDocument)!;
+        string stored = JsonSerializer.Serialize(_monitor, HealthDocumentJson.Default.HealthMonitorDocument);
+        _monitor = JsonSerializer.Deserialize(stored, HealthDocumentJson.Default.HealthMonitorDocument)!;
         Follower.Persisted = HeadDocument.Of(Follower.Persisted, Follower.Heads).ToRecord();
         _time.Advance(Downtime);
         _process = Start();

@@ -1,7 +1,7 @@
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Monitoring;
 using OpSync.Grains.Ranges;
+using OpSync.Modules.Health.Rules;
 using OpSync.SiloKit;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.SiloKit;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using OpSync.Contracts.Storing;
+using OpSync.SimulationKit;
 using OpSync.TestKit;
 using Orleans.CodeGeneration;
 using Xunit;
@@ -18,7 +19,7 @@ public sealed class ContractRecordTests
     /// <summary>All types of the assemblies whose types cross grain boundaries.</summary>
     private static readonly Type[] Application =
     [
-        .. typeof(StateBlob).Assembly.GetTypes(), .. typeof(GrainStorageNames).Assembly.GetTypes(),
+        .. typeof(StateBlob).Assembly.GetTypes(), .. GrainAssemblies.Types,
         typeof(FetchOutcome), typeof(RefusalReason)
     ];
 

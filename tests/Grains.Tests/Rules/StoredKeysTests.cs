@@ -4,14 +4,21 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using OpSync.Grains.Documents;
-using OpSync.Grains.Heads;
-using OpSync.Grains.Monitoring;
-using OpSync.Grains.Nodes;
 using OpSync.Grains.Peers;
 using OpSync.Grains.Ranges;
-using OpSync.Grains.StateSync;
 using OpSync.Grains.Storing;
 using OpSync.Libp2p.Identity;
+using OpSync.Modules.Fleet;
+using OpSync.Modules.Fleet.Nodes;
+using OpSync.Modules.Fleet.Pair;
+using OpSync.Modules.Fleet.Restarts;
+using OpSync.Modules.Heads;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Health;
+using OpSync.Modules.Health.History;
+using OpSync.Modules.Health.Monitoring;
+using OpSync.Modules.State;
+using OpSync.Modules.State.Syncing;
 using OpSync.TestKit;
 using Xunit;
 
@@ -41,14 +48,20 @@ public sealed class StoredKeysTests
         [typeof(HealthMonitorDocument)] = "watch",
     };
 
+    private static readonly JsonSerializerContext[] Contexts =
+    [
+        CoreDocumentJson.Default, HeadsDocumentJson.Default, StateDocumentJson.Default, FleetDocumentJson.Default,
+        HealthDocumentJson.Default,
+    ];
+
     [Fact]
     public Task Recorded_keys_and_enum_values_still_exist() =>
         RecordedLines.AssertKeptAsync("stored-keys.txt", Roots.SelectMany(static r => Paths(r.Key, r.Value, null, [])));
 
     [Fact]
-    public void Stored_keys_check_covers_every_document_type_of_StateJson()
+    public void Stored_keys_check_covers_every_document_type()
     {
-        IEnumerable<Type> documents = typeof(StateJson).GetCustomAttributesData()
+        IEnumerable<Type> documents = Contexts.SelectMany(static c => c.GetType().GetCustomAttributesData())
             .Where(static a => a.AttributeType == typeof(JsonSerializableAttribute))
             .Select(static a => (Type)a.ConstructorArguments[0].Value!);
 
@@ -72,13 +85,15 @@ public sealed class StoredKeysTests
         {
             (string grain, string state) = ($"{line[0]}/{line[1]}", line[2]);
             Assert.True(box.TryDecrypt(grain, Encoding.UTF8.GetBytes(line[3]), out byte[]? json), $"Cannot decrypt {grain}.");
-            JsonTypeInfo type = StateJson.Default.GetTypeInfo(Roots.Single(r => r.Value == state).Key)!;
+            JsonTypeInfo type = InfoOf(Roots.Single(r => r.Value == state).Key);
 
             JsonNode? written = JsonSerializer.SerializeToNode(JsonSerializer.Deserialize(json, type), type);
 
             Assert.Empty(Values(JsonNode.Parse(json)).Except(Values(written)));
         });
     }
+
+    private static JsonTypeInfo InfoOf(Type type) => Contexts.Select(c => c.GetTypeInfo(type)).First(static i => i is not null)!;
 
     private static IEnumerable<string> Values(JsonNode? node) => node switch
     {
@@ -96,7 +111,7 @@ public sealed class StoredKeysTests
         if (type.IsEnum)
             return Enum.GetNames(type).Select(n => $"{path} = {Stored(declared, Enum.Parse(type, n), converter)} {n}");
         if (converter is not null || ancestors.Contains(type)) return [];
-        JsonTypeInfo info = StateJson.Default.Options.GetTypeInfo(type);
+        JsonTypeInfo info = InfoOf(type);
         Type[] chain = [.. ancestors, type];
         return info.Kind switch
         {
@@ -111,7 +126,7 @@ public sealed class StoredKeysTests
 
     private static string Stored(Type type, object value, JsonConverter? converter)
     {
-        JsonSerializerOptions options = new(StateJson.Default.Options);
+        JsonSerializerOptions options = new(InfoOf(type).Options);
         if (converter is not null) options.Converters.Add(converter);
         return JsonSerializer.Serialize(value, options.GetTypeInfo(type));
     }

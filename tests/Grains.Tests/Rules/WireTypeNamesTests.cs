@@ -1,4 +1,5 @@
 using System.Reflection;
+using OpSync.SimulationKit;
 using OpSync.Sync.Fetching;
 using Xunit;
 
@@ -11,8 +12,8 @@ public sealed class WireTypeNamesTests
     /// <summary>Assemblies whose exceptions can leave a grain.</summary>
     private static readonly string[] Assemblies =
     [
-        "OpSync.Codec", "OpSync.Contracts", "OpSync.Devp2p", "OpSync.Grains", "OpSync.Libp2p", "OpSync.Model", "OpSync.Storage",
-        "OpSync.Sync",
+        "OpSync.Codec", "OpSync.Contracts", "OpSync.Devp2p", "OpSync.Libp2p", "OpSync.Model", "OpSync.Storage", "OpSync.Sync",
+        .. GrainAssemblies.Names,
     ];
 
     /// <summary>Exceptions that are caught before any grain call returns.</summary>

@@ -14,7 +14,7 @@ using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;

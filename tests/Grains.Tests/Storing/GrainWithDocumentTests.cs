@@ -2,7 +2,7 @@ using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
-using OpSync.Grains.Monitoring;
+using OpSync.Modules.Health.Monitoring;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using Orleans.Storage;

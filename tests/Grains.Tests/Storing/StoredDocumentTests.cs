@@ -1,7 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using OpSync.Grains.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Heads.ForkChoice;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
@@ -41,21 +42,21 @@ public sealed class StoredDocumentTests
     [Fact]
     public void Heads_document_round_trips()
     {
-        IsKept(Heads, StateJson.Default.HeadDocument);
-        HeadDocument document = JsonSerializer.Deserialize(Heads, StateJson.Default.HeadDocument)!;
+        IsKept(Heads, HeadsDocumentJson.Default.HeadDocument);
+        HeadDocument document = JsonSerializer.Deserialize(Heads, HeadsDocumentJson.Default.HeadDocument)!;
         HeadDocument written = HeadDocument.Of(document.ToRecord(), document.ToView());
-        string json = JsonSerializer.Serialize(written, StateJson.Default.HeadDocument);
+        string json = JsonSerializer.Serialize(written, HeadsDocumentJson.Default.HeadDocument);
 
         // An older version still finds the members that it knows.
         (written.Signer, written.SignerChangedAt) = (document.Signer, document.SignerChangedAt);
         written.Refused = document.Refused;
         (written.Evidence, written.Whole, written.WholeFrom) = (null, null, 0);
-        Assert.Equal(Heads, JsonSerializer.Serialize(written, StateJson.Default.HeadDocument));
+        Assert.Equal(Heads, JsonSerializer.Serialize(written, HeadsDocumentJson.Default.HeadDocument));
 
         // The current version reads back everything it wrote.
-        HeadDocument read = JsonSerializer.Deserialize(json, StateJson.Default.HeadDocument)!;
+        HeadDocument read = JsonSerializer.Deserialize(json, HeadsDocumentJson.Default.HeadDocument)!;
         HeadDocument again = HeadDocument.Of(read.ToRecord(), read.ToView());
-        Assert.Equal(json, JsonSerializer.Serialize(again, StateJson.Default.HeadDocument));
+        Assert.Equal(json, JsonSerializer.Serialize(again, HeadsDocumentJson.Default.HeadDocument));
         Assert.Contains("\"Evidence\":{\"Signed\":[{\"Tip\":", json, StringComparison.Ordinal);
         Assert.Contains("\"WholeFrom\":1", json, StringComparison.Ordinal);
     }
@@ -67,7 +68,7 @@ public sealed class StoredDocumentTests
     [Fact]
     public void Invalid_mark_set_by_an_older_version_can_be_cleared_by_clients()
     {
-        HeadDocument document = JsonSerializer.Deserialize(Heads, StateJson.Default.HeadDocument)!;
+        HeadDocument document = JsonSerializer.Deserialize(Heads, HeadsDocumentJson.Default.HeadDocument)!;
         ForkChoiceStore evidence = document.ToRecord().Inputs;
         Assert.Empty(evidence.Replaced);
         Assert.Equal(2, evidence.Clients.Values.Count(c => c.Invalid.Exists(i => i.Block == document.Refused!.Roots[0])));
@@ -82,7 +83,7 @@ public sealed class StoredDocumentTests
     public void Hardfork_mismatch_that_an_older_version_saw_before_the_hardfork_is_kept()
     {
         const string Stored = """{"Evidence":{"Sources":[{"Id":"a"},{"Id":"b","MismatchHeight":200}]}}""";
-        HeadDocument document = JsonSerializer.Deserialize(Stored, StateJson.Default.HeadDocument)!;
+        HeadDocument document = JsonSerializer.Deserialize(Stored, HeadsDocumentJson.Default.HeadDocument)!;
         Assert.Equal(new OutdatedBranch(200, Block: null, Source: "b"), document.ToRecord().Inputs.Outdated);
     }
 
@@ -91,16 +92,16 @@ public sealed class StoredDocumentTests
     {
         ObservedClaim claim = new(new(200, default), SeenAt: 1_800_000_000);
         HeadDocument written = HeadDocument.Of(new() { Inputs = new() { DelayedClaims = [claim] } }, new());
-        string json = JsonSerializer.Serialize(written, StateJson.Default.HeadDocument);
-        HeadDocument read = JsonSerializer.Deserialize(json, StateJson.Default.HeadDocument)!;
+        string json = JsonSerializer.Serialize(written, HeadsDocumentJson.Default.HeadDocument);
+        HeadDocument read = JsonSerializer.Deserialize(json, HeadsDocumentJson.Default.HeadDocument)!;
         Assert.Equal(claim, Assert.Single(read.ToRecord().Inputs.DelayedClaims));
     }
 
     [Fact]
-    public void Range_document_round_trips() => IsKept(Range, StateJson.Default.RangeDocument);
+    public void Range_document_round_trips() => IsKept(Range, CoreDocumentJson.Default.RangeDocument);
 
     [Fact]
-    public void Chain_document_round_trips() => IsKept(Chain, StateJson.Default.ChainDocument);
+    public void Chain_document_round_trips() => IsKept(Chain, CoreDocumentJson.Default.ChainDocument);
 
     private static void IsKept<T>(string stored, JsonTypeInfo<T> type) =>
         Assert.Equal(stored, JsonSerializer.Serialize(JsonSerializer.Deserialize(stored, type)!, type));

@@ -9,7 +9,7 @@ using OpSync.Gateway;
 using OpSync.Model;
 using OpSync.SiloKit;
 using OpSync.Sync.Peers;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
 

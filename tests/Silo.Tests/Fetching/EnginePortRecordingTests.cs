@@ -5,7 +5,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
 using OpSync.Contracts.Fetching;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 using OpSync.TestKit;
 using Xunit;
 

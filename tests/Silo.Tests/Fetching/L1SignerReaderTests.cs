@@ -1,6 +1,6 @@
 using System.Text;
 using OpSync.Contracts.Heads;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Heads.Polling;
 using OpSync.Silo.Http;
 using OpSync.TestKit;
 using Xunit;

@@ -5,6 +5,7 @@ using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
+using OpSync.Modules.Fleet.Reading;
 using OpSync.Silo.Fetching;
 using OpSync.SimulationKit;
 using OpSync.Sync.Fetching;

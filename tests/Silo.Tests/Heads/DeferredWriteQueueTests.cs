@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using OpSync.Codec.Primitives;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Heads.Gossip;
 using OpSync.TestKit;
 using Xunit;
 

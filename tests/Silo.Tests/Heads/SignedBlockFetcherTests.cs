@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
+using OpSync.Modules.Heads.Gossip;
 using OpSync.Silo.Chains;
-using OpSync.Silo.Heads;
 using OpSync.SimulationKit;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;

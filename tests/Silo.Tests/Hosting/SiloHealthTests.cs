@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OpSync.Codec.OpStack;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Hosting;
 using OpSync.SiloKit;

@@ -2,9 +2,8 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using OpSync.Silo.Http;
-using OpSync.Silo.Monitoring;
 using OpSync.SiloKit;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.TestKit;
 using Xunit;
 

@@ -2,7 +2,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.SimulationKit;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;

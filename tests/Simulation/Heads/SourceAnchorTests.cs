@@ -1,6 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Heads;

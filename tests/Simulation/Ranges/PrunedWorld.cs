@@ -1,9 +1,8 @@
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
-using OpSync.Grains.Nodes;
+using OpSync.Grains.Cluster;
 using OpSync.SimulationKit;
 using OpSync.Sync.Peers;
-using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 using static OpSync.Simulation.Service;
 

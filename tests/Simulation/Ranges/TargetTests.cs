@@ -1,6 +1,6 @@
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
 

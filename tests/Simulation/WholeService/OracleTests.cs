@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using OpSync.Contracts.Nodes;
 using OpSync.GrainSimulationKit.WholeService;
 using OpSync.GrainSimulationKit.WholeService.Oracles;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 using OpSync.TestKit;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 

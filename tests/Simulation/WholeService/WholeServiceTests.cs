@@ -1,7 +1,7 @@
 using OpSync.Contracts.Nodes;
 using OpSync.GrainSimulationKit.WholeService;
 using OpSync.SimulationKit;
-using OpSync.SimulationKit.Nodes;
+using OpSync.SimulationKit.Fleet;
 using OpSync.TestKit;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 

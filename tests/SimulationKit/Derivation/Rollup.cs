@@ -1,7 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Modules.Heads.ForkChoice;
 using OpSync.SimulationKit.Following;
-using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.SimulationKit.Derivation;
 

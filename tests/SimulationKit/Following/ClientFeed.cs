@@ -1,7 +1,8 @@
-using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Nodes;
-using OpSync.Sync.Nodes.Engine;
+using OpSync.Modules.Fleet.Driving;
+using OpSync.Modules.Fleet.Engine;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.SimulationKit.Fleet;
+using OpSync.Sync.Peers;
 
 namespace OpSync.SimulationKit.Following;
 

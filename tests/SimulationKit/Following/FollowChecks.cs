@@ -1,7 +1,8 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Modules.Heads.SourceReports;
+using OpSync.Sync.Chains;
 
 namespace OpSync.SimulationKit.Following;
 

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads.ForkChoice;
 
 namespace OpSync.SimulationKit.Following;
 

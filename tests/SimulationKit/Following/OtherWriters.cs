@@ -1,5 +1,5 @@
 using OpSync.Codec.OpStack;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Following;
 

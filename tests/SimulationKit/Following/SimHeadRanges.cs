@@ -1,8 +1,7 @@
 using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads.ForkChoice;
 
 namespace OpSync.SimulationKit.Following;
 

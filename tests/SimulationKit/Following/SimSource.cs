@@ -1,5 +1,5 @@
 using OpSync.Codec.OpStack;
-using OpSync.Sync.Heads;
+using OpSync.Modules.Heads.SourceReports;
 
 namespace OpSync.SimulationKit.Following;
 

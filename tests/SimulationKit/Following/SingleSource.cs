@@ -1,5 +1,5 @@
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Modules.Heads.SourceReports;
 
 namespace OpSync.SimulationKit.Following;
 

@@ -1,5 +1,4 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Following;

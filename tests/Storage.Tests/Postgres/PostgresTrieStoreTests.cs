@@ -1,7 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Postgres;
 using OpSync.StorageCrashHost;
-using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
 using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;

@@ -1,4 +1,4 @@
-using OpSync.Sync.Heads;
+using OpSync.Modules.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads;
 

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Sync.Tests.Heads;
 

@@ -1,6 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.SimulationKit.Following;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Sync.Tests.Heads;
 

@@ -1,9 +1,10 @@
 using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Modules.Heads.SourceReports;
 using OpSync.SimulationKit;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Tests.Ranges;
 using OpSync.TestKit;
 

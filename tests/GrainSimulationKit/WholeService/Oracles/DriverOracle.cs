@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;

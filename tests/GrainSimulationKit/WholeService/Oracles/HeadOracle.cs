@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Nodes;
+using OpSync.Modules.Fleet.Driving;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService.Oracles;

@@ -1,7 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Contracts;
 using OpSync.Contracts.Heads;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Heads.Polling;
 using OpSync.Silo.Http;
 using OpSync.SimulationKit.Derivation;
 

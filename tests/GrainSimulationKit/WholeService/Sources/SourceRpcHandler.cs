@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using OpSync.Codec.OpStack;
-using OpSync.Silo.Heads;
+using OpSync.Modules.Heads.Polling;
 using OpSync.SimulationKit.Derivation;
 
 namespace OpSync.GrainSimulationKit.WholeService.Sources;

@@ -1,5 +1,5 @@
 using OpSync.SimulationKit.Derivation;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.GrainSimulationKit.WholeService.Sources;

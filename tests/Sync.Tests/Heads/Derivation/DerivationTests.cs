@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
+using OpSync.Modules.Heads.ForkChoice;
 using OpSync.SimulationKit;
-using OpSync.Sync.Heads.ForkChoice;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;

@@ -1,11 +1,12 @@
 using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Modules.Fleet.Driving;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Modules.Heads.SourceReports;
 using OpSync.SimulationKit;
 using OpSync.SimulationKit.Following;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
-using OpSync.Sync.Nodes;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 

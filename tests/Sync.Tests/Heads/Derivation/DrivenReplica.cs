@@ -1,7 +1,7 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads.ForkChoice;
-using OpSync.Sync.Nodes;
-using OpSync.Sync.Nodes.Engine;
+using OpSync.Modules.Fleet.Driving;
+using OpSync.Modules.Fleet.Engine;
+using OpSync.Modules.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 

@@ -1,5 +1,5 @@
 using OpSync.SimulationKit;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 

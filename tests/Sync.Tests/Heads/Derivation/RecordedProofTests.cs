@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;

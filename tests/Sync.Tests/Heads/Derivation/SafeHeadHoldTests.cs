@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Following;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 

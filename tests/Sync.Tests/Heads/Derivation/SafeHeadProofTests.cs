@@ -1,8 +1,8 @@
 using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Modules.Heads.SourceReports;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
-using OpSync.Sync.Heads;
+using OpSync.Modules.Heads.SourceReports;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 

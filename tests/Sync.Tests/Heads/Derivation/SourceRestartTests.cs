@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Chains;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;

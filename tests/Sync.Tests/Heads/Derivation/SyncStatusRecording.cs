@@ -3,9 +3,9 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Modules.Heads.SourceReports;
 using OpSync.SimulationKit.Following;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;

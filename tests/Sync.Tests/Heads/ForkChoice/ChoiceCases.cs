@@ -1,6 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 

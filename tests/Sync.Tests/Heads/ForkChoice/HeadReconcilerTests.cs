@@ -1,8 +1,9 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Modules.Heads.SourceReports;
 using OpSync.SimulationKit.Following;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Sync.Chains;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 

@@ -1,4 +1,4 @@
-using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Modules.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 

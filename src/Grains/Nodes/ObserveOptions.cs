@@ -1,9 +1,0 @@
-namespace OpSync.Grains.Nodes;
-
-/// <summary>Observe mode as this silo's configuration requests it. It overrides the stored settings of a node.</summary>
-/// <param name="IsOn">True if no node may be driven, including those that a command or the HA pair has added.</param>
-public sealed record ObserveOptions(bool IsOn)
-{
-    /// <summary>Returns true for the name of a node whose entry in the file has the driver <c>observe</c>.</summary>
-    public Func<string, bool> IsObservedInFile { get; init; } = static _ => false;
-}

@@ -1,0 +1,124 @@
+namespace OpSync.Modules.Fleet.Driving;
+
+/// <summary>A block's height and time.</summary>
+internal readonly record struct TimedHead(ulong Number, DateTimeOffset Time);
+
+/// <summary>A gateway's response to a sidecar.</summary>
+/// <param name="Status">The node's health with fail-open; unknown if the gateway has no current status for it.</param>
+/// <param name="IsKeptBehind">True if the node is held at a lagging head.</param>
+/// <param name="ChainHead">The chain's latest block; null if it was not requested or is unavailable.</param>
+/// <param name="BestHead">The highest head of the chain's replicas; null unless the gateway has compared all of them.</param>
+internal sealed record GatewayObservation(
+    ServingStatus Status, bool IsKeptBehind = false, TimedHead? ChainHead = null, TimedHead? BestHead = null)
+{
+    /// <summary>True if the gateway rejected the sidecar's token. Unlike an outage, that does not end by itself.</summary>
+    public bool IsDenied { get; init; }
+}
+
+/// <summary>Applies <see cref="ServingPolicy"/> to the head of a sidecar's client, with or without a gateway.</summary>
+/// <param name="maxLag">Maximum age of the head in seconds; null for the policy's default.</param>
+internal sealed class SidecarReadiness(double? maxLag)
+{
+    /// <summary>How long a drain or exclusion outlasts its last report, so that one failed request does not end it.</summary>
+    private static readonly TimeSpan ObstacleHold = TimeSpan.FromSeconds(10);
+
+    /// <summary>A gateway's status is a few seconds old, so it reports fail-open only after the head exceeds the limit.</summary>
+    private static readonly TimeSpan GatewayDelayMax = TimeSpan.FromSeconds(10);
+
+    /// <summary>A starting or busy gateway briefly has no status for any node, which must not end a fleet's fail-open.</summary>
+    private static readonly TimeSpan UnknownGracePeriod = TimeSpan.FromSeconds(10);
+
+    private readonly ServingLimits _limits = new(maxLag);
+    private GatewayObservation? _gateway;
+    private ServingStatus _reported;
+    private TimeSpan _reportedAt;
+    private TimeSpan? _unknownSince;
+    private bool _isInGracePeriod;
+    private bool _isKeptBehind;
+    private TimedHead? _head;
+    private bool _hasAdvanced;
+    private ServingStatus _last = ServingStatus.Behind;
+
+    /// <summary>True while the head is too old, and only the chain's head can show whether the chain has halted.</summary>
+    public bool NeedsChainHead { get; private set; }
+
+    /// <param name="gateway">Null if no gateway responded.</param>
+    /// <param name="elapsed">Monotonic time.</param>
+    public void OnGateway(GatewayObservation? gateway, TimeSpan elapsed)
+    {
+        _gateway = gateway;
+        _unknownSince = gateway?.Status == ServingStatus.Unknown ? _unknownSince ?? elapsed : null;
+        _isInGracePeriod = elapsed - _unknownSince < UnknownGracePeriod;
+        if (gateway is { Status: not ServingStatus.Unknown })
+        {
+            _reported = gateway.Status;
+            _reportedAt = elapsed;
+            _isKeptBehind = gateway.IsKeptBehind;
+        }
+        else if (elapsed - _reportedAt >= ObstacleHold)
+        {
+            _reported = ServingStatus.Unknown;
+        }
+    }
+
+    /// <summary>Returns the verdict for a client that has just reported its head.</summary>
+    public ServingVerdict OnHead(TimedHead head, DateTimeOffset now)
+    {
+        // A client that has lost blocks in a restart does not keep its verdict.
+        if (head.Number < _head?.Number) _last = ServingStatus.Behind;
+        if (head.Number != _head?.Number) _hasAdvanced = head.Number > _head?.Number;
+        _head = head;
+        ServingStatus? decided = Decide(head, now);
+        _last = decided ?? _last;
+        string reason = decided is null
+            ? "No gateway reports the node's status, so its readiness is unchanged."
+            : ServingPolicy.Verdict(_last).Reason;
+        if (_gateway is { IsDenied: true }) reason += " The gateway rejects the sidecar's token, so drains are ignored.";
+        return new ServingVerdict(_last, reason);
+    }
+
+    /// <summary>Returns the verdict for a client that rate-limits the sidecar. Removing it would overload the others.</summary>
+    public ServingVerdict OnRateLimited() => ServingPolicy.Verdict(_reported == ServingStatus.Unknown ? _last : _reported);
+
+    /// <returns>Null if the observations allow no new verdict.</returns>
+    private ServingStatus? Decide(TimedHead head, DateTimeOffset now)
+    {
+        NeedsChainHead = false;
+        ReplicaObservation replica = Observe(head, now) with
+        {
+            IsDrained = _reported == ServingStatus.Drained,
+            IsRestarting = _reported == ServingStatus.Restarting,
+            IsOnExcludedBranch = _reported == ServingStatus.ExcludedBranch,
+        };
+        ServingStatus local = ServingPolicy.Evaluate(replica, _limits).Status;
+        if (local == ServingStatus.Serving && _gateway is null && !_hasAdvanced) return null;
+        if (local != ServingStatus.Behind) return local;
+
+        // Only a gateway knows the other replicas, and the head at which this one is held. While it starts or stops, it may
+        // miss the better replicas, so its fail-open returns a replica to service only after a complete comparison.
+        switch (_gateway?.Status)
+        {
+            case null:
+            case ServingStatus.Unknown when _isKeptBehind || (_isInGracePeriod && ServingPolicy.Passes(_last)):
+                return null;
+            case ServingStatus.Unknown when _gateway.IsDenied:
+                return local;
+            case ServingStatus.Behind:
+            case ServingStatus.FailOpen when _gateway.BestHead is not null || ServingPolicy.Passes(_last):
+            case ServingStatus.Serving
+                when _isKeptBehind || ServingPolicy.Evaluate(Observe(head, now - GatewayDelayMax), _limits).Passes:
+                return _gateway.Status;
+        }
+
+        // If OpSync reaches no Engine API, all replicas fall behind the chain, and the best ones must stay ready.
+        NeedsChainHead = _gateway.BestHead is null;
+        if ((_gateway.BestHead ?? _gateway.ChainHead) is not { } best || best.Number < head.Number) return null;
+        return ServingPolicy.Decide(replica, [Observe(best, now)], _limits, failsOpen: true).Status;
+    }
+
+    private static ReplicaObservation Observe(TimedHead head, DateTimeOffset now)
+    {
+        double age = Math.Max(0, (now - head.Time).TotalSeconds);
+        return new ReplicaObservation { Head = new ReplicaHead(head.Number, age, age, Behind: null) };
+    }
+}

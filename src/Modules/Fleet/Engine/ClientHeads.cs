@@ -1,0 +1,143 @@
+using OpSync.Codec.Primitives;
+using OpSync.Modules.Fleet.Driving;
+
+namespace OpSync.Modules.Fleet.Engine;
+
+/// <summary>How a client's polled heads compare with the last forkchoice update.</summary>
+internal enum HeadsComparison
+{
+    /// <summary>The heads are as sent.</summary>
+    AsSent,
+
+    /// <summary>The client was sent an ancestor of its head, and keeps a branch that was reorged out.</summary>
+    Kept,
+
+    /// <summary>
+    /// The heads differ or were unknown: the client lost blocks, has another driver, or was polled for the first time.
+    /// </summary>
+    Changed,
+
+    /// <summary>
+    /// For the second time, the client returned VALID for a new head but stayed at the old one. An ancestor of its head does not
+    /// count, because op-reth correctly ignores it.
+    /// </summary>
+    Unmoved,
+}
+
+/// <summary>Tracks an execution client's heads, as polled or as accepted since.</summary>
+internal sealed class ClientHeads
+{
+    private BlockId? _seen;
+    private BlockId? _acceptedHead;
+    private BlockId? _deadSafe;
+    private BlockId? _stuckAt;
+    private int _unmoved;   // consecutive accepted updates after which the head had not moved
+
+    /// <summary>The client's heads; null if unknown.</summary>
+    public NodeHeads? Known { get; private set; }
+
+    /// <summary>The client's last known tags. They outlast a reset, and a query that fails.</summary>
+    public HeadTags Tags { get; private set; }
+
+    /// <summary>True once a poll has returned both tags.</summary>
+    public bool WereTagsKnown { get; private set; }
+
+    /// <summary>A finalized block of the client that is not canonical, or null.</summary>
+    public BlockId? DeadFinalized { get; private set; }
+
+    /// <summary>Relation of the client's head to the stored chain at the last poll.</summary>
+    public HeadRelation Relation { get; private set; }
+
+    /// <summary>The traits of the implementation that the last poll found.</summary>
+    public ClientTraits Traits { get; private set; } = ClientTraits.Of(null);
+
+    /// <summary>True if the last poll found the client on a branch that was reorged out.</summary>
+    public bool IsReorgedOut => Relation is HeadRelation.Left or HeadRelation.Replaced;
+
+    /// <summary>True if the client's safe block was reorged out, or is above its head.</summary>
+    public bool IsSafeOffChain => Known?.Safe is { } safe && (safe == _deadSafe || safe.Number > Known.Unsafe.Number);
+
+    /// <summary>True if the client took the tags of an update but ignored its head, as op-geth can after a crash.</summary>
+    public bool IsStuckBelowSafeHead => Known?.Safe is { } safe && safe != _deadSafe && safe.Number > _stuckAt?.Number;
+
+    /// <summary>Height of the client's finalized block; null if it has none, or if it is not on the client's chain.</summary>
+    public ulong? FinalizedFloor =>
+        Known?.Finalized is { } own && own != DeadFinalized && own.Number <= Known.Unsafe.Number ? own.Number : null;
+
+    /// <summary>True if the client stores zero hashes and may have a tag that no poll has returned yet.</summary>
+    public bool MayLoseTags =>
+        Traits.ZeroHash == ZeroHashEffect.Stored && !WereTagsKnown && (Tags.Safe is null || Tags.Finalized is null);
+
+    /// <summary>True if the client has accepted a forkchoice update since the last reset.</summary>
+    public bool HasAccepted => _acceptedHead is not null;
+
+    /// <summary>Records a poll. If the head is not the expected one, the last accepted update no longer counts.</summary>
+    /// <param name="blocks">The blocks delivered so far; null if delivery has not started.</param>
+    public HeadsComparison OnHeads(NodeStepResult.HeadsReported polled, PayloadDeliveryCursor? blocks)
+    {
+        (NodeHeads heads, HeadRelation relation) = polled;
+        _deadSafe = polled.IsSafeReorgedOut ? heads.Safe : null;
+        if (polled.IsFinalizedReorgedOut) DeadFinalized = heads.Finalized;
+        heads = RecordTags(heads);
+        BlockId? expected = blocks is null ? null : Known?.Unsafe;
+        BlockId? before = _seen;
+        _seen = heads.Unsafe;
+        if (_seen != before) _stuckAt = null;
+        Relation = relation;
+        Traits = ClientTraits.Of(heads.Client);
+        if (heads.Unsafe == expected)
+        {
+            Known = heads;
+            if (HasAccepted) _unmoved = 0;
+            return HeadsComparison.AsSent;
+        }
+
+        if (blocks?.ForkPoint is { } fork && expected == fork && IsReorgedOut)
+        {
+            _acceptedHead = null;
+            return HeadsComparison.Kept;
+        }
+
+        if (HasAccepted) CountIgnoredUpdate(heads.Unsafe, before);
+        Reset();
+        Known = heads;
+        if (_unmoved < 2) return HeadsComparison.Changed;
+        _unmoved = 1;
+        return HeadsComparison.Unmoved;
+    }
+
+    /// <summary>Records that the client accepted a forkchoice update.</summary>
+    public void OnAccepted(NodeStep.UpdateForkchoice sent)
+    {
+        NodeHeads heads = Known!;
+        _acceptedHead = sent.Head;
+        Tags = new HeadTags(sent.Safe ?? heads.Safe, sent.Finalized ?? heads.Finalized);
+        Known = heads with { Unsafe = sent.Head, Safe = Tags.Safe, Finalized = Tags.Finalized };
+    }
+
+    /// <summary>Marks the client's heads as unknown.</summary>
+    public void Reset()
+    {
+        Known = null;
+        _acceptedHead = null;
+    }
+
+    /// <param name="before">The head at the previous poll.</param>
+    private void CountIgnoredUpdate(BlockId head, BlockId? before)
+    {
+        bool isNew = _acceptedHead?.Number > head.Number || Relation != HeadRelation.Canonical;
+        bool hasIgnoredUpdate = isNew && _acceptedHead != head && head == before;
+        _unmoved = hasIgnoredUpdate ? _unmoved + 1 : 0;
+        if (hasIgnoredUpdate) _stuckAt = head;
+    }
+
+    /// <summary>Records the polled tags, and returns the heads with the previous tag in place of a failed query.</summary>
+    private NodeHeads RecordTags(NodeHeads heads)
+    {
+        WereTagsKnown |= heads.AreTagsKnown;
+        Tags = heads.AreTagsKnown
+            ? new HeadTags(heads.Safe, heads.Finalized)
+            : new HeadTags(heads.Safe ?? Tags.Safe, heads.Finalized ?? Tags.Finalized);
+        return heads with { Safe = Tags.Safe, Finalized = Tags.Finalized };
+    }
+}

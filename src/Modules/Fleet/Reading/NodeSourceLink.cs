@@ -1,0 +1,124 @@
+using System.Runtime.CompilerServices;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Peers;
+using OpSync.Silo.Fetching;
+using OpSync.Silo.Http;
+using OpSync.Sync.Peers;
+
+namespace OpSync.Modules.Fleet.Reading;
+
+/// <summary>
+/// The link to one of the fleet's execution clients. Reads blocks and receipts from its regular RPC port if that works, and
+/// otherwise from its Engine port.
+/// </summary>
+/// <param name="find">Returns the latest snapshot of the node, or null if there is none.</param>
+internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRpcClient rpc, LinkContext context)
+    : SourceLink(key, context)
+{
+    /// <summary>
+    /// An Engine port is used for the receipts of this many latest blocks, which OpSync prefetches. Only API callers need older
+    /// ones, and they must not cause load on that port.
+    /// </summary>
+    private const ulong EngineReceiptsDepth = 1_024;
+
+    private volatile Port? _port;
+    private volatile LinkState _state = Unavailable("not checked yet");
+
+    /// <summary>Called when the link has stopped.</summary>
+    public required Action<NodeSourceLink> Ended { get; init; }
+
+    public override bool RespondsInOneBatch => true;
+
+    protected override TimeSpan RetryMax => Options.StaticRedialMax;
+
+    protected override LinkState State => _state;
+
+    public override void Connect(IReadOnlyList<string> addresses) => Maintain();
+
+    public override int SpanBlocksMax(ulong chainId) => Math.Min(Options.SpanBlocksMax, _port?.Blocks.BatchMax ?? 1);
+
+    public override async IAsyncEnumerable<SpanPart> Request(
+        RangeKey range, ulong first, int count, int bytesMax, ReadReservation reservation,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        if (_port is not { } port || find() is not { Problem: null } node)
+        {
+            yield return SpanPart.EndAll(FetchOutcome.NotAsked);
+            yield break;
+        }
+
+        if (first > node.Highest)
+        {
+            for (int i = 0; i < count; i++) yield return SpanPart.Gap(FetchOutcome.NotFound);
+            yield break;
+        }
+
+        using RpcBlocks blocks =
+            await port.Blocks.GetAsync(first, count, isFull: true, reservation, cancellationToken).ConfigureAwait(false);
+        if (blocks.Problem?.Fault is CallFault.Unreachable or CallFault.Refused) Wake();
+        RpcBlockDecoder decoder = new(port.Blocks, node.Spec.CurrentValue, blocks.Results, reservation);
+        IAsyncEnumerable<SpanPart> parts = RpcSpanReader.ReadAsync(blocks, first, count, decoder, Logger, cancellationToken);
+        await foreach (SpanPart part in parts.ConfigureAwait(false)) yield return part;
+    }
+
+    public override async Task<PeerResponse> QueryAsync(
+        ChainSpec chain, PeerRequest request, ReadReservation reservation, CancellationToken cancellationToken)
+    {
+        // Proofs and transaction lookups carry a caller's parameters, and a header would be a second read of its block.
+        if (request is not (GetAncestorsRequest or GetReceiptsRequest)) return new PeerResponse(FetchOutcome.Unsupported);
+        if (_port is not { } port || find() is not { Problem: null } node) return new PeerResponse(FetchOutcome.NotAsked);
+        RpcSyncClient client = port.Blocks;
+        if (request is GetReceiptsRequest receipts)
+        {
+            if (receipts.Blocks.All(b => b.Block.Number > node.Highest)) return new PeerResponse(FetchOutcome.NotFound);
+            if (port.IsEngine && receipts.Blocks.Any(b => b.Block.Number + EngineReceiptsDepth < node.Head))
+            {
+                return new PeerResponse(FetchOutcome.Unsupported, Problem: "old receipts require the node's rpc setting");
+            }
+
+            client = port.Receipts;
+        }
+
+        PeerResponse response = await client.QueryAsync(request, reservation, cancellationToken).ConfigureAwait(false);
+        if (response.Outcome == FetchOutcome.NotAsked) Wake();   // the port is unreachable
+        return response;
+    }
+
+    protected override void OnStopped() => Ended(this);
+
+    protected override async Task<TimeSpan?> ReachAsync()
+    {
+        _port = null;
+        NodeSource? node = find();
+        if (node is not { Problem: null })
+        {
+            _state = Unavailable(node?.Problem ?? "not checked yet");
+            return TimeSpan.Zero;
+        }
+
+        if (node.Rpc is { } regular && await TryOpenAsync(node, regular, isEngine: false).ConfigureAwait(false)) return null;
+        return await TryOpenAsync(node, node.Engine, isEngine: true).ConfigureAwait(false) ? null : TimeSpan.Zero;
+    }
+
+    private async Task<bool> TryOpenAsync(NodeSource node, BlockEndpoint endpoint, bool isEngine)
+    {
+        RpcSyncClient blocks = new(rpc, endpoint, node.Spec, RpcEndpointLimits.OfNodes, Time);
+        if (await blocks.CheckChainAsync(Stopped).ConfigureAwait(false) is { } problem)
+        {
+            _state = Unavailable(problem.Text);
+            return false;
+        }
+
+        RpcSyncClient receipts = new(rpc, endpoint, node.Spec, RpcEndpointLimits.OfNodes.OfReaders, Time);
+        _port = new Port(blocks, receipts, isEngine);
+        _state = new LinkState(
+            Connected: true, Problem: "", Identified: true, [node.Setup.ChainId], node.Report.Version ?? "", Order: node.Order);
+        return true;
+    }
+
+    private static LinkState Unavailable(string problem) => new(Connected: false, problem, Identified: false, [], Agent: "");
+
+    /// <summary>The port in use. Receipts have a separate rate limit, so that they cannot slow down a backfill.</summary>
+    private sealed record Port(RpcSyncClient Blocks, RpcSyncClient Receipts, bool IsEngine);
+}

@@ -1,0 +1,75 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Grains;
+using OpSync.Modules.Heads.SourceReports;
+using OpSync.Sync.Chains;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Modules.Heads.Following;
+
+/// <summary>
+/// Requests the anchor of an old range from the trusted sources that report its height as finalized, and whose safe head is on
+/// OpSync's chain.
+/// </summary>
+/// <remarks>
+/// A source that stalled on a dead branch contradicts no stored block, so it may still vote. Only a link from its safe head to
+/// one of OpSync's heads shows that its lower blocks are canonical.
+/// </remarks>
+internal sealed class SourceAnchorFinder(HeadsReport heads, IBlockStore store, IHeadSourcePoller poller)
+{
+    public static SourceAnchorResult NoSource { get; } = Reject("There is no trusted source of this chain to request one from.");
+
+    /// <param name="sources">All sources of the chain, each with its recent reports.</param>
+    public async Task<SourceAnchorResult> FindAsync(ulong number, (SourceEndpoint Source, SourceHeads[] Reports)[] sources)
+    {
+        if (sources is []) return NoSource;
+        List<(SourceEndpoint Source, SourceHeads Latest)> linked = [];
+        foreach ((SourceEndpoint source, SourceHeads[] reports) in sources)
+        {
+            if (await AreOnChainAsync(reports)) linked.Add((source, reports[^1]));
+        }
+
+        if (linked is [])
+            return Defer("No trusted source can supply one yet: none responds with a safe head that links to OpSync's chain.");
+        SourceEndpoint[] usable = [.. linked.Where(s => s.Latest.Finalized?.Id.Number >= number).Select(static s => s.Source)];
+        if (usable is [])
+        {
+            bool mayExist = linked.Count < sources.Length || heads.Unsafe?.Id.Number >= number
+                || linked.Exists(s => s.Latest.Tip?.Number >= number);
+            return mayExist
+                ? Defer($"A trusted source supplies one only for finalized blocks, and block {number} is not finalized yet.")
+                : Reject($"Block {number} is above the head of the chain.");
+        }
+
+        SourceBlockResult found = await poller.FindBlockAsync(heads.ChainId, usable, number);
+        if (found.Block is not null) return new SourceAnchorResult(found.Block, null);
+        string problem = $"No trusted source returned block {number} ({found.Problem}).";
+        return found.IsTemporary || usable.Length < sources.Length ? Defer(problem) : Reject(problem);
+    }
+
+    /// <summary>Checks every recent report, because any of the nodes behind a source's URL may respond to the request.</summary>
+    private async Task<bool> AreOnChainAsync(SourceHeads[] reports)
+    {
+        foreach (BlockId? safe in reports.Select(static r => r.Safe?.Id).Distinct())
+        {
+            if (safe is not { } block || !await IsOnChainAsync(block)) return false;
+        }
+
+        return reports.Length > 0;
+    }
+
+    /// <summary>A stored block is not enough: below a gap, it may be on a branch that was reorged out.</summary>
+    private async Task<bool> IsOnChainAsync(BlockId block)
+    {
+        foreach (Head? head in (Head?[])[heads.Finalized, heads.Safe, heads.Unsafe])
+        {
+            if (head is { } known && await store.LinksAsync(block, known.Id)) return true;
+        }
+
+        return false;
+    }
+
+    private static SourceAnchorResult Reject(string problem) => new(null, problem);
+
+    private static SourceAnchorResult Defer(string problem) => new(null, problem) { IsTemporary = true };
+}

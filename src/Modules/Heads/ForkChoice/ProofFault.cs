@@ -1,0 +1,16 @@
+using OpSync.Modules.Heads.SourceReports;
+
+namespace OpSync.Modules.Heads.ForkChoice;
+
+/// <summary>The reason why fork choice does not use a source's <see cref="SafeHeadRecord"/>.</summary>
+public enum ProofFault
+{
+    /// <summary>The record's block, or one between it and the head, is not stored.</summary>
+    Unlinked,
+
+    /// <summary>The record's block is not on the head's branch.</summary>
+    OtherBranch,
+
+    /// <summary>The record's L1 block is not above the L1 origin of its block.</summary>
+    NotDerived,
+}

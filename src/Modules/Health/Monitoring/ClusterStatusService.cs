@@ -1,0 +1,43 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Monitoring;
+using OpSync.Grains;
+using OpSync.Silo.Cluster;
+using OpSync.Silo.Hosting;
+
+namespace OpSync.Modules.Health.Monitoring;
+
+/// <summary>
+/// Combines the probes of <see cref="ClusterMonitor"/> with a copy of the membership table. Unlike Orleans' membership snapshot,
+/// the table records when and how a silo ended.
+/// </summary>
+internal sealed class ClusterStatusService(
+    ClusterMonitor monitor, IClusterMembershipService membership, IMembershipTable table, ILocalSiloDetails self,
+    SiloSettings settings, TimeProvider time, ILogger<ClusterStatusService> log) : BackgroundService, IClusterStatus
+{
+    private volatile MembershipEntry[]? _entries;
+    private MembershipVersion? _version;
+
+    public ClusterSnapshot GetSnapshot()
+    {
+        ClusterHealth health = monitor.Current;
+        return new ClusterSnapshot(
+            health.IsDatabaseDown, _entries is { } entries ? SiloListBuilder.Build(entries, StateOf, time.GetUtcNow()) : null);
+
+        SiloState StateOf(SiloAddress silo) => silo.Equals(self.SiloAddress) && health.HasMissedStoreProbe
+            ? SiloState.NoDatabase
+            : health.Find(silo)?.State ?? SiloState.Active;
+    }
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
+        ClusterMonitor.Period, time, RefreshAsync, e => SharedLog.Failed(log, nameof(ClusterStatusService), e), stoppingToken);
+
+    private async Task RefreshAsync(CancellationToken stop)
+    {
+        MembershipVersion version = membership.CurrentSnapshot.Version;
+        if (settings.Cluster is null || version == _version || !monitor.Current.HasStore) return;
+        MembershipTableData rows = await table.ReadAllAsync(stop).WaitAsync(stop).ConfigureAwait(false);
+        _entries = [.. rows.Members.Select(static row => row.Item1)];
+        _version = version;
+    }
+}

@@ -1,0 +1,418 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
+using OpSync.Contracts.Storing;
+using OpSync.Grains;
+using OpSync.Grains.Documents;
+using OpSync.Modules.Fleet.Nodes;
+using OpSync.Modules.Fleet.Pair;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Health.Tracking;
+using OpSync.Modules.Health.Notifications;
+using OpSync.Modules.Health.Rules;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Modules.Health.Monitoring;
+
+/// <summary>Polls every chain and node and evaluates the health rules. Once active, it works without the store.</summary>
+[GrainType("watch")]
+internal sealed class HealthMonitorGrain(
+    [PersistentState("watch", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
+    IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log,
+    IClusterStatus? clusterStatus = null, PairView? pairView = null, IHeadSourcePoller? sources = null,
+    WriteFailureTracker? writeFailures = null)
+    : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain, IProbeMonitorGrain
+{
+    /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
+    private const int EndedShown = 4;
+
+    /// <summary>Writes per evaluation that test the store after a failure. Regular ones can be too rare for that.</summary>
+    private const int ProbeWrites = 4;
+
+    /// <summary>How long an evaluation result is cached for all callers.</summary>
+    private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(1);
+
+    /// <summary>Timeout for each grain call.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Timeout while the database or a silo is known to be down, so that the status reports that promptly.</summary>
+    private static readonly TimeSpan ImpairedResponseTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Time for a restarted instance of an HA pair to reach the tip, where its clients already are.</summary>
+    private static readonly TimeSpan RejoinTime = TimeSpan.FromSeconds(15);
+
+    /// <summary>Orleans logs each failed write, so an unchanged document is not retried on every evaluation.</summary>
+    private static readonly TimeSpan WriteRetryInterval = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<(ulong Chain, string Range), RangeReport> _ended = [];
+    private readonly Dictionary<ulong, (BlockId Stored, long At)> _stored = [];
+    private readonly HealthEventLog _events = new(log, time.GetUtcNow());
+    private readonly HeartbeatSchedule _heartbeat = new();
+    private readonly CertificateExpiryRules _certificates = new();
+    private readonly ConfigReloadRules _configuration = new();
+    private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
+    private readonly PendingCalls _calls = new();
+    private readonly long _activatedAt = time.GetTimestamp();
+    private IncidentTracker _tracker = null!;   // these are set on activation, once the document is loaded
+    private HeadAgeRules _headAges = null!;
+    private ChainServingRules _serving = null!;
+    private MaintenanceTracker _maintenance = null!;
+    private NodeDerivationRules _derivation = null!;
+    private ResumedDetectionRules _resumed = null!;
+    private ProbeRules _probes = null!;
+    private PairAlertDeduplicator _deduplicator = null!;
+    private WriteInterruptionLog? _interruptions;
+    private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
+    private HealthSummary _health = new();
+    private long? _evaluatedAt;
+    private ClusterSnapshot _cluster = new();
+    private ClusterSnapshot _evaluatedCluster = new();
+    private ClusterSnapshot _callsCluster = new();   // at the start of the previous evaluation
+    private Task _writing = Task.CompletedTask;
+    private long _writeStartedAt;
+    private bool _hasUnwrittenChanges;
+
+    /// <summary>A new activation would lose the latest observations, and so delay incidents.</summary>
+    protected override bool SurvivesLostResponses => true;
+
+    private TimeSpan CallTimeout => _cluster.IsImpaired ? ImpairedResponseTimeout : ResponseTimeout;
+
+    public override async Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        if (Document.MaskSecrets()) await TryAsync(WriteAsync());
+        _tracker = new IncidentTracker(Document);
+        _headAges = new HeadAgeRules(Document.HeadProgress);
+        _serving = new ChainServingRules(Document.ServedChains);
+        _maintenance = new MaintenanceTracker(Document.SettledPods);
+        _derivation = new NodeDerivationRules(Document);
+        _resumed = new ResumedDetectionRules(Document);
+        _probes = new ProbeRules(Document.Probes);
+        _interruptions = writeFailures is null ? null : new WriteInterruptionLog(Document, writeFailures, time);
+        _deduplicator = new PairAlertDeduplicator(
+            Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
+    }
+
+    public async Task<HealthSummary> Evaluate()
+    {
+        _cluster = clusterStatus?.GetSnapshot() ?? _cluster;
+        bool isRecent = _evaluatedAt is { } at && time.GetElapsedTime(at) < AgeMax;
+        if (isRecent && _cluster.HasSameStates(_evaluatedCluster)) return _health;
+
+        // A call may have been lost with a silo or a connection, which Orleans notices only at its response timeout.
+        if (!_cluster.HasSameStates(_callsCluster)) _calls.Clear();
+        _callsCluster = _cluster;
+
+        // Call concurrently, so that timeouts do not add up.
+        string[] alertedKeys = notifier.HasReceivers ? _deduplicator.GetAlertedKeys(Document.Incidents) : [];
+        Task<RollingRestartReport?> restart = TryCallAsync("fleet", () => GrainFactory.GetFleet().GetReport());
+        Task<PairReport?> pair =
+            TryCallAsync("pair", () => GrainFactory.GetPair().ExchangeStatus(_health.DisplayText, alertedKeys));
+        Task<ChainSnapshot[]> snapshots = Task.WhenAll(stores.ChainIds.Select(GetSnapshotAsync));
+        (string Name, NodeReport? Report)[]? fleet = await GetNodeReportsAsync();
+        NodeReport[] nodes = [.. (fleet ?? []).Select(static n => n.Report).OfType<NodeReport>()];
+        ChainSnapshot[] chains =
+            [.. (await snapshots).Select(c => c with { Nodes = [.. nodes.Where(n => n.ChainId == c.Spec.ChainId)] })];
+        _rollingRestart = await restart;
+        PairReport? other = await pair;
+        MissingInputs missing = new(chains, fleet, _rollingRestart, time.GetElapsedTime(_activatedAt));
+        PairHealthRules pairRules = new(other, pairView?.GetSnapshot() ?? default, nodes, missing.HasAllNodes);
+        _evaluatedCluster = _cluster;
+        DateTimeOffset now = time.GetUtcNow();
+        HashSet<long> wereOpen = [.. Document.Incidents.Where(static i => i.Ended is null).Select(static i => i.Id)];
+        HealthFinding[] ofChains = _maintenance.Apply(
+            EvaluateChains(chains, now, isPaired: other is not null), nodes, _rollingRestart, time.GetElapsedTime(0));
+        int servedChains = Document.ServedChains.Count;
+        PendingFinding[] pending = Document.Pending;
+        List<Incident> update = _tracker.Update(
+            [
+                .. ClusterHealthRules.Evaluate(_cluster),
+                .. ofChains,
+                .. missing.HasAllNodes ? EvaluateServing(chains, ofChains) : [],
+                .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
+                .. EvaluateProbes(nodes),
+                .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
+                .. _configuration.Evaluate(time.GetElapsedTime(0)), .. pairRules.Evaluate(Document.Incidents, now),
+            ],
+            now, time.GetElapsedTime(0),
+            incident => missing.Affect(incident) || pairRules.CannotCheck(incident),
+            fleet?.Select(static n => n.Name).ToHashSet());
+        _hasUnwrittenChanges |= Document.ServedChains.Count != servedChains || Document.SettledPods != _maintenance.SettledPods;
+        _hasUnwrittenChanges |= Document.Pending != pending;
+        Document.SettledPods = _maintenance.SettledPods;
+        bool isRejoining = other is not null && time.GetElapsedTime(_activatedAt) < RejoinTime;
+        _health = _tracker.Summary with
+        {
+            Delay = CatchUpEstimator.Describe(chains, _tracker.Pending, isRejoining),
+            Pair = pairRules.BuildReport(Environment.MachineName),
+            Silos = _cluster.Silos,
+            Observed = ObservationSummarizer.Summarize(nodes, _tracker.List(now), now),
+        };
+        await NotifyAsync(update, wereOpen, other);
+        SendHeartbeatIfDue(chains, fleet);
+        if (fleet is not null) _events.LogNodeChanges(nodes, fleet.Select(static n => n.Name));
+        await Task.WhenAll(chains.Select(RecordHistoryAsync));
+        _evaluatedAt = time.GetTimestamp();
+        return _health;
+    }
+
+    public Task ReportCertificates(ExpiringCertificate[] certificates)
+    {
+        _certificates.Record(certificates, time.GetElapsedTime(0));
+        return Task.CompletedTask;
+    }
+
+    public Task ReportConfiguration(ConfigReloadStatus update)
+    {
+        _configuration.Record(update, time.GetElapsedTime(0));
+        return Task.CompletedTask;
+    }
+
+    public Task ReportProbes(ProbeReport report)
+    {
+        _probes.Record(report, time.GetElapsedTime(0));
+        return Task.CompletedTask;
+    }
+
+    public Task ReportDnsRemoval(string node, ulong chainId)
+    {
+        _probes.RecordRemoval(new RemovedDnsNode(node, chainId));
+        return Task.CompletedTask;
+    }
+
+    public Task<Incident[]> GetIncidents() => Task.FromResult(_tracker.List(time.GetUtcNow()));
+
+    private void SendHeartbeatIfDue(ChainSnapshot[] chains, (string Name, NodeReport? Report)[]? fleet)
+    {
+        if (Epoch.IsLost || fleet is null) return;
+        bool hasNodeReports = fleet.Length == 0 || fleet.Any(static n => n.Report is not null);
+        if (hasNodeReports && _heartbeat.IsDue(chains, time.GetElapsedTime(0))) notifier.SendHeartbeat();
+    }
+
+    private List<HealthFinding> EvaluateChains(ChainSnapshot[] chains, DateTimeOffset now, bool isPaired)
+    {
+        var before = (Document.Suspicions, Document.SourceDerivations, Document.NodeLags);
+        List<HealthFinding> findings = _resumed.Evaluate(chains, now, time.GetElapsedTime(0));
+        findings.AddRange(chains.SelectMany(c => EvaluateChain(c, now, isPaired)));
+        _hasUnwrittenChanges |= before != (Document.Suspicions, Document.SourceDerivations, Document.NodeLags);
+        return findings;
+    }
+
+    private IEnumerable<HealthFinding> EvaluateChain(ChainSnapshot chain, DateTimeOffset now, bool isPaired)
+    {
+        bool isLate = chain.Heads is not { State: FollowState.Live or FollowState.Off };
+        IEnumerable<HealthFinding> ofChain = _cluster.IsDatabaseDown ? [] : ChainHealthRules.Evaluate(chain, now);
+        return ofChain.Concat(_headAges.Evaluate(chain, time.GetElapsedTime(0)))
+            .Select(f => f with { ChainId = chain.Spec.ChainId })
+            .Concat(chain.Nodes.Select(n => NodeHealthRules.Evaluate(n, isLate, chain.Ranges)).OfType<HealthFinding>())
+            .Concat(chain.Nodes.SelectMany(
+                n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired, _rollingRestart?.PlannedRestarts)))
+            .Concat(chain.Nodes.SelectMany(n => NodeServingRules.Evaluate(n, _rollingRestart)))
+            .Concat(chain.Nodes.SelectMany(n => NodeObservationRules.Evaluate(n, now)))
+            .Concat(_derivation.Evaluate(chain, time.GetElapsedTime(0)))
+            .Concat(ObservedDuplicateRules.Evaluate(chain.Nodes))
+            .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
+            .Concat(SourceHealthRules.Evaluate(chain, now))
+            .Concat(GossipHealthRules.CheckRedundancy(chain, sources))
+            .Concat(InteropSourceRules.Evaluate(chain, now))
+            .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now, Document.Incidents))
+            .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
+    }
+
+    private IEnumerable<HealthFinding> EvaluateProbes(NodeReport[] nodes)
+    {
+        List<HealthFinding> findings = _probes.Evaluate(nodes, time.GetElapsedTime(0));
+        _hasUnwrittenChanges |= Document.Probes != _probes.History;
+        Document.Probes = _probes.History;
+        return findings.Where(f => stores.ChainIds.Contains(f.ChainId!.Value));
+    }
+
+    private IEnumerable<HealthFinding> EvaluateServing(ChainSnapshot[] chains, HealthFinding[] findings) =>
+        from chain in chains
+        let others = findings.Where(f => f.ChainId == chain.Spec.ChainId)
+        let observed = chain with { Nodes = [.. chain.Nodes.Select(WithPair)] }
+        let found = _serving.Evaluate(observed, _rollingRestart, others, _tracker.Summary.Troubles)
+        where found is not null
+        select found;
+
+    /// <summary>Returns the report from which the health check decides, which can come from the other instance.</summary>
+    private NodeReport WithPair(NodeReport node)
+    {
+        if (!PairObservation.IsNeeded(node, limits: default)) return node;
+
+        NodeReport? remote = pairView?.GetSnapshot().Nodes?.GetValueOrDefault(node.Name);
+        return remote?.ChainId == node.ChainId ? PairObservation.Combine(node, remote) ?? node : node;
+    }
+
+    /// <summary>
+    /// Evaluates nodes that belong to no served chain: their encryption keys are lost, their chain was removed, or their status
+    /// is unavailable. They receive no blocks either.
+    /// </summary>
+    private IEnumerable<HealthFinding> EvaluateOrphanedNodes((string Name, NodeReport? Report)[] fleet) =>
+        from node in fleet
+        where node.Report is null || !stores.ChainIds.Contains(node.Report.ChainId)
+        let found = node.Report is { } report
+            ? NodeHealthRules.Evaluate(report, isChainLate: false)
+            : NodeHealthRules.StatusUnavailable(node.Name)
+        where found is not null
+        select found with { ChainId = null };
+
+    /// <summary>Persists and logs the changes of an evaluation, and publishes the resulting state to the receivers.</summary>
+    private async Task NotifyAsync(List<Incident> changed, HashSet<long> wereOpen, PairReport? other)
+    {
+        ILookup<bool, Incident> isNewSeverity = changed.ToLookup(i => i.Ended is null && wereOpen.Contains(i.Id));
+        List<Incident> due = _deduplicator.Filter([.. isNewSeverity[false]], other, time.GetElapsedTime(0));
+        long[] held = _deduplicator.Suppressed;
+        _hasUnwrittenChanges |= changed.Count > 0 || !held.SequenceEqual(Document.Held);
+        _hasUnwrittenChanges |= _headAges.TakeChanges();
+        Document.Held = held;
+        Document.Undelivered = [.. Document.Undelivered, .. due.Where(static i => i.Ended is not null).Select(static i => i.Id)];
+        await PersistAsync();
+
+        // Notify even if the write fails or hangs, since the store may be the problem, but never from a replaced activation.
+        if (Epoch.IsLost) return;
+        foreach (Incident incident in due) _events.LogIncident(incident);
+        foreach (Incident incident in isNewSeverity[true].Where(i => !held.Contains(i.Id))) _events.LogSeverityChange(incident);
+        HashSet<long> withheld = [.. held, .. _tracker.Unconfirmed];
+        int accepted = CountAccepted();
+        IReadOnlySet<long> pending = notifier.Publish(
+            [.. Document.Incidents.Where(i => i.Ended is null ? !withheld.Contains(i.Id) : Document.Undelivered.Contains(i.Id))],
+            _health, Document.Accepted);
+        if (Document.Undelivered.All(pending.Contains) && CountAccepted() == accepted) return;
+        Document.Undelivered = [.. Document.Undelivered.Where(pending.Contains)];
+        _hasUnwrittenChanges = true;
+        await PersistAsync();
+
+        int CountAccepted() => Document.Accepted.Sum(static a => 1 + a.Value.Length);
+    }
+
+    /// <summary>Writes changes with a bounded wait. A later evaluation writes those that could not be written.</summary>
+    private async Task PersistAsync()
+    {
+        if (_cluster.IsDatabaseDown || !_writing.IsCompleted) return;
+        _hasUnwrittenChanges |= _interruptions?.Record() == true;
+        bool isRetryDue = HasFailedWrite && time.GetElapsedTime(_writeStartedAt) >= WriteRetryInterval;
+        bool needsProbes = writeFailures?.NeedsProbes(time.GetElapsedTime(0)) == true;
+        if (!_hasUnwrittenChanges && !isRetryDue && !needsProbes) return;
+        _hasUnwrittenChanges = false;
+        _writeStartedAt = time.GetTimestamp();
+        _writing = TryAsync(needsProbes ? ProbeStoreAsync() : WriteAsync());
+        await TryAsync(_writing.WaitAsync(CallTimeout, time));
+    }
+
+    private async Task ProbeStoreAsync()
+    {
+        for (int i = 0; i < ProbeWrites; i++) await WriteAsync();
+    }
+
+    /// <summary>Returns all nodes with their reports; null if the node registry is unavailable.</summary>
+    private async Task<(string Name, NodeReport? Report)[]?> GetNodeReportsAsync()
+    {
+        if (await TryCallAsync("nodes", () => GrainFactory.GetNodeRegistry().List()) is not { } names) return null;
+        NodeReport?[] nodes = await Task.WhenAll(names.Select(n => TryCallAsync(n, () => GrainFactory.GetNode(n).GetReport())));
+        _undefinedNodes.OnPolled(names.Where((_, index) => nodes[index] is null), GrainFactory);
+        return [.. names.Zip(nodes)];
+    }
+
+    private async Task<ChainSnapshot> GetSnapshotAsync(ulong id)
+    {
+        // Without the database, a chain's grains hang or report only consequences of the outage.
+        if (_cluster.IsDatabaseDown) return new ChainSnapshot(stores.SpecOf(id)!) { IsComplete = false };
+        Task<HeadsReport?> heads = TryCallAsync(id, () => GrainFactory.GetHeads(id).GetReport());
+        Task<StoreReport?> store = TryCallAsync(id, () => GrainFactory.GetPruner(id).Reconcile());
+        Task<StateReport[]?> states = TryCallAsync(id, () => GrainFactory.GetStateSync(id).List());
+        ChainReport? chain = await TryCallAsync(id, () => GrainFactory.GetChain(id).GetReport());
+        RangeReport?[] open = await Task.WhenAll((chain?.OpenRangeIds ?? []).Select(r => TryGetRangeAsync(id, r)));
+        return new ChainSnapshot(stores.SpecOf(id)!)
+        {
+            Chain = chain,
+            Heads = await heads,
+            Store = await store,
+            IsStoreUnreadable = await store is null,
+            States = await states ?? [],
+            IsComplete = chain is not null && await heads is not null && await store is not null && await states is not null
+                && open.All(static r => r is not null),
+            Ranges = [.. open.OfType<RangeReport>(), .. await GetEndedRangesAsync(id, chain?.EndedRangeIds ?? [])],
+        };
+    }
+
+    /// <summary>
+    /// Caches the reports of ended ranges, which never change, so that each grain is queried once and can then deactivate.
+    /// </summary>
+    private async Task<IEnumerable<RangeReport>> GetEndedRangesAsync(ulong chain, string[] all)
+    {
+        string[] latest = [.. all.TakeLast(EndedShown)];
+        foreach (var old in _ended.Keys.Where(k => k.Chain == chain && !latest.Contains(k.Range)).ToArray()) _ended.Remove(old);
+        foreach (string id in latest.Where(id => !_ended.ContainsKey((chain, id))))
+        {
+            if (await TryGetRangeAsync(chain, id) is { } report) _ended.Add((chain, id), report);
+        }
+
+        return _ended.Where(e => e.Key.Chain == chain).Select(static e => e.Value);
+    }
+
+    private Task<RangeReport?> TryGetRangeAsync(ulong chain, string id) =>
+        TryCallAsync((chain, id), () => GrainFactory.GetRange(chain, id).GetReport());
+
+    /// <summary>Records the chain's current metrics in its history.</summary>
+    private async Task RecordHistoryAsync(ChainSnapshot snapshot)
+    {
+        if (snapshot is not { Chain: not null, Heads: { } heads }) return;
+        ulong id = snapshot.Spec.ChainId;
+        double perSecond = snapshot.Ranges.Sum(static r => r.BlocksPerSecond);
+        long at = time.GetTimestamp();
+        if (heads.Stored is { } stored)
+        {
+            // Add the new blocks at the tip, which belong to no range.
+            if (heads.State == FollowState.Live && _stored.TryGetValue(id, out (BlockId Stored, long At) before)
+                && stored.Number > before.Stored.Number)
+            {
+                perSecond += (stored.Number - before.Stored.Number) / time.GetElapsedTime(before.At, at).TotalSeconds;
+            }
+
+            _stored[id] = (stored, at);
+        }
+
+        double? lag = heads is { State: >= FollowState.Behind, Stored: { } top }
+            ? Math.Max(0, (time.GetUtcNow() - snapshot.Spec.TimeOf(top.Number)).TotalSeconds) : null;
+        Dictionary<string, double?> nodes = snapshot.Nodes.ToDictionary(static n => n.Name, static n => n.LagSeconds);
+        await TryCallAsync(id, () => RecordHistoryAsync(id, new HistorySample(perSecond, lag, nodes)));
+    }
+
+    private async Task<object?> RecordHistoryAsync(ulong chain, HistorySample sample)
+    {
+        await GrainFactory.GetHistory(chain).Record(sample);
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the result, or null on a timeout or transient error, so that one unresponsive grain does not hide the others.
+    /// </summary>
+    /// <param name="subject">Identifies the grain, whose call from an earlier evaluation is not repeated while pending.</param>
+    private async Task<T?> TryCallAsync<T>(object subject, Func<Task<T>> start)
+        where T : class?
+    {
+        Task<T> call = _calls.JoinOrStartAsync(subject, start);
+
+        // The call may hang on an outage that is detected only during the wait.
+        long startedAt = time.GetTimestamp();
+        while (!call.IsCompleted && time.GetElapsedTime(startedAt) < CallTimeout)
+        {
+            await call.WaitAtMostAsync(ImpairedResponseTimeout / 2, time);
+            if (!call.IsCompleted) _cluster = clusterStatus?.GetSnapshot() ?? _cluster;
+        }
+
+        try
+        {
+            return call.IsCompleted ? await call : null;
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            return null;
+        }
+    }
+}

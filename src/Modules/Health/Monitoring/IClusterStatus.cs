@@ -1,0 +1,24 @@
+using OpSync.Contracts.Monitoring;
+
+namespace OpSync.Modules.Health.Monitoring;
+
+/// <summary>Provides this silo's view of the database and of all silos. Absent in a deployment without PostgreSQL.</summary>
+public interface IClusterStatus
+{
+    /// <summary>Returns the current view from memory.</summary>
+    ClusterSnapshot GetSnapshot();
+}
+
+/// <summary>One silo's view of the database and of all silos.</summary>
+/// <param name="IsDatabaseDown">True if no silo is known to reach the database.</param>
+/// <param name="Silos">The silos, by name; null for a single instance.</param>
+public sealed record ClusterSnapshot(bool IsDatabaseDown = false, SiloReport[]? Silos = null)
+{
+    /// <summary>True if some grain calls are expected to hang.</summary>
+    public bool IsImpaired =>
+        IsDatabaseDown || (Silos ?? []).Any(static s => s.State is SiloState.Unreachable or SiloState.NoDatabase);
+
+    /// <summary>True if the database and all silos are in the same state in both views.</summary>
+    public bool HasSameStates(ClusterSnapshot other) => IsDatabaseDown == other.IsDatabaseDown
+        && (Silos ?? []).Select(static s => s.State).SequenceEqual((other.Silos ?? []).Select(static s => s.State));
+}

@@ -1,0 +1,34 @@
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
+using OpSync.Contracts.Storing;
+
+namespace OpSync.Modules.Health.Rules;
+
+/// <summary>A snapshot of the reports of all of a chain's grains.</summary>
+internal sealed record ChainSnapshot(ChainSpec Spec)
+{
+    /// <summary>Null if the grain did not respond.</summary>
+    public ChainReport? Chain { get; init; }
+
+    /// <summary>Null if the head grain did not respond.</summary>
+    public HeadsReport? Heads { get; init; }
+
+    /// <summary>Null if the grain did not respond.</summary>
+    public StoreReport? Store { get; init; }
+
+    /// <summary>True if the request for <see cref="Store"/> failed or timed out.</summary>
+    public bool IsStoreUnreadable { get; init; }
+
+    /// <summary>The open ranges, including internal ones, and the recently ended ranges.</summary>
+    public IReadOnlyList<RangeReport> Ranges { get; init; } = [];
+
+    public IReadOnlyList<StateReport> States { get; init; } = [];
+
+    public IReadOnlyList<NodeReport> Nodes { get; init; } = [];
+
+    /// <summary>False if any of the chain's grains did not respond. Nodes are not considered.</summary>
+    public bool IsComplete { get; init; } = true;
+}

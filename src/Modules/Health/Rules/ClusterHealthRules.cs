@@ -1,0 +1,50 @@
+using OpSync.Contracts.Monitoring;
+using OpSync.Modules.Health.Monitoring;
+
+namespace OpSync.Modules.Health.Rules;
+
+/// <summary>Health rules for the database and the silos.</summary>
+internal static class ClusterHealthRules
+{
+    /// <summary>Silos detect the same database outage a few seconds apart, and a busy silo may miss a few probes.</summary>
+    private static readonly TimeSpan SuspicionGracePeriod = TimeSpan.FromSeconds(5);
+
+    public static IEnumerable<HealthFinding> Evaluate(ClusterSnapshot cluster)
+    {
+        SiloReport[] silos = cluster.Silos ?? [];
+        if (cluster.IsDatabaseDown)
+        {
+            const string text = "The database is not responding. Safe and finalized heads, reorgs, catch-up and commands wait. "
+                + "New nodes, including a replaced pod without a name, receive no blocks.";
+            yield return new HealthFinding(Conditions.DatabaseUnavailable, text) { IsUrgent = true, GracePeriod = TimeSpan.Zero };
+        }
+        else if (Name(static s => s.State == SiloState.NoDatabase) is { } disconnected)
+        {
+            yield return new HealthFinding(Conditions.DatabaseUnavailable, $"{disconnected} cannot reach the database.")
+            {
+                GracePeriod = SuspicionGracePeriod,
+            };
+        }
+
+        if (Name(static s => s.State is SiloState.Lost or SiloState.Unreachable) is { } lost)
+        {
+            yield return new HealthFinding(Conditions.SiloLost, $"{lost} stopped responding.")
+            {
+                GracePeriod = silos.Any(static s => s.State == SiloState.Lost) ? TimeSpan.Zero : SuspicionGracePeriod,
+            };
+        }
+
+        if (Name(static s => s.RecentCrashes >= SiloReport.CrashLoopMin) is { } crashing)
+        {
+            string text = $"{crashing} crashed or stopped responding at least {SiloReport.CrashLoopMin} times in 30 minutes.";
+            yield return new HealthFinding(Conditions.SiloCrashLoop, text) { GracePeriod = TimeSpan.Zero };
+        }
+
+        string? Name(Func<SiloReport, bool> isAffected) => silos.Where(isAffected).Select(static s => s.Name).ToArray() switch
+        {
+            [] => null,
+            [var one] => $"Silo {one}",
+            var several => $"Silos {Incidents.FormatNames(several)}",
+        };
+    }
+}

@@ -1,0 +1,151 @@
+using OpSync.Codec.Bulk;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Codec.Receipts;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Receipts;
+using OpSync.Grains.Fetching;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.Storing;
+using Orleans.Concurrency;
+
+namespace OpSync.Modules.State.Receipts;
+
+/// <summary>
+/// Reads receipts, and finds the blocks that contain logs or a transaction. A silo has up to one activation per core, and each
+/// handles many concurrent reads.
+/// </summary>
+[StatelessWorker]
+[Reentrant]
+[GrainType("receiptreader")]
+internal sealed class ReceiptReaderGrain(
+    IBlockStores stores, ReceiptProvider provider, SourceFailoverClient failoverClient, TimeProvider time)
+    : Grain, IReceiptReaderGrain
+{
+    private const int HeadersMax = 1_024;
+
+    /// <summary>Maximum number of nodes tried per round for a new block, which none of them may have executed yet.</summary>
+    private const int NewBlockNodesMax = 2;
+
+    /// <summary>
+    /// Maximum number of blocks returned per call. A filter with only common addresses matches nearly every block.
+    /// </summary>
+    private const int FoundMax = 4_096;
+
+    private static readonly SourceRetryOptions RetryOptions =
+        new(ReceiptDownloader.ResponseTimeout) { TimeMax = ReceiptDownloader.TimeMax };
+
+    private ExecutionSourceCache? _clients;
+    private PeerKey? _latest;   // the client that last served receipts
+
+    private ulong ChainId => ChainGrainKey.Parse(this);
+
+    public async Task<ReceiptsPage> ReadPart(ReceiptsBlockRef[] blocks)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(blocks.Length, GetReceiptsRequest.BlocksMax);
+        return await provider.ReadAsync(ChainId, blocks, SearchAsync);
+    }
+
+    public async Task<LogCandidateBlocks> Find(LogQuery query)
+    {
+        IBlockStore store =
+            stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(
+            new BlockRange(query.First, query.Last), TrustRank.Signed, CancellationToken.None);
+        if (runs is not [var run, ..] || run.Range.First > query.First)
+            return new LogCandidateBlocks([], query.First, IsMissing: true);
+        List<ReceiptsBlockRef> found = [];
+        ulong next = query.First;
+        while (next <= run.Range.Last && found.Count < FoundMax)
+        {
+            // Stores return headers in descending order.
+            ulong last = Math.Min(run.Range.Last, next + HeadersMax - 1);
+            Stack<ReceiptsBlockRef> page = [];
+            for (ulong left = last - next + 1; left > 0;)
+            {
+                IReadOnlyList<StoredHeader> some = await ReadDownAsync(store, next + left - 1, (int)left);
+                if (some.Count == 0) return new LogCandidateBlocks([.. found], next, IsMissing: true);   // pruned meanwhile
+                foreach (StoredHeader header in some)
+                {
+                    if (HeaderLogs.TryRead(header.Rlp, out HeaderLogs logs) && logs.MayHave(query.Wanted))
+                        page.Push(new ReceiptsBlockRef(header.Id, logs.Root));
+                }
+
+                left -= (ulong)some.Count;
+            }
+
+            found.AddRange(page);
+            next = last + 1;
+        }
+
+        return new LogCandidateBlocks([.. found], next, IsMissing: next > run.Range.Last && run.Range.Last < query.Last);
+    }
+
+    public async Task<Hash32?> Locate(Hash32 transaction) => LocateResult.Encode(await QueryEndpointsAsync(transaction));
+
+    public Task<Hash32?> LocateStored(Hash32 transaction) => provider.LocateAsync(ChainId, transaction);
+
+    /// <summary>
+    /// A transaction is absent only if every configured endpoint denies it, because the one that failed may be the only archive.
+    /// </summary>
+    private async Task<LookupResult<Hash32>> QueryEndpointsAsync(Hash32 transaction)
+    {
+        HashSet<PeerKey> undecided = [.. stores.EndpointsOf(ChainId)];
+        PeerKey[] available = [.. (await FindClientsAsync()).Where(static c => EndpointKey.Is(c.Value))];
+        undecided.UnionWith(available);
+        BlockId? head = stores.Find(ChainId) is { } store
+            ? await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None)
+            : null;
+        await foreach ((PeerKey endpoint, PeerResponse response) in failoverClient.SendAsync(
+            ChainId, new GetTransactionBlockRequest(transaction, head?.Number), RetryOptions, available))
+        {
+            if (response.Value is Hash32 block) return LookupResult.Found(block);
+
+            // Older silos also return NotFound for errors such as pruned history, and always with a problem.
+            if (response is { Outcome: FetchOutcome.NotFound, Problem: "" }) undecided.Remove(endpoint);
+        }
+
+        return undecided.Count == 0
+            ? LookupResult.Absent<Hash32>()
+            : LookupResult.Unavailable<Hash32>($"{undecided.First().Value} failed");
+    }
+
+    /// <summary>Requests the receipts from each client in sequence.</summary>
+    private async Task<ReceiptsPage> SearchAsync(ReceiptsBlockRef[] blocks, bool isNew)
+    {
+        ReceiptDownloader downloader = new(
+            blocks, isNew, ReceiptProvider.PageBytes,
+            (client, request) => failoverClient.SendAsync(ChainId, client, request), time);
+        ReceiptsPage page = await downloader.RunAsync(() => FindReceiptSourcesAsync(isNew));
+        _latest = downloader.Latest ?? _latest;
+        return page;
+    }
+
+    /// <summary>
+    /// Reads headers in descending order from a height. Older versions stored blocks without a header; in that case it is rebuilt
+    /// from the payload.
+    /// </summary>
+    private async Task<IReadOnlyList<StoredHeader>> ReadDownAsync(IBlockStore store, ulong from, int countMax)
+    {
+        IReadOnlyList<StoredHeader> page = await store.ReadHeadersAsync(from, TrustRank.Signed, countMax, CancellationToken.None);
+        if (page.Count > 0 || await store.GetAsync(from, TrustRank.Signed, CancellationToken.None) is not { } block) return page;
+        byte[] header = new byte[BlockHeaderView.SizeMax];
+        int written = HeaderExtractor.Extract(stores.SpecOf(ChainId)!, block.Wire.Span, block.Id, header);
+        return written == 0 ? [] : [new StoredHeader(block.Id, block.ParentHash, header[..written])];
+    }
+
+    /// <summary>Returns the available clients, starting with the one that last served receipts.</summary>
+    private async Task<IEnumerable<PeerKey>> FindClientsAsync()
+    {
+        _clients ??= new ExecutionSourceCache(GrainFactory, ChainId, time);
+        return (await _clients.FindAsync()).OrderByDescending(c => c == _latest);
+    }
+
+    /// <summary>Returns the fleet's own nodes last, and in random order to spread the load.</summary>
+    private async Task<IEnumerable<PeerKey>> FindReceiptSourcesAsync(bool isNew)
+    {
+        ILookup<bool, PeerKey> isNode = (await FindClientsAsync()).ToLookup(static c => NodeSourceKey.Is(c.Value));
+        return isNode[false].Concat(isNode[true].Shuffle().Take(isNew ? NewBlockNodesMax : int.MaxValue));
+    }
+}

@@ -1,6 +1,0 @@
-using OpSync.Codec.Primitives;
-
-namespace OpSync.Sync.Heads.ForkChoice;
-
-/// <summary>A block that cannot be finalized because a client rejects it and no signature covers it.</summary>
-public readonly record struct FinalityHold(BlockId Block, string Node);

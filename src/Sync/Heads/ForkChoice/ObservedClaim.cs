@@ -1,6 +1,0 @@
-using OpSync.Codec.Primitives;
-
-namespace OpSync.Sync.Heads.ForkChoice;
-
-/// <summary>A claimed block, and the Unix time at which the claim was seen.</summary>
-public readonly record struct ObservedClaim(BlockId Claim, ulong SeenAt);

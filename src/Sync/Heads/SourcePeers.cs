@@ -1,6 +1,0 @@
-namespace OpSync.Sync.Heads;
-
-/// <summary>A trusted source as a member of the gossip network.</summary>
-/// <param name="Host">The source's address, for display.</param>
-/// <param name="Peers">Multiaddrs of the peers that are connected to it, except OpSync instances.</param>
-public sealed record SourcePeers(string Host, string PeerId, IReadOnlyList<string> Peers);

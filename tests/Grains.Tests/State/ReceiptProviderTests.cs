@@ -1,0 +1,162 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Codec.Bulk;
+using OpSync.Codec.Keccak;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Codec.Receipts;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Receipts;
+using OpSync.Modules.State.Receipts;
+using OpSync.Silo.Chains;
+using OpSync.SiloKit;
+using OpSync.Storage;
+using OpSync.Sync.Storing;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.State;
+
+/// <summary>Receipts are fetched once and then served from the store.</summary>
+public sealed class ReceiptProviderTests : IAsyncDisposable
+{
+    private readonly string _path = Directory.CreateTempSubdirectory("opsync-receipts-").FullName;
+    private readonly DataDirectory _directory;
+    private readonly List<ulong[]> _asked = [];
+    private readonly HashSet<ulong> _lacking = [];
+    private Task _answer = Task.CompletedTask;
+
+    public ReceiptProviderTests()
+    {
+        ChainSpec spec = TestChain.Right.Spec;
+        _directory = DataDirectory.OpenWriter(_path, new ChainIdentity(spec.ChainId, spec.Genesis.Hash));
+    }
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _directory.DisposeAsync();
+        Directory.Delete(_path, recursive: true);
+    }
+
+    [Fact]
+    public async Task Receipts_are_requested_once_across_concurrent_readers_and_restarts()
+    {
+        await StoreAsync(TestChain.Right, 1, 5);
+        TaskCompletionSource answer = new();
+        _answer = answer.Task;
+        ReceiptProvider desk = Open(RetentionPolicy.Day);
+        Task<ReceiptsPage>[] reading = [.. Enumerable.Range(0, 3).Select(i => ReadAsync(desk, 3, (ulong)(4 + (i % 2))))];
+        answer.SetResult();
+        foreach (ReceiptsPage page in await Task.WhenAll(reading)) Assert.All(page.Lists, Assert.NotNull);
+        Assert.Equal((ulong[])[3, 4, 5], _asked.SelectMany(static a => a).Order());
+        BlockId[] blocks = [.. Enumerable.Range(3, 3).Select(static n => TestChain.Right.IdAt((ulong)n))];
+        await TestTime.UntilAsync(
+            async () => await _directory.Blocks.Receipts.ReadAsync(blocks, long.MaxValue, Token), static l => !l.Contains(null));
+
+        ReceiptProvider next = Open(RetentionPolicy.Day);
+        Assert.Equal([ListOf(3), ListOf(4), ListOf(5)], (await ReadAsync(next, 3, 4, 5)).Lists);
+        Assert.Equal(3, _asked.Sum(static a => a.Length));
+        Assert.Equal(TestChain.Right.HashAt(4), await next.LocateAsync(TestChain.Id, TransactionOf(4)));
+        Assert.Null(await next.LocateAsync(TestChain.Id, TransactionOf(2)));   // its receipts were never requested
+    }
+
+    [Fact]
+    public async Task Unavailable_receipts_are_retried_and_none_are_stored_when_retention_is_off()
+    {
+        await StoreAsync(TestChain.Right, 1, 5);
+        ReceiptProvider desk = Open(RetentionPolicy.Nothing);
+        _lacking.Add(4);
+        ReceiptsPage page = await ReadAsync(desk, 3, 4);
+        Assert.Equal([ListOf(3), null], page.Lists);
+        Assert.Equal("no source", page.Problem);
+        _lacking.Clear();
+        Assert.Equal([ListOf(3), ListOf(4)], (await ReadAsync(desk, 3, 4)).Lists);
+        Assert.Equal([[3, 4], [4]], _asked);
+        Assert.Equal(0, await _directory.Blocks.Receipts.SizeFromAsync(0, Token));
+    }
+
+    [Fact]
+    public async Task Prefetch_continues_past_blocks_with_unavailable_receipts_and_retries_only_those()
+    {
+        await StoreAsync(TestChain.Right, 200, 310);
+        ReceiptProvider desk = Open(RetentionPolicy.Day);
+        ReceiptPrefetcher follower = new(_directory.Blocks, places => desk.ReadAsync(TestChain.Id, places, SearchAsync));
+        _lacking.UnionWith([210, 231]);
+        Assert.False(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
+        Assert.Equal(Enumerable.Range(200, 111).Select(static n => (ulong)n), _asked.SelectMany(static a => a));
+        Assert.False(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
+        Assert.Equal([210, 231], _asked[^1]);
+    }
+
+    [Fact]
+    public async Task Prefetch_retries_missing_receipts_and_fetches_those_of_the_new_branch_after_a_reorg()
+    {
+        await StoreAsync(TestChain.Right, 290, 310);
+        ReceiptProvider desk = Open(RetentionPolicy.Day);
+        ReceiptPrefetcher follower = new(_directory.Blocks, places => desk.ReadAsync(TestChain.Id, places, SearchAsync));
+        _lacking.UnionWith([309, 310]);
+        Assert.False(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
+        _lacking.Clear();
+        Assert.True(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
+        Assert.Equal([309, 310], _asked[^1]);
+        Assert.True(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
+        Assert.Equal(2, _asked.Count);
+
+        await StoreAsync(TestChain.Fork, 300, 312, TrustRank.Caller);
+        BlockId[] taken = [.. Enumerable.Range(300, 13).Select(static n => TestChain.Fork.IdAt((ulong)n))];
+        Assert.True(await _directory.Blocks.SetCanonicalAsync(taken, TrustRank.Configured, Token));
+        Assert.True(await follower.PrefetchAsync(taken[^1]));
+        Assert.Equal(Enumerable.Range(300, 13).Select(static n => (ulong)n), _asked[^1]);
+    }
+
+    /// <summary>The clock is frozen, so any wait would hang the test.</summary>
+    [Fact]
+    public async Task Receipt_search_without_sources_returns_immediately()
+    {
+        ReceiptDownloader search = new(
+            [new ReceiptsBlockRef(TestChain.Right.IdAt(3), default)], isNew: true, bytesMax: 1,
+            static (_, _) => throw new NotSupportedException(), new FakeTime());
+        ReceiptsPage page = await search.RunAsync(static () => Task.FromResult<IEnumerable<PeerKey>>([])).WaitAsync(Token);
+        Assert.Contains("no execution client", page.Problem, StringComparison.Ordinal);
+    }
+
+    private static byte[] ListOf(ulong number) => [.. Enumerable.Repeat((byte)number, 100)];
+
+    private static Hash32 TransactionOf(ulong number)
+    {
+        ChainSpec spec = TestChain.Right.Spec;
+        Assert.True(PayloadResponse.TryUnpack(
+            TestChain.Right.WireAt(number), spec.VersionAt(spec.TimestampOf(number)), out ExecutionPayloadView payload, out _));
+        return Keccak256.Hash(payload.Transactions[payload.Transactions.Count - 1]);
+    }
+
+    private ReceiptProvider Open(RetentionPolicy rule) => new(
+        new ChainRegistry([new ServedChain(TestChain.Right.Spec, _directory.Blocks) { Options = new() { Receipts = rule } }]),
+        new ReceiptCache(1 << 20), NullLogger<ReceiptProvider>.Instance);
+
+    private Task<ReceiptsPage> ReadAsync(ReceiptProvider desk, params ulong[] numbers) => desk.ReadAsync(
+        TestChain.Id, [.. numbers.Select(static n => new ReceiptsBlockRef(TestChain.Right.IdAt(n), default))], SearchAsync);
+
+    private async Task<ReceiptsPage> SearchAsync(ReceiptsBlockRef[] places, bool isNew)
+    {
+        lock (_asked) _asked.Add([.. places.Select(static p => p.Block.Number)]);
+        await _answer;
+        byte[]?[] lists = [.. places.Select(p => _lacking.Contains(p.Block.Number) ? null : ListOf(p.Block.Number))];
+        return new ReceiptsPage(lists, lists.Contains(null) ? "no source" : "");
+    }
+
+    private async Task StoreAsync(TestChain chain, ulong first, ulong last, TrustRank rank = TrustRank.Configured)
+    {
+        byte[] header = new byte[BlockHeaderView.SizeMax];
+        AppendItem[] items = chain.ItemsOf(first, last, rank);
+        for (int i = 0; i < items.Length; i++)
+        {
+            StoredBlock block = items[i].Block;
+            int length = HeaderExtractor.Extract(chain.Spec, block.Wire.Span, block.Id, header);
+            items[i] = items[i] with { Block = block with { Header = header[..length] } };
+        }
+
+        await _directory.Blocks.AppendAsync(items, Token);
+    }
+}
