@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
-using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Silo;
 

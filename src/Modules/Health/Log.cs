@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OpSync.Modules.Fleet.Driving;
 
 namespace OpSync.Modules.Health;
 
