@@ -33,9 +33,9 @@ internal static partial class LogMessages
     public static partial void AdminTokenCreated(ILogger logger, string path);
 
     [LoggerMessage(7031, LogLevel.Warning,
-        "Failed to write the admin token, so no caller has the scope admin: {Problem} Configure a token ('opsync token new'), or "
+        "Failed to write the admin token, so no caller has the scope admin: {Reason} Configure a token ('opsync token new'), or "
             + "set XDG_STATE_HOME to a writable directory")]
-    public static partial void AdminTokenFailed(ILogger logger, string problem);
+    public static partial void AdminTokenFailed(ILogger logger, string reason);
 
     [LoggerMessage(7020, LogLevel.Information, "Shutting down: received a stop signal")]
     public static partial void Stopping(ILogger logger);

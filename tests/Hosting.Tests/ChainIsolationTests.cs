@@ -216,7 +216,7 @@ public sealed class ChainIsolationTests : IDisposable
             ["dataDir"] = "data",
             ["postgres"] = _postgres,
             ["p2p"] = new JsonObject { ["listen"] = "none" },
-            ["http"] = new JsonObject { ["listen"] = "127.0.0.1:0" },
+            ["http"] = new JsonObject { ["listen"] = "127.0.0.1:0", ["openAdmin"] = true },
             ["chains"] = chains,
             ["nodes"] = nodes,
         };

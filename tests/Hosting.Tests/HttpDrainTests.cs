@@ -29,7 +29,7 @@ public sealed class HttpDrainTests : IHostConsole
         {
             called.SetResult();
             return released.Task;
-        });
+        }).AllowAnonymous();
         await app.StartAsync(Token);
         try
         {

@@ -141,7 +141,8 @@ internal static partial class ProjectRules
     private static string List(string[] names) => names.Length == 0 ? "nothing" : string.Join(", ", names);
 
     private static IEnumerable<string> QualifiedProjectNames(SourceFile file) =>
-        file.Nodes<IdentifierNameSyntax>().Where(n => n.Identifier.Text == "OpSync").Select(n => $"{n.Parent}");
+        file.Nodes<IdentifierNameSyntax>().Where(n => n.Identifier.Text == "OpSync")
+            .Select(n => $"{($"{n.Parent}" == "OpSync.Modules" ? n.Parent!.Parent : n.Parent)}");
 
     [GeneratedRegex(@"\bOpSync\.(Modules\.\w+|\w+)")]
     private static partial Regex ProjectName();

@@ -64,7 +64,7 @@ public class ProjectRulesTests
     [InlineData("Common", "", false)]
     public void Forbidden_reference_is_detected(string project, string content, bool allowed)
     {
-        SourceFile file = new($"src/{project}/OpSync.{project}.csproj", $"<Project><ItemGroup>{content}</ItemGroup></Project>");
+        SourceFile file = new($"src/{project}/Project.csproj", $"<Project><ItemGroup>{content}</ItemGroup></Project>");
         Assert.Equal(allowed, !ProjectRules.ForbiddenArrows(file).Any());
     }
 
