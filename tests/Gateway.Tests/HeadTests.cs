@@ -92,14 +92,14 @@ public sealed class HeadTests
         using StreamReader lines = new(await gateway.Client.GetStreamAsync($"{Stream}&format={format}", Token));
         for (ulong number = 299; number <= 303; number++)
             Assert.Equal($"{TestChain.Right.HashAt(number)}", HashOf(await NextAsync(lines)));
-        tip.Reorganise(301, 304);
+        tip.Reorganise(300, 304);
 
         JsonNode notification = (await NextAsync(lines))["reorganisation"]!;
         Assert.Equal(
-            ("samples", 301, 303, 304),
+            ("samples", 300, 303, 304),
             ((string)notification["chain"]!, (int)notification["first"]!,
                 (int)notification["left"]!["number"]!, (int)notification["taken"]!["number"]!));
-        for (ulong number = 301; number <= 304; number++)
+        for (ulong number = 300; number <= 304; number++)
             Assert.Equal($"{TestChain.Fork.HashAt(number)}", HashOf(await NextAsync(lines)));
     }
 
@@ -112,15 +112,33 @@ public sealed class HeadTests
         using Stream records = await gateway.Client.GetStreamAsync(Stream, Token);
         List<ulong> heights = [];
         byte[] head = new byte[12];
-        while (heights.Count < 7)
+        while (heights.Count < 8)
         {
-            if (heights.Count == 4) tip.Reorganise(301, 303);
+            if (heights.Count == 4) tip.Reorganise(300, 303);
             await records.ReadExactlyAsync(head, Token);
             heights.Add(BinaryPrimitives.ReadUInt64LittleEndian(head));
             await records.ReadExactlyAsync(new byte[BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(8))], Token);
         }
 
-        Assert.Equal([299, 300, 301, 302, 301, 302, 303], heights);
+        Assert.Equal([299, 300, 301, 302, 300, 301, 302, 303], heights);
+    }
+
+    /// <summary>The branches diverge at 300, so the new block 301 is not the child of the block 300 that was sent.</summary>
+    [Fact]
+    public async Task Followed_stream_is_aborted_if_a_reorg_is_deeper_than_reported()
+    {
+        FakeChainTip tip = new();
+        tip.Grow(299, 302);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        using StreamReader lines = new(await gateway.Client.GetStreamAsync($"{Stream}&format=header", Token));
+        for (ulong number = 299; number <= 302; number++) await NextAsync(lines);
+        tip.Reorganise(301, 303);
+
+        await Assert.ThrowsAnyAsync<IOException>(async () =>
+        {
+            Assert.NotNull((await NextAsync(lines))["reorganisation"]);
+            await NextAsync(lines);
+        });
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.Gateway.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -39,6 +40,7 @@ public sealed class QueryTests
                     asked++;
                     string path = template.Replace("{chain}", TestGateway.ChainName, StringComparison.Ordinal)
                         .Replace("{block}", "1", StringComparison.Ordinal)
+                        .Replace("{id}", $"{TestChain.Id}-{StubGrains.Full}", StringComparison.Ordinal)
                         .Replace("{peer}", PeerId, StringComparison.Ordinal)
                         .Replace("{node}", "node-1", StringComparison.Ordinal);
                     Assert.DoesNotContain("{", path, StringComparison.Ordinal);
