@@ -383,6 +383,34 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
+    public async Task Finalized_head_of_a_source_without_a_rollup_config_is_withheld_until_its_version_is_known()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        _endpoint.Known = ["/ optimism_syncStatus", "/ optimism_version"];
+        (_endpoint.Result, _endpoint.LimitedMethod) = (Status(5, 4, 2), "optimism_version");
+        _endpoint.ByMethod["optimism_version"] = "0.3.2";
+        SourceUpdate update = (await poll.PollAsync(Token)).Update;
+        Assert.Equal((4UL, null), (update.Safe?.Id.Number, update.Finalized?.Id.Number));
+
+        _endpoint.LimitedMethod = null;
+        update = (await poll.PollAsync(Token)).Update;
+        Assert.Equal((true, 2UL), (update.SkipsParentCheck, update.Finalized?.Id.Number));
+    }
+
+    [Fact]
+    public async Task Kona_node_whose_rollup_config_keeps_failing_is_identified_before_its_finalized_head_counts()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        (_endpoint.Result, _endpoint.LimitedMethod) = (Status(5, 4, 2), "optimism_rollupConfig");
+        _endpoint.ByMethod["optimism_version"] = "0.3.2";
+        await poll.PollAsync(Token);
+
+        _time.Advance(TimeSpan.FromMinutes(10));
+        SourceUpdate update = (await poll.PollAsync(Token)).Update;
+        Assert.Equal((true, 2UL), (update.SkipsParentCheck, update.Finalized?.Id.Number));
+    }
+
+    [Fact]
     public async Task Unknown_hardfork_of_Base_is_reported()
     {
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));

@@ -50,11 +50,17 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
             target, "optimism_rollupConfig", "[]", JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
         if (problem is null) RecordConfig(config);
         bool isAnswered = problem is null or { Code: CallFaults.NoMethod } or { Fault: CallFault.Unsupported };
+        if (problem is { Fault: CallFault.Timeout or CallFault.Unreachable } || (_isAnswered && IsTemporary(problem)))
+            return null;
+
+        // A proxy that blocks the rollup config may still serve the version, which identifies kona-node.
+        bool mayIdentifyLater =
+            await ProbeImplementationAsync(target, problem is null ? config : null, cancellationToken).ConfigureAwait(false);
         if ((IsPending && !isAnswered) || IsTemporary(problem)) return null;
-        await ProbeImplementationAsync(target, problem is null ? config : null, cancellationToken).ConfigureAwait(false);
 
         // Until the dependency set is known, the chain may have interop, which delays finality.
-        _isAnswered |= !IsTemporary(await ProbeDependencySetAsync(target, cancellationToken).ConfigureAwait(false));
+        CallProblem? ofDependencies = await ProbeDependencySetAsync(target, cancellationToken).ConfigureAwait(false);
+        _isAnswered |= !mayIdentifyLater && !IsTemporary(ofDependencies);
         return null;
     }
 
@@ -121,16 +127,19 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
     /// Detects kona-node and base-consensus. Unlike op-node, they write granite_channel_timeout in their rollup config.
     /// </summary>
     /// <param name="config">The rollup config; null if the source does not serve it.</param>
-    private async Task ProbeImplementationAsync(SourceEndpoint target, JsonElement? config, CancellationToken cancellationToken)
+    /// <returns>True if only the version can identify the source, and its request failed temporarily.</returns>
+    private async Task<bool> ProbeImplementationAsync(
+        SourceEndpoint target, JsonElement? config, CancellationToken cancellationToken)
     {
         (JsonElement result, CallProblem? problem) =
             await client.CallAsync(target, "optimism_version", "[]", JsonValueKind.String, cancellationToken).ConfigureAwait(
                 false);
-        if (problem is not null && config is null) return;
+        if (problem is not null && config is null) return IsTemporary(problem);
         string text = problem is null ? result.Text() ?? "" : "";
         bool isKonaFamily = config?.Member("granite_channel_timeout").ValueKind == JsonValueKind.Number;
         _skipsParentCheckFor = ParentCheck.MayBeSkipped(spec.CurrentValue, text, isKonaFamily)
             ? ResponsesMax : Math.Max(0, _skipsParentCheckFor - 1);
+        return false;
     }
 
     private async Task<CallProblem?> ProbeDependencySetAsync(SourceEndpoint target, CancellationToken cancellationToken)
