@@ -89,6 +89,39 @@ public sealed class SourceAnchorTests
         AssertRefused(320, "OpSync's chain", isTemporary: true);
     }
 
+    [Fact]
+    public void Source_supplies_no_anchor_above_the_finalized_head_of_any_node_behind_its_URL()
+    {
+        Follow(Healthy);
+
+        Report(new SourceUpdate(RefOf(9_100), RefOf(9_090), RefOf(300), null, Source: Healthy));
+        Report(HealthyHeads);
+
+        AssertRefused(320, "not finalized", isTemporary: true);
+        Assert.Equal(Id(300), Find(300).Block);
+    }
+
+    /// <param name="hasResponded">False if the healthy source has never responded.</param>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Source_on_an_unlinked_dead_branch_supplies_no_anchor_before_OpSync_has_a_finalized_head(bool hasResponded)
+    {
+        Start(FinalityMode.Proven, Stalled, Healthy);
+        if (hasResponded) _world.Until(() => Report(HealthyHeads).Unsafe?.Id == Id(9_100));
+        _world.Restart();
+
+        for (int seconds = 0; seconds < 600; seconds += 5)
+        {
+            HeadsReport heads = Report(StalledHeads);
+            Report(new SourceUpdate(null, null, null, null, "connection refused", Source: Healthy));
+            Assert.True(
+                Find(320).Block is null,
+                $"After {seconds} s, with the heads {heads.Unsafe?.Id}, {heads.Safe?.Id} and {heads.Finalized?.Id}.");
+            _world.Pass(5);
+        }
+    }
+
     private static L2BlockRef RefOf(ulong number, ulong fork = 0) =>
         new(Id(number, fork), Chain.Parent(number, fork), Chain.Block(number, fork).Timestamp, null, 0);
 

@@ -23,19 +23,22 @@ internal sealed class SourceAnchorFinder(HeadsReport heads, IBlockStore store, I
     public async Task<SourceAnchorResult> FindAsync(ulong number, (SourceEndpoint Source, SourceHeads[] Reports)[] sources)
     {
         if (sources is []) return NoSource;
-        List<(SourceEndpoint Source, SourceHeads Latest)> linked = [];
+        List<(SourceEndpoint Source, SourceHeads[] Reports)> linked = [];
         foreach ((SourceEndpoint source, SourceHeads[] reports) in sources)
         {
-            if (await AreOnChainAsync(reports)) linked.Add((source, reports[^1]));
+            if (await AreOnChainAsync(reports)) linked.Add((source, reports));
         }
 
         if (linked is [])
             return Defer("No trusted source can supply one yet: none responds with a safe head that links to OpSync's chain.");
-        SourceEndpoint[] usable = [.. linked.Where(s => s.Latest.Finalized?.Id.Number >= number).Select(static s => s.Source)];
+
+        // Above its own finalized head, a lagging node behind the same URL may be on a dead branch.
+        SourceEndpoint[] usable =
+            [.. linked.Where(s => s.Reports.All(r => r.Finalized?.Id.Number >= number)).Select(static s => s.Source)];
         if (usable is [])
         {
             bool mayExist = linked.Count < sources.Length || heads.Unsafe?.Id.Number >= number
-                || linked.Exists(s => s.Latest.Tip?.Number >= number);
+                || linked.Exists(s => s.Reports.Any(r => r.Tip?.Number >= number));
             return mayExist
                 ? Defer($"A trusted source supplies one only for finalized blocks, and block {number} is not finalized yet.")
                 : Reject($"Block {number} is above the head of the chain.");
