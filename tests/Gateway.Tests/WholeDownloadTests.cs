@@ -1,5 +1,10 @@
+using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
@@ -79,6 +84,46 @@ public sealed class WholeDownloadTests
 
         await Assert.ThrowsAsync<HttpRequestException>(
             () => gateway.Client.GetStringAsync($"{Blocks}?from=298&to=305&follow=true&format=header", Token));
+    }
+
+    /// <summary>The kernel resets a killed process's connection only if it has a linger time of 0.</summary>
+    [Fact]
+    public async Task Connection_with_HTTP_1_0_is_set_to_reset_on_a_crash_until_the_download_is_whole()
+    {
+        FakeChainTip tip = new();
+        tip.Grow(299, 300);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        SocketObserver server = new();
+        using IDisposable subscription = gateway.Services.GetRequiredService<DiagnosticListener>().Subscribe(server);
+        using HttpRequestMessage request = new(HttpMethod.Get, $"{Blocks}?from=299&to=301&follow=true&format=header");
+        request.Version = HttpVersion.Version10;
+
+        using HttpResponseMessage response =
+            await gateway.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
+        Assert.True(server.Socket!.LingerState is { Enabled: true, LingerTime: 0 });
+
+        tip.Grow(301, 301);
+        Assert.Equal(3, (await response.Content.ReadAsStringAsync(Token)).Count('\n'));
+        Assert.False((await server.FinalLinger.Task.WaitAsync(Token))!.Enabled);
+    }
+
+    /// <summary>Records the server's socket of a request, and its linger option when the request has ended.</summary>
+    private sealed class SocketObserver : IObserver<KeyValuePair<string, object?>>
+    {
+        public Socket? Socket { get; private set; }
+
+        public TaskCompletionSource<LingerOption?> FinalLinger { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public void OnNext(KeyValuePair<string, object?> value)
+        {
+            if (value.Value is not HttpContext context) return;
+            Socket ??= context.Features.Get<IConnectionSocketFeature>()!.Socket;
+            if (value.Key.EndsWith(".Stop", StringComparison.Ordinal)) FinalLinger.TrySetResult(Socket.LingerState);
+        }
+
+        public void OnError(Exception error) => FinalLinger.TrySetException(error);
+
+        public void OnCompleted() => FinalLinger.TrySetCanceled();
     }
 
     /// <summary>Serves blocks 298 to 305. After the first page, they are pruned below 304, or from another branch.</summary>

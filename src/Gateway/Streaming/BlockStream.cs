@@ -48,6 +48,7 @@ internal sealed class BlockStream(
         if (_slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-streams", refusal.Text);
         try
         {
+            using ResetOnCrash reset = new(context);
             using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
                 context.RequestAborted, lifetime.ApplicationStopping);
             if (!await TrySendAsync(context, caller, query, stop.Token)) context.Abort();
