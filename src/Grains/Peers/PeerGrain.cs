@@ -11,16 +11,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Peers;
 
-/// <summary>
-/// Grain host for <see cref="PeerPolicy"/>: admits requests to this peer and tracks its score. The silo owns the sockets
-/// (<see cref="IPeerLinks"/>).
-/// </summary>
+/// <summary>The grain of one peer or other data source. The silo owns the sockets (<see cref="IPeerLinks"/>).</summary>
 /// <remarks>
 /// <code>
-/// a range's block requests ──► PeerPolicy ──► rejected: another data source is tried
-/// any other request ─────────►     │ └──────► granted: link or request sender ──► data source
-///                                  │                          │
-///             score, cooldown, ban ◄─────────── Report ◄──────┴──► response
+/// dialed   PeerConnection   if it has an address and no ban, once this activation has stored its epoch; each tick retries
+/// asked    PeerDispatcher   while it is connected, the epoch is held, and PeerPolicy grants the request
+/// banned   PeerPolicy       for reported outcomes and misbehavior, or by an operator; a tick detects the expiry
+/// stored   FlushAsync       immediately after a setup, a ban or an operator's action; a changed score within 5 s
 /// </code>
 /// </remarks>
 [GrainType("peer")]
@@ -37,9 +34,6 @@ internal sealed class PeerGrain(
     private const int AddressesMax = 8;
     private const int ChainsMax = 128;
 
-    /// <summary>Default retry delay for a rejected request.</summary>
-    private static readonly TimeSpan RetrySoon = TimeSpan.FromMilliseconds(500);
-
     /// <summary>Interval for persisting a changed score. A ban is persisted immediately.</summary>
     private static readonly TimeSpan FlushPeriod = TimeSpan.FromSeconds(5);
 
@@ -50,20 +44,16 @@ internal sealed class PeerGrain(
     private static readonly TimeSpan KeepActiveMax = TimeSpan.FromHours(25);
 
     private readonly long _start = time.GetTimestamp();
-    private readonly RecentWork _work = new();
+    private readonly PeerConnection _connection = new();
     private readonly PenaltyEvidenceFinder _evidence = new(stores, log);
     private PeerPolicyOptions _options = null!;   // set on activation, once the state is loaded
     private PeerPolicy _policy = null!;
     private PeerStatusPublisher _publisher = null!;
+    private PeerDispatcher _dispatcher = null!;
     private LinkState _link = new(false, "not connected yet", false, [], "");
     private IGrainTimer? _timer;
     private (Guid Sender, long Sequence) _lastBatch;
-    private int _otherRequestsInFlight;   // in-flight range requests that are not for blocks
-    private bool _dirty;
-    private bool _isBanned;
-    private bool _isDeactivating;
-    private bool _isDialed;   // if false, each tick retries: the preceding write may have failed
-    private DateTimeOffset? _bannedUntil;
+    private bool _dirty;   // true if the document or the score has changed since the last write
     private TimeSpan _flushedAt;
 
     /// <summary>A new activation must write before it dials, so an unreliable store would keep the peer disconnected.</summary>
@@ -76,8 +66,11 @@ internal sealed class PeerGrain(
     /// <summary>True for a configured data source or a node of the fleet. Neither is banned or removed by a command.</summary>
     private bool IsStatic => Document.Configured || NodeSourceKey.Is(Key.Value);
 
-    private ulong[] GossipOnlyChains =>
-        [.. Document.Chains.Where(chain => _link.Connected && !Serves(chain) && links.IsGossipOnly(Key, chain))];
+    private bool HasAddress => Document.Addresses.Count > 0;
+
+    private ulong[] GossipOnlyChains => _link.Connected
+        ? [.. Document.Chains.Where(chain => !PeerStatus.Serves(_link, chain) && links.IsGossipOnly(Key, chain))]
+        : [];
 
     private PeerPolicyOptions CurrentOptions
     {
@@ -95,6 +88,7 @@ internal sealed class PeerGrain(
         // Deleting a peer's state resets its epoch, and the silo would ignore an epoch below one that it has seen.
         Document.Epoch = Math.Max(Document.Epoch, links.GetEpoch(Key));
         _publisher = new PeerStatusPublisher(GrainFactory, time);
+        _dispatcher = new PeerDispatcher(Key, links, sender, Epoch);
         _options = CurrentOptions;
         _policy = new PeerPolicy(_options with { Configured = IsStatic }, Document.Policy, time.GetUtcNow(), Now);
         SyncChainRules();
@@ -104,7 +98,7 @@ internal sealed class PeerGrain(
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
-        _isDeactivating = true;
+        _connection.OnDeactivating();
 
         // An idle activation has no in-flight requests. Its link stays and reactivates the grain when the connection changes.
         if (reason.ReasonCode != DeactivationReasonCode.ActivationIdle) links.Release(Key, Epoch.Value);
@@ -135,53 +129,11 @@ internal sealed class PeerGrain(
         return BuildReport();
     }
 
-    public async Task<FetchBatchResult> Fetch(FetchBatch fetch)
-    {
-        if (!await ConfirmEpochAsync()) return Refuse(RefusalReason.NotConnected, RetrySoon);
-        bool ready = _link.Connected && Serves(fetch.Range.ChainId);
-        PeerRequester requester = new(NameOf(fetch.Range), fetch.Priority);
-        RequestGrant grant = _policy.Admit(
-            ready ? fetch.Items.Length : 0, Now, time.GetUtcNow(), links.CountOpen(Key), requester);
-        if (!ready && grant.Reason != RefusalReason.Banned)
-        {
-            return _link.Connected
-                ? Refuse(RefusalReason.Unsupported, PeerStatusPublisher.Interval)
-                : Refuse(RefusalReason.NotConnected, RetrySoon);
-        }
+    public async Task<FetchBatchResult> Fetch(FetchBatch fetch) =>
+        await ConfirmEpochAsync() ? _dispatcher.Fetch(fetch, _link, _policy, Now) : PeerDispatcher.NotConnected;
 
-        if (grant.Granted > 0)
-        {
-            BlockRequest[] items = new BlockRequest[grant.Granted];
-            for (int i = 0; i < items.Length; i++)
-                items[i] = fetch.Items[i] with { Priority = fetch.Priority, Rank = fetch.Rank };
-
-            _work.Add(fetch.Range.ChainId, fetch.Range.RangeId, Now);
-            links.Fetch(Key, fetch.Range, items, _policy.Timeout, Epoch.Value);
-        }
-
-        return new FetchBatchResult(
-            grant.Granted, grant.RetryAfter, grant.Reason ?? RefusalReason.None);
-    }
-
-    public async Task<PeerResponse> Send(ulong chainId, PeerRequest request)
-    {
-        // After a freeze, another activation may have taken over. Send nothing until the next tick has checked.
-        bool canSend = Epoch.IsHeld && _link.Connected && !_isBanned && (!request.IsForBlocks || TryAdmit(chainId));
-        if (!canSend) return new PeerResponse(FetchOutcome.NotAsked);
-        if (request.IsForBlocks || request.Range is not { } range)
-            return await sender.SendAsync(Key, chainId, request, Epoch.Value);
-        TimeSpan retryAfter = _policy.AdmitAuxiliary(NameOf(range), _otherRequestsInFlight, Now, time.GetUtcNow());
-        if (retryAfter > TimeSpan.Zero) return new PeerResponse(FetchOutcome.NotAsked, RetryAfter: retryAfter);
-        _otherRequestsInFlight++;
-        try
-        {
-            return await sender.SendAsync(Key, chainId, request, Epoch.Value);
-        }
-        finally
-        {
-            _otherRequestsInFlight--;
-        }
-    }
+    public Task<PeerResponse> Send(ulong chainId, PeerRequest request) =>
+        _dispatcher.SendAsync(chainId, request, _link, _policy, Now);
 
     public async Task Report(OutcomeBatch batch)
     {
@@ -254,7 +206,7 @@ internal sealed class PeerGrain(
         if (epoch != Epoch.Value) return Task.FromResult(Epoch.Value);
         bool sameHeaders = (_link.HeaderChains ?? []).AsSpan().SequenceEqual(link.HeaderChains ?? []);
         bool sameProblem = link.Problem == _link.Problem && link.Limit == _link.Limit;
-        _link = _isBanned ? link.AsBanned() : link;
+        _link = _connection.IsBanned ? link.AsBanned() : link;
         _policy.SetMayGrantMore(link.MayGrantMore);
         _policy.SetLimit(link.Limit, Now);
         Publish(force: !sameHeaders || !sameProblem);
@@ -272,7 +224,7 @@ internal sealed class PeerGrain(
         _policy.Unblock(time.GetUtcNow());
         _publisher.RepeatUnban();
         if (_link.IsBanned)
-            _link = _link with { Problem = Document.Addresses.Count == 0 ? "no address is known" : "" };
+            _link = _link with { Problem = HasAddress ? "" : "no address is known" };
         return ApplyOperatorActionAsync(LedgerAction.Unblocked);
     }
 
@@ -288,18 +240,17 @@ internal sealed class PeerGrain(
     {
         if (IsStatic && !links.IsGone(Key)) return false;
         bool isUnstored = Document is { Policy: null, Chains: [] };
-        bool isDeletable = (Document.Found || isUnstored) && !_isBanned
+        bool isDeletable = (Document.Found || isUnstored) && !_connection.IsBanned
             && _policy.Persist() is { Bans: 0, Lies: 0, Protected: false };
         Document.Configured = false;
         Document.Addresses.Clear();
         Document.Chains.Clear();
-        if (!_isBanned)
+        if (_connection.TryDisconnect())
         {
             // Together, these calls close the connection and stop dialing without leaving the peer blocked.
             links.Block(Key, time.GetUtcNow(), []);
             links.Unblock(Key);
             _link = _link with { Connected = false, Problem = "removed" };
-            _isDialed = false;
         }
 
         // A public network supplies new peers endlessly, so only those with a penalty keep their state.
@@ -328,7 +279,7 @@ internal sealed class PeerGrain(
         if (Epoch.Value > 0 && !Epoch.IsHeld && !await ConfirmEpochAsync()) return;
         Epoch.Renew();
         if (_options != CurrentOptions) RenewPolicy();
-        if (_isBanned || (!_isDialed && Document.Addresses.Count > 0)) await ConnectAsync();
+        if (_connection.NeedsCheck(HasAddress)) await ConnectAsync();
         if (_evidence.IsDue(_policy.PendingPenalties, Now)) await ResolvePenaltiesAsync();
         Publish(force: _publisher.IsDue);
         if (_dirty && Now - _flushedAt >= FlushPeriod) await TryAsync(FlushAsync());
@@ -413,38 +364,36 @@ internal sealed class PeerGrain(
     {
         DateTimeOffset wall = time.GetUtcNow();
         DateTimeOffset? until = _policy.Snapshot(Now, wall).BannedUntil;
-        bool wasBanned = _isBanned;
-        _isBanned = until is not null;
+        if (_connection.SetBan(until)) ApplyBan(until);
         if (until is { } end)
         {
             _link = _link.AsBanned();
-            _isDialed = false;
-            if (!wasBanned || end != _bannedUntil)
-            {
-                IReadOnlyList<string> from =
-                    links.Block(Key, end == DateTimeOffset.MaxValue ? null : end, Document.BlockedAddresses);
-                _dirty |= !from.SequenceEqual(Document.BlockedAddresses);
-                Document.BlockedAddresses = [.. from];
-            }
 
             // A banned peer gets no requests, so nothing would reactivate its grain when the ban expires.
             TimeSpan left = end - wall;
             DelayDeactivation(left < KeepActiveMax ? left + PeerStatusPublisher.Interval : KeepActiveMax);
+            return;
+        }
+
+        bool isFirst = Epoch.Value == 0;   // the first write triggers the dial
+        if (HasAddress && await ConfirmEpochAsync() && !isFirst) Dial();
+    }
+
+    private void ApplyBan(DateTimeOffset? until)
+    {
+        if (until is not null)
+        {
+            IReadOnlyList<string> from =
+                links.Block(Key, until == DateTimeOffset.MaxValue ? null : until, Document.BlockedAddresses);
+            _dirty |= !from.SequenceEqual(Document.BlockedAddresses);
+            Document.BlockedAddresses = [.. from];
         }
         else
         {
-            if (wasBanned)
-            {
-                links.Unblock(Key);
-                Document.BlockedAddresses = [];
-                _dirty = true;
-            }
-
-            bool isFirst = Epoch.Value == 0;   // the first write triggers the dial
-            if (Document.Addresses.Count > 0 && await ConfirmEpochAsync() && !isFirst) Dial();
+            links.Unblock(Key);
+            Document.BlockedAddresses = [];
+            _dirty = true;
         }
-
-        _bannedUntil = until;
     }
 
     /// <summary>
@@ -455,14 +404,8 @@ internal sealed class PeerGrain(
 
     private void Dial()
     {
-        _isDialed = !_isBanned && !_isDeactivating && Document.Addresses.Count > 0;
-        if (_isDialed) links.Connect(Key, Document.Addresses, Epoch.Value);
+        if (_connection.TryDial(HasAddress)) links.Connect(Key, Document.Addresses, Epoch.Value);
     }
-
-    /// <summary>Returns the name that identifies a range in the policy.</summary>
-    private static string NameOf(in RangeKey range) => $"{range.ChainId}/{range.RangeId}";
-
-    private static FetchBatchResult Refuse(RefusalReason reason, TimeSpan retryAfter) => new(0, retryAfter, reason);
 
     private static RequestResult ToResult(in CompletedRequest request) => new(request.Outcome, request.Bytes, request.Elapsed)
     {
@@ -487,7 +430,7 @@ internal sealed class PeerGrain(
         {
             // Gossip needs only a connection. Requests wait until a later tick has stored the epoch.
             _dirty = true;
-            if (!_isDialed) Dial();
+            if (!_connection.IsDialed) Dial();
             throw;
         }
 
@@ -495,21 +438,14 @@ internal sealed class PeerGrain(
         if (isFirst) Dial();   // the link needs the new epoch before it reports anything
     }
 
-    /// <summary>Acquires one request from the peer's rate limit for a caller that is not a range.</summary>
-    private bool TryAdmit(ulong chainId) =>
-        Serves(chainId)
-            && _policy.Admit(1, Now, time.GetUtcNow(), links.CountOpen(Key), new PeerRequester($"{chainId}/served", 0)).Granted
-                == 1;
-
-    private bool Serves(ulong chainId) => PeerStatus.Serves(_link, chainId);
-
     private void Publish(bool force)
     {
-        ulong[] chains = _isBanned && Document.Chains.Count == 0 ? [.. stores.ChainIds] : [.. Document.Chains];
+        ulong[] chains = _connection.IsBanned && Document.Chains.Count == 0 ? [.. stores.ChainIds] : [.. Document.Chains];
         _publisher.Publish(Key, Document, GetStatus(), chains, _options.InFlightMax, force);
     }
 
     private PeerStatus GetStatus() => new(_link, _policy.Snapshot(Now, time.GetUtcNow()), GossipOnlyChains);
 
-    private PeerReport BuildReport() => GetStatus().ToReport(Key, Document, links.CountOpen(Key), _work.GetRecent(Now));
+    private PeerReport BuildReport() =>
+        GetStatus().ToReport(Key, Document, links.CountOpen(Key), _dispatcher.Work.GetRecent(Now));
 }

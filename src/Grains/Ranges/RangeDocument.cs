@@ -81,6 +81,8 @@ internal sealed class RangeDocument : IDocument
 
     long IDocument.Epoch { get => Generation; set => Generation = value; }
 
+    public bool HasChainRank() => AnchorRank >= TrustRank.Signed;
+
     public RangeTarget ToTarget() => new(
         new BlockRange(First, Last),
         new Anchor(AnchorNumber, AnchorHash, AnchorRank),

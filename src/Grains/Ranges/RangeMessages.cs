@@ -23,5 +23,14 @@ internal static class RangeMessages
         _ => RangeState.Running,
     };
 
+    public static PromoteOutcome ToOutcome(this PromoteVerdict verdict) => verdict switch
+    {
+        PromoteVerdict.Queued => PromoteOutcome.Queued,
+        PromoteVerdict.Missing => PromoteOutcome.Missing,
+        PromoteVerdict.Busy => PromoteOutcome.Busy,
+        PromoteVerdict.Stored => PromoteOutcome.Stored,
+        _ => PromoteOutcome.Unknown,
+    };
+
     public static bool HasEnded(this RangeState state) => state >= RangeState.Complete;
 }

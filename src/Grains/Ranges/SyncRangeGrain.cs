@@ -1,11 +1,13 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
 using OpSync.Grains.Fetching;
 using OpSync.Sync.Fetching;
+using OpSync.Sync.Peers;
 using OpSync.Sync.Ranges;
 using OpSync.Sync.Storing;
 
@@ -19,10 +21,11 @@ namespace OpSync.Grains.Ranges;
 ///                           └── in a later turn ◄── response ◄───────────┘
 /// </code>
 /// A turn starts calls to peer and block grains but does not await them. Each response is an event in its own turn, so that a
-/// slow peer never delays the others. The core limits the number of in-flight calls.
+/// slow peer never delays the others. The core limits the number of in-flight calls. <see cref="RangeCalls"/> makes the calls,
+/// <see cref="RangeEnding"/> ends the range, and <see cref="RangeReporter"/> builds its reports.
 /// </remarks>
 [GrainType("syncrange")]
-internal sealed partial class SyncRangeGrain(
+internal sealed class SyncRangeGrain(
     [PersistentState("range", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores,
     WindowShares shares,
@@ -43,14 +46,10 @@ internal sealed partial class SyncRangeGrain(
     /// </summary>
     private static readonly TimeSpan ContextLifetime = TimeSpan.FromSeconds(10);
 
-    private const int ConflictsMax = 16;
-
-    private const string AwaitsPruningText =
-        "Blocks at these heights are about to be pruned. The range starts afterward, so that its blocks stay readable.";
-
     private readonly long _start = time.GetTimestamp();
-    private readonly List<HashConflict> _conflicts = [];
-    private readonly PrunedBlockCounter _pruned = new(time, e => SharedLog.CallFailed(log, "store", e));
+    private readonly RangeEnding _ending = new(time);
+    private readonly RangeReporter _reporter = new(time, log);
+    private readonly RangeTrace _trace = new();
     private RangeRunner? _runner;
     private HeaderDownloader? _headers;
     private TimeSpan _confirmAt;
@@ -60,16 +59,12 @@ internal sealed partial class SyncRangeGrain(
     private RangeKey _key;
     private long _contextSequence = -1;
     private TimeSpan _contextAt;
-    private DateTimeOffset? _readLimit;
     private bool _awaitsPruning;
     private long _stateChanges;
-    private long _bytes;
-    private readonly RangeTrace _trace = new();
-    private bool _raiseRank;
-    private Task _endWrite = Task.CompletedTask;
-    private RangeState _beforeEnd;
 
-    private TimeSpan Now => time.GetElapsedTime(_start);
+    public TimeSpan Now => time.GetElapsedTime(_start);
+
+    private RangeCalls Calls => field ??= new RangeCalls(GrainFactory, options.Value.CallTimeout, time, log);
 
     /// <summary>
     /// Log level for range events. Internal ranges start and end every few seconds, so they are logged at debug level.
@@ -78,13 +73,6 @@ internal sealed partial class SyncRangeGrain(
 
     /// <summary>True from the start of the range until it ends.</summary>
     private bool IsOpen => Document.State != RangeState.Unknown && !Document.State.HasEnded();
-
-    private bool HasChainRank => Document.AnchorRank >= TrustRank.Signed;
-
-    /// <summary>
-    /// The reported state. An end is not reported before it is persisted, because the chain would permanently remove the range.
-    /// </summary>
-    private RangeState WrittenState => _endWrite.IsCompletedSuccessfully ? Document.State : _beforeEnd;
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
@@ -99,7 +87,7 @@ internal sealed partial class SyncRangeGrain(
         shares.Release(_key);
 
         // Internal ranges are created continuously and are not needed after they end, so delete their state.
-        return Document.IsInternal && WrittenState.HasEnded() ? TryAsync(ClearAsync()) : Task.CompletedTask;
+        return Document.IsInternal && _ending.GetWrittenState(Document).HasEnded() ? TryAsync(ClearAsync()) : Task.CompletedTask;
     }
 
     public async Task<RangeReport> Start(StartRangeRequest request)
@@ -134,7 +122,7 @@ internal sealed partial class SyncRangeGrain(
         if (context.Sequence <= _contextSequence && Now - _contextAt < ContextLifetime) return Task.CompletedTask;
         _contextSequence = context.Sequence;
         _contextAt = Now;
-        _readLimit = context.ReadLimit;
+        _ending.ReadLimit = context.ReadLimit;
         _runner?.Priority = context.Priority;
         _headers?.SetSources(context.Peers);
         Step(new RangeEvent.Withheld(context.Withheld));
@@ -149,7 +137,7 @@ internal sealed partial class SyncRangeGrain(
         foreach (FetchReply reply in batch.Items)
         {
             if (reply.Block is not { } block) continue;
-            _bytes += block.Size;
+            _reporter.BytesReceived += block.Size;
 
             // The core of an ended range rejects late blocks. Without a core, they must be rejected here.
             if (_runner is null && !reply.IsQueued) Reject(block.Id);
@@ -185,7 +173,7 @@ internal sealed partial class SyncRangeGrain(
         BlockRange reach = new(Document.First, cursor);
         foreach (BlockRun run in await store.GetRunsAsync(reach, TrustRank.Caller, CancellationToken.None))
         {
-            _raiseRank = true;
+            _ending.RaisesRank = true;
             Step(new RangeEvent.RunStored(run));
         }
     }
@@ -204,17 +192,44 @@ internal sealed partial class SyncRangeGrain(
         Step(new RangeEvent.Cancel());
 
         // The range is still open if it has no core, or if the core has ended and the store is still being updated.
-        if (IsOpen && !await TryAsync(WriteEndAsync(RangeState.Cancelled))) DeactivateOnIdle();
-        await _endWrite;
+        if (IsOpen && !await TryAsync(_ending.WriteAsync(Document, RangeState.Cancelled, WriteAsync))) DeactivateOnIdle();
+        await _ending.Written;
     }
 
     public Task<RangeReport> GetReport()
     {
         RangeReport report = BuildReport();
         return report.IsProven && !Document.IsInternal && stores.Find(report.ChainId) is { } store
-            ? _pruned.AnnotateAsync(report, store)
+            ? _reporter.Pruned.AnnotateAsync(report, store)
             : Task.FromResult(report);
     }
+
+    void IRangeRunnerHost.RequestBlocks(PeerKey peer, BlockRequest[] items, int priority) =>
+        _ = FetchAsync(peer, new FetchBatch(_key, items, priority, Document.AnchorRank));
+
+    void IRangeRunnerHost.Promote(BlockId[] blocks) => _ = PromoteAsync(blocks);
+
+    void IRangeRunnerHost.ReportMisbehavior(MisbehaviorReport report) => Calls.NotifyPeer(
+        report.Peer, grain => grain.ReportHashMismatch(new(_key.ChainId, report.Sent, report.Trusted, Document.AnchorRank)));
+
+    void IRangeRunnerHost.CreditVerified(PeerKey peer, int blocks) => Calls.NotifyPeer(peer, p => p.ReportVerified(blocks));
+
+    void IRangeRunnerHost.Cancel(PeerKey peer, ulong[]? requestIds) =>
+        Calls.NotifyPeer(peer, grain => requestIds is null ? grain.Cancel(_key) : grain.CancelRequests(_key, requestIds));
+
+    WindowShare IRangeRunnerHost.Claim(int priority, WindowShare wanted, long held) =>
+        shares.UpdateClaim(_key, priority, wanted, time.GetElapsedTime(0), held);
+
+    void IRangeRunnerHost.OnStepped(RangeCommands done)
+    {
+        foreach (HashConflict found in done.Conflicts) _reporter.RecordConflict(found, _key.RangeId, Document.IsInternal);
+        if (Document.State != RangeState.Paused) _ = _headers?.ContinueAsync(_runner?.Cursor);
+    }
+
+    void IRangeRunnerHost.Finish(RangeResult result) => _ = FinishAsync(result);
+
+    /// <remarks>If the range ended in a previous activation, <see cref="_key"/> was never set in this one.</remarks>
+    public void Reject(BlockId block) => Calls.Reject(RangeGrainKey.Parse(this).ChainId, block);
 
     private async Task ContinueAsync(RangeContext context)
     {
@@ -244,7 +259,7 @@ internal sealed partial class SyncRangeGrain(
         RangeTarget target = document.ToTarget();
         BlockRange wanted = new(target.Range.First, Math.Max(target.Range.Last, target.Anchor.Number));
         IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(wanted, TrustRank.Caller, CancellationToken.None);
-        _raiseRank |= runs.Count > 0;
+        _ending.RaisesRank |= runs.Count > 0;
 
         _trace.Begin(chainId, rangeId, document.First, document.Last, (int)document.Generation);
         Log.RangeStarts(
@@ -260,6 +275,25 @@ internal sealed partial class SyncRangeGrain(
         if (document.State == RangeState.Paused) Step(new RangeEvent.Pause(true));
         await SetContext(context);
         Step(new RangeEvent.Tick());
+    }
+
+    /// <summary>
+    /// Replaces an anchor that was reorged out. The range keeps its stored blocks and discards the unstored ones fetched for the
+    /// previous anchor.
+    /// </summary>
+    /// <remarks>
+    /// The new anchor takes effect in the next activation, so responses to this activation's requests cannot be mistaken for new
+    /// ones.
+    /// </remarks>
+    private async Task ReplaceAnchorAsync(Anchor anchor)
+    {
+        RangeRunner? previous = _runner;
+        _runner = null;
+        _timer?.Dispose();
+        previous?.Abandon();
+        (Document.AnchorNumber, Document.AnchorHash, Document.AnchorRank) = anchor;
+        DeactivateOnIdle();
+        await WriteAsync();
     }
 
     private async Task OnTick()
@@ -293,11 +327,26 @@ internal sealed partial class SyncRangeGrain(
 
     private void Step(RangeEvent input) => _runner?.Step(input);
 
+    private async Task FetchAsync(PeerKey peer, FetchBatch batch)
+    {
+        // If this activation was frozen, another one may have replaced it. Send nothing until the next tick has checked.
+        FetchBatchResult? response = Epoch.IsHeld ? await Calls.FetchAsync(peer, batch) : null;
+        response ??= new FetchBatchResult(0, CallRetryDelay, RefusalReason.Unreachable);
+        _runner?.OnAccepted(peer, batch.Items, response.Accepted, response.RetryAfter, response.Reason);
+    }
+
+    private async Task PromoteAsync(BlockId[] blocks)
+    {
+        PromoteVerdict[] verdicts = await Calls.PromoteAsync(_key, blocks, Document.AnchorRank);
+        _ending.RaisesRank |= verdicts.Contains(PromoteVerdict.Stored);
+        Step(new RangeEvent.PromoteAnswered(
+            [.. blocks.Zip(verdicts, static (block, verdict) => new PromoteReply(block, verdict.ToOutcome()))]));
+    }
+
     private async Task FinishAsync(RangeResult result)
     {
         _timer?.Dispose();
         shares.Release(_key);
-        RangeDocument document = Document;
         Log.RangeEnded(log, RangeLogLevel, _key.RangeId, _key.ChainId, result.ToString());
         _trace.End(result.ToString(), _runner?.Status.Stored);
         try
@@ -305,24 +354,12 @@ internal sealed partial class SyncRangeGrain(
             RangeStatus? end = _runner?.Status;
             string text = end?.StallText ?? "";
             if (result == RangeResult.Complete && stores.Find(_key.ChainId) is { } store)
-            {
-                if (end is not null) text = await ResolveBranchConflictAsync(store, end);
-                if (_raiseRank) await store.RaiseRankAsync(document.ToTarget().Anchor, document.First, CancellationToken.None);
-                await RecordLastHashAsync(store);
-            }
-
+                text = await _ending.UpdateStoreAsync(store, Document, end);
             if (!IsOpen) return;   // canceled in the meantime
 
-            // After a crash before this write, the next poke starts the range again. It finds its blocks in the store and ends.
-            document.Ended = time.GetUtcNow();
-            document.ReadableUntil = FindReadDeadline(result);
-            document.EndText = text;   // even if complete: other blocks may stay canonical at its heights
-            document.Stored = end?.Stored ?? 0;
-            document.Shares = [.. (end?.Shares ?? []).Select(RangeDocument.ShareEntry.From)];
-            document.Contradictions = [.. _conflicts];
-            document.Priority = _runner?.Priority ?? 0;
-            document.Bytes = _bytes;
-            await WriteEndAsync(result.ToState());
+            _ending.Record(Document, result, text);
+            _reporter.RecordTotals(Document, end, _runner?.Priority ?? 0);
+            await _ending.WriteAsync(Document, result.ToState(), WriteAsync);
             if (_runner is not null) NotifyChain();   // a deactivated grain cannot make calls; the chain will poll
         }
         catch (Exception e)
@@ -335,23 +372,6 @@ internal sealed partial class SyncRangeGrain(
         }
     }
 
-    private async Task RecordLastHashAsync(IBlockStore store)
-    {
-        if (HasChainRank || Document.AnchorNumber == Document.Last) return;
-        Document.LastHash = (await store.GetCanonicalAsync(Document.Last, CancellationToken.None))?.Hash;
-    }
-
-    private DateTimeOffset? FindReadDeadline(RangeResult result) => result == RangeResult.Complete && !Document.IsInternal
-        ? ReadHoldPolicy.FindDeadline(time.GetUtcNow(), _readLimit)
-        : null;
-
-    private Task WriteEndAsync(RangeState end)
-    {
-        _beforeEnd = Document.State;
-        Document.State = end;
-        return _endWrite = WriteAsync();
-    }
-
     /// <summary>
     /// Reports the range's state to the chain. One-way: if the message is lost, the chain's polling picks up the state.
     /// </summary>
@@ -359,74 +379,10 @@ internal sealed partial class SyncRangeGrain(
         _ = GrainFactory.GetChain(_key.ChainId)
             .RangeStateChanged(new RangeStateChange(_key.RangeId, _key.Generation, ++_stateChanges, Document.State));
 
-    private void RecordConflict(HashConflict found)
-    {
-        // Another branch in the store is a single conflict, however many heights it affects.
-        if (found.IsWithStore && _conflicts.Exists(static c => c.IsWithStore)) return;
-        // While the trusted source diverges, every new internal range finds the same conflict. The chain's status reports it
-        // once.
-        if (!Document.IsInternal)
-            Log.HashConflictFound(log, _key.RangeId, found.Number, found.Expected, found.Source, found.Found);
-        if (_conflicts.Count == ConflictsMax) _conflicts.RemoveAt(0);
-        _conflicts.Add(found);
-    }
-
     private RangeReport BuildReport()
     {
-        RangeReport persisted = BuildPersistedReport();
-        if (_awaitsPruning && persisted.State == RangeState.Running)
-            return persisted with { Stall = StallReason.WaitingForPruning, StallText = AwaitsPruningText };
-        if (_runner is not { Status: { } status } runner) return persisted;
-        return persisted with
-        {
-            Stored = status.Stored,
-            Bytes = _bytes,
-            Cursor = status.Cursor,
-            InFlight = status.InFlight,
-            Quarantined = status.Quarantined,
-            Stall = status.Stall,
-            StallText = persisted.State.HasEnded() ? persisted.StallText : status.StallText,
-            Missing = [.. status.Missing],
-            Contradictions = [.. _conflicts],
-            BlocksPerSecond = status.BlocksPerSecond,
-            BytesPerSecond = status.BytesPerSecond,
-            TimeLeftLow = status.TimeLeft.Low,
-            TimeLeftHigh = status.TimeLeft.High,
-            TimeLeftUnknown = status.TimeLeft.Unknown ?? "",
-            Shares = [.. status.Shares],
-            Requests = status.Requests,
-            Copies = status.Hedges,
-            Priority = runner.Priority,
-            HeadersLinked = _headers?.Linked ?? 0,
-        };
-    }
-
-    /// <summary>Returns the report of a range that this activation has not run.</summary>
-    private RangeReport BuildPersistedReport()
-    {
         (ulong chainId, string rangeId) = RangeGrainKey.Parse(this);
-        RangeState written = WrittenState;
-        Hash32? lastHash = Document.AnchorNumber == Document.Last ? Document.AnchorHash : Document.LastHash;
-        return new RangeReport
-        {
-            ChainId = chainId,
-            RangeId = rangeId,
-            First = Document.First,
-            Last = Document.Last,
-            State = written,
-            Stored = written == RangeState.Complete ? Document.Last - Document.First + 1 : Document.Stored,
-            Bytes = Document.Bytes,
-            Stall = written == RangeState.DeadlinePassed ? StallReason.DeadlinePassed : StallReason.None,
-            StallText = written.HasEnded() ? Document.EndText : "",
-            Contradictions = [.. Document.Contradictions],
-            Shares = [.. Document.Shares.Select(static s => s.ToShare())],
-            Deadline = Document.Deadline,
-            Began = Document.Began,
-            Ended = Document.Ended,
-            ReadableUntil = written == RangeState.Complete ? Document.ReadableUntil : null,
-            Priority = Document.Priority,
-            HasChainRank = HasChainRank,
-            LastBlock = !HasChainRank && lastHash is { } hash ? new BlockId(Document.Last, hash) : null,
-        };
+        RangeReport persisted = RangeReporter.BuildPersisted(chainId, rangeId, Document, _ending.GetWrittenState(Document));
+        return _reporter.AddProgress(persisted, _awaitsPruning, _runner, _headers);
     }
 }

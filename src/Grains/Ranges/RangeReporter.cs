@@ -1,0 +1,99 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
+using OpSync.Sync.Ranges;
+
+namespace OpSync.Grains.Ranges;
+
+/// <summary>Builds a range's reports from its document, its core, and the bytes and conflicts of this activation.</summary>
+internal sealed class RangeReporter(TimeProvider time, ILogger log)
+{
+    private const int ConflictsMax = 16;
+
+    private const string AwaitsPruningText =
+        "Blocks at these heights are about to be pruned. The range starts afterward, so that its blocks stay readable.";
+
+    private readonly List<HashConflict> _conflicts = [];
+
+    public long BytesReceived { get; set; }
+
+    public PrunedBlockCounter Pruned { get; } = new(time, e => SharedLog.CallFailed(log, "store", e));
+
+    public void RecordConflict(HashConflict found, string rangeId, bool isInternal)
+    {
+        // Another branch in the store is a single conflict, however many heights it affects.
+        if (found.IsWithStore && _conflicts.Exists(static c => c.IsWithStore)) return;
+        // While the trusted source diverges, every new internal range finds the same conflict. The chain's status reports it
+        // once.
+        if (!isInternal) Log.HashConflictFound(log, rangeId, found.Number, found.Expected, found.Source, found.Found);
+        if (_conflicts.Count == ConflictsMax) _conflicts.RemoveAt(0);
+        _conflicts.Add(found);
+    }
+
+    /// <summary>Copies the totals of an ended range to its document, for the reports of later activations.</summary>
+    public void RecordTotals(RangeDocument document, RangeStatus? end, int priority)
+    {
+        document.Stored = end?.Stored ?? 0;
+        document.Shares = [.. (end?.Shares ?? []).Select(RangeDocument.ShareEntry.From)];
+        document.Contradictions = [.. _conflicts];
+        document.Priority = priority;
+        document.Bytes = BytesReceived;
+    }
+
+    /// <summary>Adds the progress of this activation to a persisted report.</summary>
+    public RangeReport AddProgress(RangeReport persisted, bool awaitsPruning, RangeRunner? runner, HeaderDownloader? headers)
+    {
+        if (awaitsPruning && persisted.State == RangeState.Running)
+            return persisted with { Stall = StallReason.WaitingForPruning, StallText = AwaitsPruningText };
+        if (runner is not { Status: { } status }) return persisted;
+        return persisted with
+        {
+            Stored = status.Stored,
+            Bytes = BytesReceived,
+            Cursor = status.Cursor,
+            InFlight = status.InFlight,
+            Quarantined = status.Quarantined,
+            Stall = status.Stall,
+            StallText = persisted.State.HasEnded() ? persisted.StallText : status.StallText,
+            Missing = [.. status.Missing],
+            Contradictions = [.. _conflicts],
+            BlocksPerSecond = status.BlocksPerSecond,
+            BytesPerSecond = status.BytesPerSecond,
+            TimeLeftLow = status.TimeLeft.Low,
+            TimeLeftHigh = status.TimeLeft.High,
+            TimeLeftUnknown = status.TimeLeft.Unknown ?? "",
+            Shares = [.. status.Shares],
+            Requests = status.Requests,
+            Copies = status.Hedges,
+            Priority = runner.Priority,
+            HeadersLinked = headers?.Linked ?? 0,
+        };
+    }
+
+    /// <summary>Returns the report of a range that this activation has not run.</summary>
+    public static RangeReport BuildPersisted(ulong chainId, string rangeId, RangeDocument document, RangeState written)
+    {
+        Hash32? lastHash = document.AnchorNumber == document.Last ? document.AnchorHash : document.LastHash;
+        return new RangeReport
+        {
+            ChainId = chainId,
+            RangeId = rangeId,
+            First = document.First,
+            Last = document.Last,
+            State = written,
+            Stored = written == RangeState.Complete ? document.Last - document.First + 1 : document.Stored,
+            Bytes = document.Bytes,
+            Stall = written == RangeState.DeadlinePassed ? StallReason.DeadlinePassed : StallReason.None,
+            StallText = written.HasEnded() ? document.EndText : "",
+            Contradictions = [.. document.Contradictions],
+            Shares = [.. document.Shares.Select(static s => s.ToShare())],
+            Deadline = document.Deadline,
+            Began = document.Began,
+            Ended = document.Ended,
+            ReadableUntil = written == RangeState.Complete ? document.ReadableUntil : null,
+            Priority = document.Priority,
+            HasChainRank = document.HasChainRank(),
+            LastBlock = !document.HasChainRank() && lastHash is { } hash ? new BlockId(document.Last, hash) : null,
+        };
+    }
+}
