@@ -130,7 +130,12 @@ internal sealed class EngineWorld : ListStore
         while (Now < end && !holds())
         {
             NodeSyncTarget? tip = IsEmpty ? null : Tip;
-            if (Driver.Ownership is not null) Driver.UpdateOwnership(Other, tip, Now);
+            if (Driver.Ownership is PairMember member)
+            {
+                member.Receive(Other);
+                Driver.UpdateOwnership(tip, Now);
+            }
+
             NodeStep step = Driver.Next(tip, Now);
             Now += TimeSpan.FromMilliseconds(1);
             if (step is NodeStep.Wait wait)

@@ -65,23 +65,19 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
     /// <summary>Persists the head once a minute, and any other change immediately.</summary>
     private Task PersistAsync()
     {
+        EngineDriver? engine = driver as EngineDriver;
         PersistedNodeState known = new(
             driver.Head ?? persisted.Head,   // keep the last known head while the node is unreachable
             driver.Refused, driver is PassiveNodeDriver ? persisted.IsSoleDriver : driver.IsSoleDriver,
             _reconnectsBefore + driver.Reconnects,
-            FindOpenFailover(), driver is EngineDriver engine ? engine.HasOwnDriver : persisted.IsStandby,
-            IsOpNodeIdentified());
+            engine is null ? persisted.OpenFailover : engine.Ownership.OpenFailover, engine?.HasOwnDriver ?? persisted.IsStandby,
+            engine is null ? persisted.IsOpNodeIdentified : engine.Ownership.Driver == ClientDriver.OpNode);
         bool isDue = host.Now - _persistedAt >= PersistInterval * (1 - (Spread / 4));
         if ((isDue ? known : known with { Head = persisted.Head }) == persisted) return Task.CompletedTask;
         persisted = known;
         _persistedAt = host.Now;
         return host.PersistAsync(known);
     }
-
-    private bool IsOpNodeIdentified() =>
-        driver is EngineDriver engine ? engine.Ownership?.Driver == ClientDriver.OpNode : persisted.IsOpNodeIdentified;
-
-    private Failover? FindOpenFailover() => driver is EngineDriver engine ? engine.OpenFailover : persisted.OpenFailover;
 
     /// <summary>Reports the node's executed and rejected blocks, from which fork choice determines invalid blocks.</summary>
     private Task ReportAsync()

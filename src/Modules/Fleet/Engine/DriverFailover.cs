@@ -15,7 +15,7 @@ namespace OpSync.Modules.Fleet.Engine;
 /// normally needs evidence: heads that changed without OpSync, or an op-node at the tip on the client's host. Evidence alone is
 /// not enough, because an op-node that is missing blocks still updates the safe head but does not advance the client.
 /// An active driver returns to Starting if the client advanced during a break in contact, or if its silo may have been replaced.
-/// While it is suspended, it only records the client's heads. It resumes in the stage that its caller names.
+/// While it is suspended, it only records the client's heads. It resumes in the stage of the previous owner.
 /// </remarks>
 internal sealed class DriverFailover(EngineDriverOptions options)
 {
@@ -58,6 +58,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private Instant? _contactAt;                                // the last poll or forkchoice update
     private Instant? _pollSentAt;
     private bool _wasPollLate;
+    private bool _isContested;
     private Stage? _stageBeforeIsolation;                       // null unless its silo may have been replaced
     private OtherDriver _otherDriver = InitialOtherDriver(options);
     private Evidence _evidence;
@@ -113,14 +114,11 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>True while another driver advances the client.</summary>
     public bool IsStandby => _stage == Stage.Standby;
 
-    /// <summary>True while another OpSync may drive the client without notice, whatever the configuration declares.</summary>
-    public bool IsContested { get; set; }
-
     /// <summary>True if a probe found no other driver and none was ever seen. Persisted, it shortens the next start.</summary>
     public bool IsAlone => _otherDriver == OtherDriver.Absent;
 
     /// <summary>True if another driver may change the client's heads at any time.</summary>
-    public bool MayHaveOtherDriver => IsContested || _secondDriver.IsSuspected || _otherDriver == OtherDriver.Seen;
+    public bool MayHaveOtherDriver => _isContested || _secondDriver.IsSuspected || _otherDriver == OtherDriver.Seen;
 
     /// <summary>The latest failover, or null.</summary>
     public Failover? Latest { get; private set; } = options.StartsImmediately ? null : options.OpenFailover;
@@ -146,7 +144,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private bool MayBeReplaced => _stageBeforeIsolation is not null;
 
     /// <summary>True if no other driver can exist.</summary>
-    private bool IsExclusive => options.IsSoleDriver && IsActive && !MayBeReplaced && !IsContested;
+    private bool IsExclusive => options.IsSoleDriver && IsActive && !MayBeReplaced && !_isContested;
 
     /// <summary>Without this, a single change of the head may be a late response or an operator's action.</summary>
     private bool IsOtherDriverSuspected => _stage == Stage.Probing || _evidence == Evidence.UnexpectedHeads;
@@ -157,37 +155,49 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>True if another program changes the client's heads, although OpSync is configured as its only driver.</summary>
     public bool HasSecondDriver(Instant now) => _secondDriver.IsDetected(now);
 
+    /// <summary>Follows a decision about the client's owner.</summary>
+    public void Apply(in OwnershipChange change, Instant now)
+    {
+        if (change.IdentifiedFailover is { } identified) Adopt(identified);
+        if (change.HasYielded) Suspend();
+        if (change.Takeover?.OpenFailover is { } inherited) Adopt(inherited);
+        if (change.Takeover?.Driver is { } previous) Resume(previous, change.MayHaveOpNode, now);
+        if (change.LearnedDriver is { } learned) Resume(learned, change.MayHaveOpNode, now);
+        if (change.StandbyFailover is { } lost && IsActive && Open is null && !options.IsSoleDriver) Adopt(lost);
+        if (change.MayGetLateWrite) IgnoreChanges();
+        _isContested = change.IsContested;
+    }
+
     /// <summary>Leaves the client, with any open failover, to a successor.</summary>
-    public void Suspend()
+    private void Suspend()
     {
         _stage = Stage.Suspended;
         if (Open is not null) Latest = null;
     }
 
     /// <summary>Continues where a predecessor has stopped. A stall that began meanwhile counts toward a failover.</summary>
-    public void Resume(bool wasActive, bool wasStandby, Instant now)
+    private void Resume(ClientDriver driver, bool mayHaveOpNode, Instant now)
     {
+        bool wasStandby = driver == ClientDriver.OpNode;
         if (wasStandby || Open is not null) _otherDriver = OtherDriver.Seen;
         else if (!IsAlone) _otherDriver = OtherDriver.Unknown;
 
         _stage = wasStandby ? Stage.Standby : Stage.Starting;
         IgnoreChanges();
         if (wasStandby) FailBack(now);
-        if (wasActive) Activate(now);
+        if (driver == ClientDriver.Owner) Activate(now);
+        if (mayHaveOpNode) _otherDriver = OtherDriver.Seen;
     }
 
     /// <summary>Continues the open failover of a predecessor.</summary>
-    public void Adopt(Failover open)
+    private void Adopt(Failover open)
     {
         Latest = open;
         _otherDriver = OtherDriver.Seen;
     }
 
-    /// <summary>Records that a predecessor has seen the client's op-node, which can return.</summary>
-    public void ExpectOtherDriver() => _otherDriver = OtherDriver.Seen;
-
     /// <summary>Records that changes of the client's heads up to the next poll are no evidence of another driver.</summary>
-    public void IgnoreChanges()
+    private void IgnoreChanges()
     {
         _baseline = Baseline.None;
         _evidence = Evidence.None;

@@ -1,6 +1,5 @@
 using OpSync.Codec.Primitives;
 using OpSync.Modules.Fleet.Driving;
-using OpSync.Modules.Fleet.PairRules;
 
 namespace OpSync.Modules.Fleet.Engine;
 
@@ -14,9 +13,6 @@ public sealed class EngineDriver : NodeDriver
 {
     /// <summary>Retry interval while the client refuses connections, which is cheap to detect.</summary>
     private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);
-
-    /// <summary>Poll interval of a standby whose next poll can cause a claim.</summary>
-    private static readonly TimeSpan ClaimPollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Age up to which polled tags count as current while no other driver is known.</summary>
     private static readonly TimeSpan TagAgeMax = TimeSpan.FromSeconds(1);
@@ -35,8 +31,6 @@ public sealed class EngineDriver : NodeDriver
     private readonly ForkchoicePlanner _planner;
     private readonly ForkchoiceGate _gate;
     private readonly TipFollower _tip;
-    private readonly ClientSurvey _survey;
-    private readonly PairMember? _pair;
     private DriverState _state = new DriverState.Unknown();
 
     // The situation in which the last step was selected.
@@ -56,8 +50,7 @@ public sealed class EngineDriver : NodeDriver
         _planner = new ForkchoicePlanner(_heads);
         _gate = new ForkchoiceGate(_heads, options.OnViolation);
         _tip = new TipFollower(options.Tip, _heads, _planner);
-        _survey = new ClientSurvey(_tip);
-        _pair = options.IsPaired ? new PairMember(options, _failover) : null;
+        Ownership = options.CreateOwnership(_failover, _tip);
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
     }
@@ -73,19 +66,15 @@ public sealed class EngineDriver : NodeDriver
     /// <inheritdoc cref="DriverFailover.IsStandby"/>
     public bool IsStandby => _failover.IsStandby || Ownership is { IsOwner: false, Driver: not ClientDriver.Unknown };
 
-    /// <summary>This instance's state in an HA pair; null without one.</summary>
-    public OwnershipState? Ownership => _pair?.State;
-
-    /// <summary>True on standby, unless the driver is the other instance of the HA pair.</summary>
-    public bool HasOwnDriver => IsStandby && Ownership?.Driver != ClientDriver.Owner;
+    /// <summary>True on standby, unless the driver is another instance that owns the client.</summary>
+    public bool HasOwnDriver => IsStandby && Ownership.Driver != ClientDriver.Owner;
 
     public override bool IsReorging => _state is DriverState.Reorging;
 
-    /// <inheritdoc cref="DriverFailover.Latest"/>
-    public Failover? LatestFailover => _pair is null ? _failover.Latest : _pair.LatestFailover;
+    /// <inheritdoc cref="IClientOwnership.LatestFailover"/>
+    public Failover? LatestFailover => Ownership.LatestFailover;
 
-    /// <summary>The open failover from the op-node, whichever instance of an HA pair reports it; or null.</summary>
-    public Failover? OpenFailover => _pair is null ? _failover.Open : _pair.State.OpenFailover;
+    internal IClientOwnership Ownership { get; }
 
     public override (BlockId? Safe, BlockId? Finalized) SafeAndFinalized =>
         _heads.Known is { } heads ? (heads.Safe, heads.Finalized) : base.SafeAndFinalized;
@@ -97,8 +86,8 @@ public sealed class EngineDriver : NodeDriver
     private bool IsFarBehind => _lag >= EngineDriverOptions.ForkchoiceInterval;
 
     /// <summary>True if another driver may have raised the client's tags since the last poll.</summary>
-    /// <remarks>In a pair, only the other instance may have seen that driver. A client at the tip has time for a poll.</remarks>
-    private bool MayHaveOutdatedTags => _failover.MayHaveOtherDriver || (_options.IsPaired && _lag <= 1);
+    /// <remarks>Only another owner may have seen that driver. A client at the tip has time for a poll.</remarks>
+    private bool MayHaveOutdatedTags => _failover.MayHaveOtherDriver || (Ownership.IsShared && _lag <= 1);
 
     /// <summary>True while the client reports progress in execution-layer sync.</summary>
     public bool IsElSyncAdvancing(Instant now) => _progress.IsAdvancing(now);
@@ -109,21 +98,22 @@ public sealed class EngineDriver : NodeDriver
     /// <inheritdoc cref="DriverFailover.HasSecondDriver"/>
     public bool HasSecondDriver(Instant now) => _failover.HasSecondDriver(now);
 
-    /// <summary>Decides which instance of the HA pair owns the client. In a pair, it must precede each step.</summary>
-    public void UpdateOwnership(OtherInstance other, NodeSyncTarget? tip, Instant now)
+    /// <summary>Decides which instance owns the client. If ownership is shared, it must precede each step.</summary>
+    public void UpdateOwnership(NodeSyncTarget? tip, Instant now)
     {
-        ClientSituation? client = Head is { } head ? _survey.Describe(head, SelectTarget(tip, head), Refused) : null;
-        if (_pair!.Update(other, client, now)) _polls.Require();
+        OwnershipChange change = Ownership.Update(Head, Head is { } head ? SelectTarget(tip, head) : null, Refused, now);
+        _failover.Apply(change, now);
+        if (change.NeedsPoll) _polls.Require();
 
         // The owner continues an EL sync, so this instance's target and timers would be outdated after its next claim.
-        if (!_pair.IsOwner) EndElSync();
+        if (!Ownership.IsOwner) EndElSync();
     }
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
     {
         NodeStep step = SelectStep(tip, now);
         if (step is NodeStep.GetHeads) _failover.OnPollSent(now);
-        _survey.OnStep(step, now);
+        Ownership.OnStep(step, now);
         return _tip.LimitStoreAccess(step, _state, Head);
     }
 
@@ -153,10 +143,10 @@ public sealed class EngineDriver : NodeDriver
         return step is NodeStep.ProposeForkchoice proposal ? PassGate(proposal, now) : step;
     }
 
-    /// <summary>The first call can take long, and an instance without heartbeats learns of it only from the status.</summary>
+    /// <summary>The first call can take long, and another instance may learn of it only from the status.</summary>
     private void ShowDriving(Instant now)
     {
-        bool looksIdle = Status.State == NodeState.Standby || (Status.State == NodeState.Starting && _options.IsPaired);
+        bool looksIdle = Status.State == NodeState.Standby || (Status.State == NodeState.Starting && Ownership.IsShared);
         if (looksIdle) SetStatus(NodeState.Syncing, "", now);
     }
 
@@ -215,7 +205,7 @@ public sealed class EngineDriver : NodeDriver
     private NodeStep Deliver(DriverState.Delivering state, NodeSyncTarget target, Instant now)
     {
         // During a catch-up, the tags are each driver's own position, so the slower of two would lower them.
-        if (_pair?.MayShareClient(now) == true) target = target with { Safe = null, Finalized = null };
+        if (Ownership.MayShareClient(now)) target = target with { Safe = null, Finalized = null };
 
         BlockId delivered = state.Blocks.Delivered;
         bool isOnTipPath = _tip.IsOnTipPath(state);
@@ -263,20 +253,14 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Polls the client without driving it, because another driver is or may be active.</summary>
     private NodeStep Observe(NodeHeads heads, BlockId top, Instant now)
     {
-        string standbyText = Ownership?.Driver switch
-        {
-            ClientDriver.Owner =>
-                "The other instance of the HA pair drives this client. This instance takes over if its head stalls.",
-            ClientDriver.OpNode => "The client's own op-node drives it. OpSync takes over if its head stalls.",
-            _ => "Another driver, usually its op-node, advances this client. OpSync takes over if its head stalls.",
-        };
+        string standbyText = Ownership.StandbyText
+            ?? "Another driver, usually its op-node, advances this client. OpSync takes over if its head stalls.";
         if (!_failover.IsActive) _planner.OnStandby();
         if (IsStandby) SetStatus(NodeState.Standby, standbyText, now);
         else if (heads.Progress is not null) SetStatus(NodeState.Syncing, DescribeSync(now), now);
         else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
         else if (!_failover.IsActive && Status.State == NodeState.Unreachable) SetStatus(NodeState.Starting, "", now);
-        TimeSpan interval = _pair is { IsClaimImminent: true } ? ClaimPollInterval : _failover.PollInterval;
-        return _polls.PollEvery(interval, wakesOnUpdate: false, now);
+        return _polls.PollEvery(Ownership.PollInterval, wakesOnUpdate: false, now);
     }
 
     /// <summary>Waits for a chain update, the next poll, or the retry of a rejected block.</summary>
@@ -309,7 +293,7 @@ public sealed class EngineDriver : NodeDriver
 
     protected override void Handle(NodeStepResult reply, Instant now)
     {
-        _survey.OnResult(reply);
+        Ownership.OnResult(reply);
         switch (_state, reply)
         {
             case (_, NodeStepResult.HeadsReported reported): OnHeadsReported(reported, now); break;
@@ -420,7 +404,7 @@ public sealed class EngineDriver : NodeDriver
         UnavailableInfo = search.Result is AncestorSearchResult.Pruned pruned
             ? $"The client's blocks at and below height {pruned.Height}."
             : null;
-        if (_locator.FindObstacle(search, _target, Status, _failover.MayHaveOtherDriver || _options.IsPaired) is { } obstacle)
+        if (_locator.FindObstacle(search, _target, Status, _failover.MayHaveOtherDriver || Ownership.IsShared) is { } obstacle)
         {
             StartOver(obstacle, now);
             return;
@@ -596,7 +580,7 @@ public sealed class EngineDriver : NodeDriver
     {
         if (!_recovery.IsAwaitingRewind) Head = blocks.Delivered;
         if (!_heads.HasAccepted) _polls.Require();   // only a poll shows that its head has really moved
-        if (_gate.Last.Head != _heads.Known!.Unsafe) _pair?.OnHeadAccepted();
+        if (_gate.Last.Head != _heads.Known!.Unsafe) Ownership.OnHeadAccepted();
         _heads.OnAccepted(_gate.Last);
         _planner.OnAccepted(_gate.Last);
         blocks.OnForkchoiceAccepted();

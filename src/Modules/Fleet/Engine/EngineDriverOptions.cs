@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Modules.Fleet.Driving;
+using OpSync.Modules.Fleet.PairRules;
 using OpSync.Modules.Heads.Tip;
 
 namespace OpSync.Modules.Fleet.Engine;
@@ -76,4 +77,7 @@ public sealed record EngineDriverOptions
 
     /// <summary>EL sync is abandoned if the client reports no stages and does not advance for this long.</summary>
     public static readonly TimeSpan StuckAfter = TimeSpan.FromMinutes(1);
+
+    internal IClientOwnership CreateOwnership(DriverFailover failover, TipFollower tip) =>
+        IsPaired ? new PairMember(this, failover, new ClientSurvey(tip)) : new SoleOwnership(failover);
 }

@@ -7,8 +7,6 @@ using OpSync.Grains.Documents;
 using OpSync.Modules.Fleet.Driving;
 using OpSync.Modules.Fleet.Engine;
 using OpSync.Modules.Fleet.OpNode;
-using OpSync.Modules.Fleet.Pair;
-using OpSync.Modules.Fleet.PairRules;
 using OpSync.Modules.Heads.ForkChoice;
 
 namespace OpSync.Modules.Fleet.Nodes;
@@ -23,15 +21,13 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private readonly NodeBranchMonitor _branch = new(silo);
     private readonly NodeBackfill _backfill = new(name, silo.Grains, silo.Time);
     private readonly ClientHeadReporter _reporter = new(silo.Grains, log);
+    private readonly OwnershipExchange _ownership = new(name, silo);
     private readonly TaskCompletionSource _firstPoll = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private NodeFinalityMonitor _finality = new(silo);
-    private readonly bool _isPaired = silo.Pair.Address is not null;
     private NodeRunner? _runner;
-    private NodeListAdapter? _nodeList;
     private (NodeAddress Node, ChainSpec Chain) _driven;   // the target of the current driver
     private PersistedNodeState _progress;
     private Task _chainChanged = Task.CompletedTask;
-    private Task _otherInstanceChanged = Task.CompletedTask;
     private Task _running = Task.CompletedTask;
     private Task _monitoring = Task.CompletedTask;
     private CancellationTokenSource _stop = new();
@@ -66,7 +62,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     /// an advancing port belongs to another client, so that client's port only replaces an unknown head.
     /// </summary>
     public BlockId? RpcHead =>
-        HasNoOtherDriver && silo.Pair.Address is null && (Progress.Head is not null || Rpc.IsHeadAdvancing) ? null : Rpc.Head;
+        HasNoOtherDriver && !_ownership.HasOtherInstance && (Progress.Head is not null || Rpc.IsHeadAdvancing) ? null : Rpc.Head;
 
     public bool IsOnExcludedBranch => _branch.IsExcluded;
 
@@ -169,31 +165,30 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         if (tip is { } found) tip = found.For(Driver?.Head) with { ClockAdjustment = Clock.ClockAdjustment };
         Target = FollowDistance is { } distance ? await FindLaggingTargetAsync(distance, tip, stop) : tip;
         Fault = null;
-        if (Driver is EngineDriver { Ownership: { } own } engine) engine.UpdateOwnership(FindOtherInstance(own), Target, Now);
+        _ownership.Update(Driver, Target, Clock);
         return Target;
     }
 
     Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
     {
-        PublishOwnership(isCalling: false);
+        _ownership.Publish(Driver, Clock, isCalling: false);
 
         // Timers truncate to milliseconds, so the runner would spin through the last fraction of each wait.
         TimeSpan timeout = TimeSpan.FromMilliseconds(Math.Ceiling(wait.Timeout.TotalMilliseconds));
-        if (wait.WakesOnUpdate) return _chainChanged.WaitAtMostAsync(timeout, silo.Time, stop);
-        return _isPaired && Driver is EngineDriver
-            ? _otherInstanceChanged.WaitAtMostAsync(timeout, silo.Time, stop)
-            : Task.Delay(timeout, silo.Time, stop);
+        return wait.WakesOnUpdate
+            ? _chainChanged.WaitAtMostAsync(timeout, silo.Time, stop)
+            : _ownership.WaitAsync(Driver, timeout, stop);
     }
 
     async Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken stop)
     {
-        PublishOwnership(isCalling: true);
+        _ownership.Publish(Driver, Clock, isCalling: true);
         if (step is NodeStep.Fetch fetch)
         {
             return new NodeStepResult.BackfillRequested(await _backfill.RequestAsync(_driven.Chain, fetch, Target?.Top, stop));
         }
 
-        await silo.PairView.Suspension.OnGrainSchedulerAsync().WaitAsync(stop);
+        await _ownership.WaitWhileSuspendedAsync(stop);
         if (!await writer.ConfirmOwnershipAsync(stop)) Cancel();
         stop.ThrowIfCancellationRequested();
         OwnWaitTimer ownWaits = new(silo.Time);
@@ -202,7 +197,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         _abandonCall = call.Cancel;
         try
         {
-            NodeStepResult reply = _isPaired && Driver is EngineDriver && step is NodeStep.GetHeads poll
+            NodeStepResult reply = Driver is EngineDriver { Ownership.IsShared: true } && step is NodeStep.GetHeads poll
                 ? await HedgedPoll.RunAsync(silo, _driven.Node, poll, ownWaits, call.Token)
                 : await silo.Links.DoAsync(_driven.Node, step, ownWaits, call.Token);
             FailedCalls += reply.FailedCalls;
@@ -238,31 +233,6 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         return Task.CompletedTask;
     }
 
-    private OtherInstance FindOtherInstance(OwnershipState own)
-    {
-        _otherInstanceChanged = silo.Heartbeats.OtherChanged;
-        PairSnapshot snapshot = silo.PairView.GetSnapshot();
-        _nodeList ??= new NodeListAdapter(name, Clock);
-        return silo.Heartbeats.Find(name, snapshot.IsStopped, Clock)
-            ?? _nodeList.Translate(snapshot, own) with { RefusesConnections = silo.Heartbeats.IsRefused };
-    }
-
-    /// <summary>Ownership changes between calls, and a write whose response was lost times out only after minutes.</summary>
-    private void AbandonSupersededCall()
-    {
-        if (!HasSlowCall || Driver is not EngineDriver { Ownership: { } own }) return;
-
-        OtherInstance other = FindOtherInstance(own);
-        bool hasLostSuccessor = other.State is not { IsOwner: true } && silo.Heartbeats.WasClaimedDuringCall(name);
-        if (hasLostSuccessor || other.HasSuperseded(own)) _abandonCall?.Invoke();
-    }
-
-    private void PublishOwnership(bool isCalling)
-    {
-        if (Driver is not EngineDriver { Ownership: { } own }) return;
-        silo.Heartbeats.Publish(PairStateMapper.ToMessage(name, own, Clock), isCalling);
-    }
-
     /// <summary>Cancels within the grain's turn. <c>CancelAsync</c> would use the thread pool.</summary>
     private void Cancel() => _stop.Cancel();
 
@@ -296,8 +266,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         }
         finally
         {
-            _nodeList = null;
-            silo.Heartbeats.Release(name);
+            _ownership.Release();
         }
     }
 
@@ -310,7 +279,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         Task[] runs = Array.ConvertAll(checks, static _ => Task.CompletedTask);
         while (!stop.IsCancellationRequested)
         {
-            AbandonSupersededCall();
+            if (HasSlowCall && _ownership.IsCallSuperseded(Driver, Clock)) _abandonCall?.Invoke();
             for (int i = 0; i < checks.Length; i++)
             {
                 if (runs[i].IsCompleted) runs[i] = CheckAsync(checks[i], stop);
@@ -392,11 +361,10 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
         if (Settings.Kind == NodeKind.OpNode) return new OpNodeDriver(Now, _progress.Head?.Number, chain.Genesis.Number);
 
-        // Versions up to 0.5.0 also stored a takeover from the other instance, which has no failback.
-        Failover? failover = _progress.OpenFailover is { IsFromPair: not true } open ? open : null;
+        Failover? failover = _progress.OpenFailover;
         if (failover is not null && failover.At > Now) failover = failover with { At = Now };
         return new EngineDriver(
-            new EngineDriverOptions
+            _ownership.Configure(new EngineDriverOptions
             {
                 Mode = Settings.SyncMode,
                 Tip = FollowDistance is null ? silo.Links.GetTip(ChainId) : null,
@@ -410,10 +378,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 BlockTime = blockTime,
                 IsAlone = _progress.IsSoleDriver,
                 IsSoleDriver = Settings.IsSoleDriver,
-                IsPaired = _isPaired,
                 Spread = Spread,
                 OnViolation = RecordViolation,
-            },
+            }),
             Now);
     }
 

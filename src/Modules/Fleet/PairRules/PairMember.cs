@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.Modules.Fleet.Driving;
 using OpSync.Modules.Fleet.Engine;
 
@@ -7,9 +8,13 @@ namespace OpSync.Modules.Fleet.PairRules;
 /// <remarks>
 /// An instance starts as the owner in term 0, which loses to any claim. It learns the other's state while it watches the client,
 /// as every starting driver does. The standby copies what the owner knows of the op-node, and continues from there after a claim.
+/// This class only reads the failover's state, which changes when the caller applies the result of an update.
 /// </remarks>
-internal sealed class PairMember(EngineDriverOptions options, DriverFailover failover)
+internal sealed class PairMember(EngineDriverOptions options, DriverFailover failover, ClientSurvey survey) : IClientOwnership
 {
+    /// <summary>Poll interval of a standby whose next poll can cause a claim.</summary>
+    private static readonly TimeSpan ClaimPollInterval = TimeSpan.FromMilliseconds(250);
+
     /// <summary>An instance learns within this time that the other began to drive at the same moment.</summary>
     private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(3);
 
@@ -17,7 +22,8 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     private static readonly TimeSpan LastCallTimeout = TimeSpan.FromSeconds(20);
 
     private readonly ClientNeedTracker _need = new(options.BlockTime);
-    private OtherInstance _other;
+    private OtherInstance _received;
+    private OtherInstance _other;   // as of the last update
     private ClientSituation? _client;
     private long _term;
     private long? _acknowledgedTerm;
@@ -28,15 +34,29 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     private Failover? _pendingTakeover;                            // reported only once it has advanced the client
     private Failover? _takeover;
 
+    public bool IsShared => true;
+
     public bool IsOwner { get; private set; } = true;
+
+    public ClientDriver Driver => IsOwner ? FindDriver() : _copy.Driver;
+
+    public Failover? OpenFailover => IsOwner ? failover.Open : _copy.OpenFailover;
+
+    public string? StandbyText => Driver switch
+    {
+        ClientDriver.Owner =>
+            "The other instance of the HA pair drives this client. This instance takes over if its head stalls.",
+        ClientDriver.OpNode => "The client's own op-node drives it. OpSync takes over if its head stalls.",
+        _ => null,
+    };
 
     /// <summary>The state to send to the other instance.</summary>
     public OwnershipState State => new()
     {
         Term = _term,
         IsOwner = IsOwner,
-        Driver = IsOwner ? FindDriver() : _copy.Driver,
-        OpenFailover = IsOwner ? failover.Open : _copy.OpenFailover,
+        Driver = Driver,
+        OpenFailover = OpenFailover,
         ReachesClient = _client is not null,
         Supply = _client?.Supply ?? BlockSupply.None,
         Safe = _client?.Safe ?? 0,
@@ -47,60 +67,75 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     {
         get
         {
-            Failover? open = IsOwner || _other.State?.OpenFailover is null ? State.OpenFailover : null;
+            Failover? open = IsOwner || _other.State?.OpenFailover is null ? OpenFailover : null;
             return open ?? (_takeover is null || failover.Latest?.At > _takeover.At ? failover.Latest : _takeover);
         }
     }
 
-    /// <summary>True if the next poll can cause a claim from a silent owner, so that it should come soon.</summary>
-    public bool IsClaimImminent =>
-        !IsOwner && _other.State is null && _copy.Driver == ClientDriver.Owner && _client?.Supply > BlockSupply.None;
+    /// <summary>Shorter while the next poll can cause a claim from a silent owner.</summary>
+    public TimeSpan PollInterval =>
+        !IsOwner && _other.State is null && _copy.Driver == ClientDriver.Owner && _client?.Supply > BlockSupply.None
+            ? ClaimPollInterval
+            : failover.PollInterval;
 
     /// <summary>True if the other instance has accepted this term, and so has no write in flight and begins none.</summary>
     private bool IsAcknowledged =>
         IsOwner && _other is { ReceivesHeartbeats: true, State: { IsOwner: false } standby } && standby.Term == _term;
 
-    /// <summary>True while a write of the other instance may still arrive, after this one has begun to drive.</summary>
     public bool MayShareClient(Instant now) =>
         !IsAcknowledged && now - (_drivingSince ?? now) < (_other.MayBeDriving ? LastCallTimeout : ReportDelay);
 
-    /// <summary>Decides who owns the client. It must precede each step.</summary>
-    /// <param name="client">Null if the client is unreachable.</param>
-    /// <returns>True if the other instance may have changed the client's heads, so that a poll must come next.</returns>
-    public bool Update(OtherInstance other, ClientSituation? client, Instant now)
+    /// <summary>Records the other instance's state for the next update.</summary>
+    public void Receive(OtherInstance other) => _received = other;
+
+    public OwnershipChange Update(BlockId? head, NodeSyncTarget? target, BlockId? rejected, Instant now)
     {
         bool wasOwner = IsOwner;
         bool wasAcknowledged = IsAcknowledged;
         bool wasOtherDriving = _other.State is { IsDriving: true };
-        RestartNeedIfOwnerImproved(other.State);
-        _other = other;
-        _client = client;
-        IdentifyOpNode();
+        RestartNeedIfOwnerImproved(_received.State);
+        _other = _received;
+        _client = head is { } known ? survey.Describe(known, target, rejected) : null;
+        OwnershipChange change = new() { IdentifiedFailover = IdentifyOpNode() };
 
-        ClientNeed need = _need.Measure(IsOwner ? null : client, now);
-        Apply(PairOwnership.Decide(State, other, need), now);
+        ClientNeed need = _need.Measure(IsOwner ? null : _client, now);
+        change = Follow(PairOwnership.Decide(State, _other, need), change, now);
 
-        _drivingSince = failover.IsActive ? _drivingSince ?? now : null;
-        if (IsOwner && client is { Lag: 0 }) _need.OnAtTip();
-        if (failover.IsActive && client is not null) _need.OnDriving(now);
-        if (!failover.IsActive) EndTakeover(now);
-        failover.IsContested = !IsAcknowledged;
+        ClientDriver? resumedFrom = change.LearnedDriver ?? change.Takeover?.Driver;
+        bool isActive = resumedFrom is null ? IsOwner && failover.IsActive : resumedFrom == ClientDriver.Owner;
+        if (resumedFrom is not null) _isOpNodeIdentified = resumedFrom == ClientDriver.OpNode;
+        _drivingSince = isActive ? _drivingSince ?? now : null;
+        if (IsOwner && _client is { Lag: 0 }) _need.OnAtTip();
+        if (isActive && _client is not null) _need.OnDriving(now);
+        if (!isActive) EndTakeover(now);
+        return change with
+        {
+            MayHaveOpNode = _mayHaveOpNode,
+            IsContested = !IsAcknowledged,
+            MayGetLateWrite = wasOtherDriving && now - _drivingSince < LastCallTimeout,
+            NeedsPoll = RecordAcknowledgment(wasOwner, wasAcknowledged),
+        };
+    }
 
-        // The previous owner's last write is no evidence of an op-node.
-        if (wasOtherDriving && now - _drivingSince < LastCallTimeout) failover.IgnoreChanges();
+    public void OnStep(NodeStep step, Instant now) => survey.OnStep(step, now);
+
+    public void OnResult(NodeStepResult result) => survey.OnResult(result);
+
+    public void OnHeadAccepted()
+    {
+        _takeover = _pendingTakeover ?? _takeover;
+        _pendingTakeover = null;
+    }
+
+    /// <returns>True if the other instance may have changed the client's heads.</returns>
+    private bool RecordAcknowledgment(bool wasOwner, bool wasAcknowledged)
+    {
         if (!IsAcknowledged) return IsOwner && (!wasOwner || wasAcknowledged);
 
         // An instance that acknowledges the same term again has claimed nothing meanwhile.
         bool isNewTerm = _acknowledgedTerm != _term;
         _acknowledgedTerm = _term;
         return isNewTerm;
-    }
-
-    /// <summary>Records that the client has accepted a new head from this instance.</summary>
-    public void OnHeadAccepted()
-    {
-        _takeover = _pendingTakeover ?? _takeover;
-        _pendingTakeover = null;
     }
 
     private ClientDriver FindDriver()
@@ -121,36 +156,43 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
     }
 
     /// <summary>Another driver is the op-node if the other instance states that it does not drive.</summary>
-    private void IdentifyOpNode()
+    /// <returns>The open failover, if it has just proven to be one from the op-node.</returns>
+    private Failover? IdentifyOpNode()
     {
-        if (_isOpNodeIdentified && failover.Open is { IsFromPair: null } begun) failover.Adopt(begun with { IsFromPair = false });
+        Failover? begun = _isOpNodeIdentified && failover.Open is { IsFromPair: null } open ? open : null;
         _isOpNodeIdentified = failover.IsStandby && (_isOpNodeIdentified || _other.State is { IsDriving: false });
         _mayHaveOpNode |= State is { Driver: ClientDriver.OpNode } or { OpenFailover: not null };
+        return begun is null ? null : begun with { IsFromPair = false };
     }
 
-    private void Apply(OwnershipDecision decision, Instant now)
+    private OwnershipChange Follow(OwnershipDecision decision, OwnershipChange change, Instant now)
     {
         OwnershipState other = _other.State.GetValueOrDefault();
         bool isOwnedByOther = PairOwnership.IsOwnedBy(other, _term);
-        if (decision == OwnershipDecision.Standby && IsOwner) Yield();
+        bool yields = decision == OwnershipDecision.Standby && IsOwner;
+        if (yields) Yield(change.IdentifiedFailover ?? failover.Open);
         if (!IsOwner && (isOwnedByOther || other.Driver == ClientDriver.Unidentified)) CopyFrom(other);
 
         _term = Math.Max(_term, other.Term);
-        if (decision == OwnershipDecision.Standby) return;
+        if (decision == OwnershipDecision.Standby) return change with { HasYielded = yields };
         if (decision == OwnershipDecision.Claim) _term++;
-        if (!IsOwner && other.IsDriving) _need.OnClaimed();
+        if (!IsOwner)
+        {
+            if (other.IsDriving) _need.OnClaimed();
 
-        // A slow client or a later source also causes a claim, but is no failure of the owner.
-        if (!IsOwner) TakeOver(hasOwnerFailed: _other.State is null || (isOwnedByOther && !other.ReachesClient), now);
-        if (!other.IsOwner) LearnFromStandby(other, isNewTerm: decision == OwnershipDecision.Claim, now);
+            // A slow client or a later source also causes a claim, but is no failure of the owner.
+            TakeOver(hasOwnerFailed: _other.State is null || (isOwnedByOther && !other.ReachesClient), now);
+            change = change with { Takeover = _copy };
+        }
+
+        return other.IsOwner ? change : LearnFromStandby(other, isNewTerm: decision == OwnershipDecision.Claim, change);
     }
 
-    private void Yield()
+    private void Yield(Failover? open)
     {
         // A failover from an unidentified driver may have been one from the instance that now takes over.
-        _copy = (FindDriver(), failover.Open is { IsFromPair: false } open ? open : null);
+        _copy = (FindDriver(), open is { IsFromPair: false } ? open : null);
         IsOwner = false;
-        failover.Suspend();
     }
 
     private void CopyFrom(OwnershipState owner)
@@ -171,25 +213,17 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
         }
 
         IsOwner = true;
-        if (_copy.OpenFailover is { } open) failover.Adopt(open);
-        Resume(_copy.Driver, now);
     }
 
     /// <summary>Restores what an owner has lost in a restart, or never knew.</summary>
-    private void LearnFromStandby(OwnershipState standby, bool isNewTerm, Instant now)
+    private OwnershipChange LearnFromStandby(OwnershipState standby, bool isNewTerm, OwnershipChange change)
     {
         bool knowsDriver = standby.Driver == ClientDriver.OpNode || (standby.Driver == ClientDriver.Owner && isNewTerm);
-        if (knowsDriver && FindDriver() == ClientDriver.Unknown) Resume(standby.Driver, now);
-
-        bool lacksFailover = failover.IsActive && failover.Open is null && !options.IsSoleDriver;
-        if (lacksFailover && standby.OpenFailover is { } open) failover.Adopt(open);
-    }
-
-    private void Resume(ClientDriver driver, Instant now)
-    {
-        _isOpNodeIdentified = driver == ClientDriver.OpNode;
-        failover.Resume(wasActive: driver == ClientDriver.Owner, wasStandby: _isOpNodeIdentified, now);
-        if (_mayHaveOpNode) failover.ExpectOtherDriver();
+        bool lacksDriver = change.Takeover is { } previous
+            ? previous.Driver is not (ClientDriver.Owner or ClientDriver.OpNode)
+            : FindDriver() == ClientDriver.Unknown;
+        ClientDriver? learned = knowsDriver && lacksDriver ? standby.Driver : null;
+        return change with { LearnedDriver = learned, StandbyFailover = standby.OpenFailover };
     }
 
     private void EndTakeover(Instant now)
