@@ -9,7 +9,7 @@ internal static class Durations
     /// <summary>Upper bound of 100 years: beyond any practical use, yet safe to add to any timestamp.</summary>
     private const double SecondsMax = 36_500.0 * 86_400;
 
-    public static Option<TimeSpan?> Option(string name, string description, params string[] aliases) => new(name, aliases)
+    public static Option<TimeSpan?> Option(string name, string description) => new(name)
     {
         Description = description,
         HelpName = "TIME",

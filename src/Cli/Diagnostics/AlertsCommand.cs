@@ -14,7 +14,6 @@ internal static class AlertsCommand
             "--config", "FILE", "Configuration file with the receivers; default: opsync.json in the current directory");
         Option<bool> json = new("--json") { Description = "Print JSON" };
         Command attempt = new("test", "Send a test notification to each receiver in alerts.webhook.") { config, json };
-        attempt.Aliases.Add("try");
         attempt.SetAction(async (parsed, cancellationToken) =>
         {
             SettingValues values = AmbientConfig.Read(parsed.GetValue(config));

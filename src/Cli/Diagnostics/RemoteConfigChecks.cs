@@ -11,17 +11,13 @@ internal static class RemoteConfigChecks
 {
     private const string About = "configuration";
 
-    /// <summary>A failed request only skips the checks, because a read-only token or an older service is no fault.</summary>
+    /// <summary>A failed request only skips the checks, because a read-only token is no fault.</summary>
     public static async Task<IReadOnlyList<CheckResult>> RequestAsync(GatewayClient client, CancellationToken cancellationToken)
     {
         try
         {
             var page = await client.SendAsync<PageJson<CheckReport>>(HttpMethod.Post, "/v1/checks", null, cancellationToken);
             return [.. page.Items.Select(CheckResult.From)];
-        }
-        catch (RemoteException e) when (e.IsNotFound)
-        {
-            return [CheckResult.Skipped(About, "the service is older than this command. Use --config FILE on its machine.")];
         }
         catch (Exception e) when (e is RemoteException or HttpRequestException or TimeoutException or UsageException)
         {

@@ -44,7 +44,6 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
 
     public override int Invoke(ParseResult parseResult)
     {
-        LegacyNames.Hide(parseResult.CommandResult.Command);
         List<(string Title, List<(string Name, string Text)> Rows)> groups = [.. Take(parseResult.CommandResult.Command)];
         parseResult.CommandResult.Command.Hidden = false;   // show help for a hidden command when it is requested by name
         int exitCode = InvokeUsual(parseResult);

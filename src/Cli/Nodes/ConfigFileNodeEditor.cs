@@ -306,7 +306,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         if ((edit.Engine ?? edit.OpNode) is { } url && AddressOf(url) != node.Address) return false;
         if (edit.SyncMode is not null && edit.SyncMode != SyncModeText.Format(node.SyncMode)) return false;
         if (edit.Head is not null && NodeSpec.NormalizeHead(edit.Head) != node.KeptAt) return false;
-        if (await GetSettingsAsync(node.Name, cancellationToken) is not { } settings) return true;
+        if (await GetSettingsAsync(node.Name, cancellationToken) is not { } settings) return false;
         if (edit.Driver is not null && EffectiveDriver(edit.Driver) != settings.Driver) return false;
         if (edit.Rpc is not null && (edit.Rpc.Length > 0) != settings.HasRpc) return false;
         return edit.SkipSyncStartCheck is null || edit.SkipSyncStartCheck == settings.SkipSyncStartCheck;
@@ -359,7 +359,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     private Task<NodeReport?> GetNodeAsync(string name, CancellationToken cancellationToken) =>
         client.FindAsync<NodeReport>(NodesCommand.PathOf(name), cancellationToken);
 
-    /// <summary>Returns null for a service before 0.3.0.</summary>
+    /// <summary>Returns null if the node was just removed, or the service cannot decrypt its settings.</summary>
     private Task<NodeSettingsJson?> GetSettingsAsync(string name, CancellationToken cancellationToken) =>
         client.FindAsync<NodeSettingsJson>($"{NodesCommand.PathOf(name)}/settings", cancellationToken);
 

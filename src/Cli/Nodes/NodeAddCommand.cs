@@ -138,12 +138,11 @@ internal static class NodeAddCommand
         }
     }
 
-    /// <summary>Rejects an edit that would erase the URL or JWT secret on a service that cannot merge settings.</summary>
+    /// <summary>Rejects an edit that would erase the URL or JWT secret of a node whose stored settings cannot be read.</summary>
     private static void CheckReplacement(NodeReport node, NodeEditJson edit)
     {
         if (node.IsConfigured) throw new CommandFailedException("This node is defined in the configuration. Change it there.");
-        Terminal.WriteError(
-            $"The service can only replace all settings of '{node.Name}': it is older than 0.3.0, or cannot decrypt them.");
+        Terminal.WriteError($"The service can only replace all settings of '{node.Name}', because it cannot decrypt them.");
         if (edit is { OpNode: not null } or { Engine: not null, JwtSecret: not null }) return;
         if (node.Kind == NodeKind.OpNode && edit.Engine is not null) return;   // it becomes another kind of node
         string required = node.Kind == NodeKind.OpNode ? "--op-node" : "--engine, --jwt-secret";

@@ -44,7 +44,7 @@ internal static class NodesCommand
     private static Command Pause(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
     {
         Option<TimeSpan?> length = Durations.Option("--for", "Resume automatically after this time");
-        Option<string?> reason = Flag.Of<string?>("--reason", "TEXT", "Reason to show in the status", "--why");
+        Option<string?> reason = Flag.Of<string?>("--reason", "TEXT", "Reason to show in the status");
         return Switch(
             remote, nodes,
             new Command("pause", "Stop sending blocks to a node until it is resumed.") { length, reason }, parsed =>

@@ -16,17 +16,16 @@ internal static class RollingRestartCommand
     {
         Option<bool> all = new("--all") { Description = "All nodes that are neither paused nor observed" };
         Option<int?> maxUnavailable = Flag.Of<int?>(
-            "--max-unavailable", "N", "Maximum number of nodes that restart at the same time (default: 1)", "--at-once");
+            "--max-unavailable", "N", "Maximum number of nodes that restart at the same time (default: 1)");
         Option<int?> minAvailable = Flag.Of<int?>(
-            "--min-available", "N", "Minimum number of other nodes of the chain at the tip (default: all but a tenth)",
-            "--least-at-tip");
+            "--min-available", "N", "Minimum number of other nodes of the chain at the tip (default: all but a tenth)");
         Option<TimeSpan?> minReady = Durations.Option(
-            "--min-ready", "Time that a node must stay at the tip before the next one restarts (default: 60s)", "--settle");
+            "--min-ready", "Time that a node must stay at the tip before the next one restarts (default: 60s)");
         Option<TimeSpan?> drain = Durations.Option(
             "--drain", "Time for load balancers to drain a node before its script starts (default: 10s)");
         Option<TimeSpan?> progressTimeout = Durations.Option(
-            "--progress-timeout", "Stop if a restarted node makes no progress for this time (default: 10m)", "--patience");
-        Option<bool> fromStart = new("--from-start", "--anew")
+            "--progress-timeout", "Stop if a restarted node makes no progress for this time (default: 10m)");
+        Option<bool> fromStart = new("--from-start")
         {
             Description = "Start with the first node instead of resuming an interrupted rolling restart",
         };
@@ -38,7 +37,6 @@ internal static class RollingRestartCommand
         {
             names, all, chainOption, maxUnavailable, minAvailable, minReady, drain, progressTimeout, fromStart, resume, dryRun,
         };
-        command.Aliases.Add("turn");
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             string[] words = ScriptOf(parsed);

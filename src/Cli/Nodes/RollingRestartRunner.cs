@@ -71,19 +71,8 @@ internal sealed class RollingRestartRunner(GatewayClient client, RestartScript s
         foreach (Process? process in _scripts.Values) process?.Dispose();
     }
 
-    private async Task<RollingRestartReport> BeginAsync(RollingRestartPost post, CancellationToken cancellationToken)
-    {
-        string path = RemoteChain.AddTo(Path, chain);
-        try
-        {
-            return await client.PostAsync<RollingRestartReport>(path, post, cancellationToken);
-        }
-        catch (RemoteException e) when (e.IsUsage)
-        {
-            // Gateways before 0.3.0 reject the fingerprint as an unknown field.
-            return await client.PostAsync<RollingRestartReport>(path, post with { Script = null }, cancellationToken);
-        }
-    }
+    private Task<RollingRestartReport> BeginAsync(RollingRestartPost post, CancellationToken cancellationToken) =>
+        client.PostAsync<RollingRestartReport>(RemoteChain.AddTo(Path, chain), post, cancellationToken);
 
     /// <summary>Retries until the service responds. Scripts keep running while OpSync restarts.</summary>
     private async Task<RollingRestartReport> StepAsync(string command, CancellationToken cancellationToken)

@@ -16,8 +16,8 @@ internal sealed class RemoteException(string message, HttpStatusCode status = de
     /// <summary>True if the error was caused by invalid command-line arguments.</summary>
     public bool IsUsage => status == HttpStatusCode.BadRequest || code == NoSuchChain;
 
-    /// <summary>True if the item does not exist, or the gateway is too old to have the route.</summary>
-    public bool IsNotFound => status is HttpStatusCode.NotFound or HttpStatusCode.MethodNotAllowed;
+    /// <summary>True if the item does not exist.</summary>
+    public bool IsNotFound => status == HttpStatusCode.NotFound;
 
     /// <summary>True if the gateway requires a token.</summary>
     public bool NeedsToken => status == HttpStatusCode.Unauthorized;

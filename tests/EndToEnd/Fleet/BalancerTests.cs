@@ -99,7 +99,8 @@ public sealed partial class BalancerTests : IDisposable
     {
         string script = $"while [ -e {InDirectory("jwt.hex")} ] && [ ! -e {InDirectory("go")} ]; do sleep 0.1; done";
         Task<Opsync.Result> turn = Opsync.RunAsync(
-            "nodes", "turn", "node-1", "--settle", "0s", "--gateway", service.Address, "--", "sh", "-c", script);
+            "nodes", "rolling-restart", "node-1", "--min-ready", "0s", "--gateway", service.Address,
+            "--", "sh", "-c", script);
         await await Task.WhenAny(turn, UntilAsync(reader, "node-2"));
         if (turn.IsCompleted) (await turn).ExpectExit(0);
         await File.WriteAllTextAsync(InDirectory("go"), "", Token);

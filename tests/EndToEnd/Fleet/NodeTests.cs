@@ -210,7 +210,8 @@ public sealed class NodeTests : IDisposable
         foreach (string node in (string[])["a", "b", "c"]) await UntilAsync(service, node, "atTip");
         string[] turn =
         [
-            "nodes", "turn", "--all", "--settle", "0s", "--drain", "0s", "--gateway", service.Address, "--json",
+            "nodes", "rolling-restart", "--all", "--min-ready", "0s", "--drain", "0s",
+            "--gateway", service.Address, "--json",
             "--", "sh", script,
         ];
         foreach (string signal in (string[])["-TERM", "-HUP"])   // SIGHUP is sent when an SSH session drops
@@ -243,7 +244,7 @@ public sealed class NodeTests : IDisposable
 
         string[] gateway = ["--gateway", service.Address, "--json"];
         (await Opsync.RunAsync(
-            ["nodes", "pause", "--all", "--for", "1h", "--why", "The switch is replaced.", .. gateway])).ExpectExit(0);
+            ["nodes", "pause", "--all", "--for", "1h", "--reason", "The switch is replaced.", .. gateway])).ExpectExit(0);
         Assert.EndsWith("Reason: The switch is replaced.", await UntilAsync(service, "c", "paused"), StringComparison.Ordinal);
         (await Opsync.RunAsync(["nodes", "resume", "--all", .. gateway])).ExpectExit(0);
         await UntilAsync(service, "c", "atTip");
@@ -263,12 +264,12 @@ public sealed class NodeTests : IDisposable
     [Theory]
     [InlineData("nodes", "pause")]
     [InlineData("nodes", "pause", "--all")]
-    [InlineData("nodes", "pause", "--all", "--why", "disks")]
-    [InlineData("nodes", "turn", "--all")]
-    [InlineData("nodes", "turn", "--", "true")]
-    [InlineData("nodes", "turn", "a", "--all", "--", "true")]
-    [InlineData("nodes", "turn", "a", "--settle", "soon", "--", "true")]
-    [InlineData("nodes", "turn", "a", "--", "./no-such-script")]
+    [InlineData("nodes", "pause", "--all", "--reason", "disks")]
+    [InlineData("nodes", "rolling-restart", "--all")]
+    [InlineData("nodes", "rolling-restart", "--", "true")]
+    [InlineData("nodes", "rolling-restart", "a", "--all", "--", "true")]
+    [InlineData("nodes", "rolling-restart", "a", "--min-ready", "soon", "--", "true")]
+    [InlineData("nodes", "rolling-restart", "a", "--", "./no-such-script")]
     public async Task Invalid_node_commands_fail_before_contacting_the_service(params string[] command) =>
         Assert.NotEmpty((await Opsync.RunAsync([.. command])).ExpectExit(2).Error);
 

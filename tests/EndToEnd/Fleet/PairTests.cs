@@ -51,7 +51,8 @@ public sealed class PairTests : IDisposable
             // Add a node by command, then pause a node.
             await RunAsync(services[0], "add", "c", "--engine", $"{c.Url}", "--jwt-secret", _temp["jwt.hex"]);
             await UntilAsync(services, "c", IsFed);
-            string[] pauseA = ["nodes", "pause", "a", "--for", "1h", "--why", "Its disk is changed.", .. Remote(services[0])];
+            string[] pauseA =
+                ["nodes", "pause", "a", "--for", "1h", "--reason", "Its disk is changed.", .. Remote(services[0])];
             await TestTime.UntilAsync(() => Opsync.RunAsync(pauseA), static result => result.ExitCode == 0);
             await UntilAsync(services, "a", static n => Says(n, "Its disk is changed."));
             await UntilAsync(services, "a", static n => (bool?)n["pauseConfirmed"] == true);
@@ -65,7 +66,8 @@ public sealed class PairTests : IDisposable
             // Both instances get a rolling restart. They run in sequence, or the second is rejected with a reason.
             string script = $"mkdir {_temp["away"]} && echo $OPSYNC_NODE >> {_temp["done"]} && rmdir {_temp["away"]}";
             Opsync.Result[] restarts = await Task.WhenAll(services.Select((s, i) => Opsync.RunApartAsync(
-                ["nodes", "turn", i == 0 ? "a" : "b", "--settle", "1s", .. Remote(s), "--", "sh", "-c", script])));
+                ["nodes", "rolling-restart", i == 0 ? "a" : "b", "--min-ready", "1s", .. Remote(s),
+                    "--", "sh", "-c", script])));
             Assert.Contains(restarts, static t => t.ExitCode == 0);
             Assert.All(
                 restarts.Where(static t => t.ExitCode != 0),
