@@ -57,19 +57,17 @@ public sealed class ConfigFileTests : IDisposable
     [InlineData("""{ "postgres": "VALUE" }""", "postgres", "Host=127.0.0.1;Password=pa${hidden}word")]
     [InlineData("""{ "postgres": "VALUE" }""", "postgres", "Host=127.0.0.1; pwd = 'a;${hidden}'")]
     [InlineData("""{ "cluster": { "secret": "VALUE" } }""", "cluster.secret", "pa${hidden}word")]
-    public void Unset_variable_among_other_text_of_a_password_stays_literal_and_is_not_printed(
+    public void Unset_variable_among_other_text_of_a_password_is_an_error_and_is_not_printed(
         string json, string path, string value)
     {
         File.WriteAllText(_temp["opsync.json"], json.Replace("VALUE", value, StringComparison.Ordinal));
         SettingValues values = new();
         values.AddFile(_temp["opsync.json"]);
 
-        Assert.Empty(values.Problems);
-        Setting setting = SettingTable.Get(path).At(0);
-        Assert.Equal(
-            value,
-            setting is Setting<IReadOnlyList<string>> list ? values.Get(list).Single() : values.Get((Setting<string?>)setting));
-        Assert.DoesNotContain("hidden", Assert.Single(values.Warnings).ToString(), StringComparison.Ordinal);
+        ConfigProblem problem = Assert.Single(values.Problems);
+        Assert.Equal(path, problem.Path);
+        Assert.Contains("is not set", problem.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("hidden", problem.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -84,7 +82,7 @@ public sealed class ConfigFileTests : IDisposable
     [InlineData("""{ "postgres": "VALUE" }""", "Password='${UNSET}';Host=127.0.0.1")]
     [InlineData("""{ "cluster": { "secret": "VALUE" } }""", "${UNSET}")]
     [InlineData("""{ "cluster": { "secret": "VALUE" } }""", "${PATH}${UNSET}")]
-    public void Unset_variable_that_is_a_whole_credential_or_outside_a_password_is_an_error(string json, string value)
+    public void Unset_variable_in_a_secret_setting_is_an_error_that_names_it(string json, string value)
     {
         File.WriteAllText(_temp["opsync.json"], json.Replace("VALUE", value, StringComparison.Ordinal));
         SettingValues values = new();

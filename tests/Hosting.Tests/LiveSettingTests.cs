@@ -102,13 +102,14 @@ public sealed class LiveSettingTests : IDisposable
     }
 
     [Fact]
-    public void Observe_mode_is_rejected_as_a_variable_which_the_last_release_would_ignore()
+    public void Observe_mode_can_be_set_by_its_variable()
     {
         SettingValues values = new();
         values.AddFile(_temp["opsync.json"]);
         values.AddEnvironment(new Hashtable { ["OPSYNC_OBSERVE"] = "true" });
-        Assert.Null(new ServiceConfigParser(values, Role.Up).Parse());
-        Assert.Equal("observe", Assert.Single(values.Problems).Path);
+        ServiceConfig config = new ServiceConfigParser(values, Role.Up).Parse()!;
+        Assert.NotEmpty(config.Nodes);
+        Assert.Equal(config.Nodes.Keys, config.Silo.ObservedNodes);
     }
 
     /// <summary>Returns a value other than the default, or the content of a file.</summary>

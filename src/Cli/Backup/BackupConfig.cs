@@ -103,7 +103,7 @@ internal sealed class BackupConfig
         // An unknown setting may be a misspelled secret. A list item's path is the list's path plus an index.
         Setting? setting = SettingTable.Find(path) ?? SettingTable.Find(path[..Math.Max(0, path.LastIndexOf('['))]);
         string? full = setting is not { Kind: SettingKind.Path } ? null : Expansion.FullPath(
-            value, directory, (variable, isSet, _) =>
+            value, directory, (variable, isSet) =>
             {
                 if (isSet || (!_hasSecrets && setting.Secrecy == Secrecy.File)) return;
                 throw new UsageException(

@@ -6,35 +6,22 @@ namespace OpSync.Hosting.Configuration;
 internal static partial class Expansion
 {
     /// <summary>Replaces references to environment variables. A reference to an unset variable stays as it is.</summary>
-    /// <param name="onVariable">Called with the name of each referenced variable, whether it is set, and its position.</param>
-    public static string Text(string text, Action<string, bool, int>? onVariable = null) => Reference().Replace(text, match =>
+    /// <param name="onVariable">Called with the name of each referenced variable, and whether it is set.</param>
+    public static string Text(string text, Action<string, bool>? onVariable = null) => Reference().Replace(text, match =>
     {
         if (match.Groups["escape"].Length > 0) return match.Value[1..];
         string name = match.Groups["name"].Value;
         string? value = Variables.Get(name);
-        onVariable?.Invoke(name, value is not null, match.Index);
+        onVariable?.Invoke(name, value is not null);
         return value ?? match.Value;
     });
-
-    /// <summary>
-    /// True if a position is in a password that also has text other than references. Previous versions expanded nothing, so
-    /// such a reference may be part of a working password. A password of references alone would be guessable.
-    /// </summary>
-    public static bool IsInLiteralPassword(Secrecy secrecy, string text, int position) => (secrecy switch
-    {
-        Secrecy.Value => WholeValue(),
-        Secrecy.ConnectionString => ConnectionPassword(),
-        _ => UserInfo(),
-    }).Matches(text).SelectMany(static m => m.Groups["password"].Captures).Any(
-        p => p.Index <= position && position < p.Index + p.Length
-            && !string.IsNullOrWhiteSpace(Reference().Replace(p.Value, "")));
 
     /// <summary>
     /// Resolves a path from a configuration file. If the literal path exists, it is used, because previous versions expanded
     /// nothing and may have stored data there.
     /// </summary>
     /// <param name="directory">The directory of the configuration file.</param>
-    public static string FullPath(string text, string directory, Action<string, bool, int>? onVariable = null)
+    public static string FullPath(string text, string directory, Action<string, bool>? onVariable = null)
     {
         string literal = Path.GetFullPath(text, directory);
 
@@ -58,17 +45,4 @@ internal static partial class Expansion
 
     [GeneratedRegex(@"(?<escape>\$?)\$\{(?<name>[A-Za-z_][A-Za-z0-9_]*)\}")]
     private static partial Regex Reference();
-
-    [GeneratedRegex("(?<password>.+)")]
-    private static partial Regex WholeValue();
-
-    /// <summary>A password without quotes ends at a semicolon, or at the next parameter of libpq's keyword form.</summary>
-    [GeneratedRegex(
-        """(?:password|pwd|psw)\s*=\s*(?:"(?<password>[^"]*)|'(?<password>[^']*)|(?<password>[^;]*?)(?=;|\s[a-z_]+\s*=|\z))""",
-        RegexOptions.IgnoreCase)]
-    private static partial Regex ConnectionPassword();
-
-    /// <summary>The user name counts as a password, because some providers put the API key there.</summary>
-    [GeneratedRegex("://(?<password>[^/:]*)(?::(?<password>[^/]*))?@")]
-    private static partial Regex UserInfo();
 }

@@ -27,7 +27,6 @@ internal sealed class NodeConfigParser(SettingValues values)
     public IReadOnlyDictionary<string, NodeSetup> Parse(IReadOnlyList<ChainConfig> chains)
     {
         Dictionary<string, NodeSetup> nodes = [];
-        CheckObserveSource();
         IReadOnlyList<int> entries = values.Entries(Settings.Nodes);
         if (entries.Count > NodesMax) values.AddErrorAt(Settings.Nodes, $"{entries.Count} nodes exceed the limit of {NodesMax}.");
         foreach (int index in entries.Take(NodesMax))
@@ -77,16 +76,6 @@ internal sealed class NodeConfigParser(SettingValues values)
     }
 
     private static string EntryPath(int index) => $"{Settings.Nodes}[{index}]";
-
-    /// <summary>Version 0.3.0 refuses to start with an unknown key or flag, but only warns of an unknown variable.</summary>
-    private void CheckObserveSource()
-    {
-        bool isVariable = values.SourceOf(Settings.Observe).EndsWith(Settings.Observe.Variable, StringComparison.Ordinal);
-        if (!isVariable || !values.Get(Settings.Observe)) return;
-        values.AddError(
-            Settings.Observe,
-            "must be set in the file or with --observe. After a rollback, OpSync would ignore the variable and drive the nodes.");
-    }
 
     private NodeGroup? ReadGroup(int index, string name, NodeSetup node)
     {

@@ -460,31 +460,25 @@ internal sealed partial class SettingValues
         if (items is [""]) Warnings.Add(new ConfigProblem(path, source, "is empty. Set a value, or remove the key."));
         Add(setting, path, items, source, pasted);
 
-        void OnVariable(string name, bool isSet, int position) =>
-            AddReference(setting, path, source, text, name, isSet, position);
+        void OnVariable(string name, bool isSet) => AddReference(setting, path, source, text, name, isSet);
     }
 
     private static bool IsDataDir(Setting setting) => setting == Settings.DataDir || setting == Settings.ChainDataDir.Declaration;
 
     /// <summary>Records a reference to an environment variable in a value, and reports it if it is unset or empty.</summary>
-    private void AddReference(Setting setting, string path, string source, string text, string name, bool isSet, int position)
+    private void AddReference(Setting setting, string path, string source, string text, string name, bool isSet)
     {
         _referenced.Add(name);
         if (isSet && Variables.Get(name) is "" && text != $"${{{name}}}")
             Warnings.Add(new ConfigProblem(path, source, $"The environment variable {name} is empty."));
         if (isSet) return;
-        if (Expansion.IsInLiteralPassword(setting.Secrecy, text, position))
-        {
-            ConfigProblem warning = new(
-                path, source, "contains ${...}, but no such environment variable is set. The text is used literally.");
-            if (!Warnings.Contains(warning)) Warnings.Add(warning);
-            return;
-        }
-
         _unresolved.Add(path);
         HasUnreadFile |= IsDataDir(setting);
+
+        // Variables are upper case by convention, so another name may be a part of a password.
+        string shown = setting.Secrecy != Secrecy.None && name.Any(char.IsLower) ? "***" : name;
         Problems.Add(new ConfigProblem(
-            path, source, $"The environment variable {name} is not set. For the literal text, write $${{{name}}}."));
+            path, source, $"The environment variable {shown} is not set. For the literal text, write $${{{shown}}}."));
     }
 
     /// <summary>Normalizes and validates a value in any of the formats that users and tools write.</summary>
