@@ -150,20 +150,12 @@ public sealed class SourceTests
         Assert.False((bool)(await host.ResultAsync(Chain, "eth_syncing"))!);
     }
 
-    [Theory]
-    [InlineData(SourceKind.Execution)]
-    [InlineData(SourceKind.Supernode)]
-    public async Task Gateway_sends_its_configured_trusted_source_and_credentials_to_a_head_grain_without_one(SourceKind kind)
+    [Fact]
+    public async Task Source_that_no_silo_polls_is_reported_as_not_polled()
     {
-        TrustedSourceSettings source =
-            new(new Uri("http://ops:p%40ss@node.example:9545/key"), kind) { Headers = [("X-Api-Key", "k1")] };
+        TrustedSourceSettings source = new(new Uri("http://node.example:9545/"), SourceKind.OpNode);
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(source: source), over: heads.Over);
-        await TestTime.UntilAsync(() => Task.FromResult(heads.Offers.Count), static count => count > 0);
-        Assert.True(heads.Offers.TryDequeue(out GatewaySourceConfig? offer));
-
-        Assert.Equal(("http://ops:p%40ss@node.example:9545/key", kind), (offer.Url, offer.Kind));
-        Assert.Equal(["X-Api-Key", "k1"], offer.Headers);
         Assert.Contains(
             "has not been polled yet", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
     }

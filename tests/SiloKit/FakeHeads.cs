@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Reflection;
 using OpSync.Contracts.Heads;
 using OpSync.SimulationKit;
@@ -23,9 +22,6 @@ internal sealed class FakeHeads
 
     /// <summary>If set, every call fails with this exception.</summary>
     public Exception? Failure { get; set; }
-
-    /// <summary>Sources that were offered.</summary>
-    public ConcurrentQueue<GatewaySourceConfig> Offers { get; } = new();
 
     /// <summary>Number of calls currently waiting for a change.</summary>
     public int Waiting;
@@ -58,9 +54,6 @@ internal sealed class FakeHeads
             case nameof(IHeadGrain.Wait):
                 return WaitAsync((long)arguments[0]!, (TimeSpan)arguments[1]!);
             case nameof(IHeadGrain.Poke):
-                return Task.CompletedTask;
-            case nameof(IHeadGrain.OfferSource):
-                Offers.Enqueue((GatewaySourceConfig)arguments[0]!);
                 return Task.CompletedTask;
             default:
                 throw new NotSupportedException(method.Name);

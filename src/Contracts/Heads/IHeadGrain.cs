@@ -26,7 +26,7 @@ public interface IHeadGrain : IGrainWithIntegerKey
     [Alias("signer-read")]
     Task ReportSigner(SignerUpdate update);
 
-    /// <summary>Supplies the trusted sources configured on a gateway. They are used while no silo has its own.</summary>
+    /// <summary>Supplies a gateway's trusted sources, for silos that have none. Only gateways of 0.6.0 call it.</summary>
     [Alias("offer-source")]
     Task OfferSource(GatewaySourceConfig offer);
 

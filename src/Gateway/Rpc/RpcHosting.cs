@@ -32,7 +32,6 @@ public static class RpcHosting
         services.AddNodeViews();
         services.AddSingleton<HeadsReportCache>();
         services.AddSingleton<HeadFeeds>();
-        services.AddHostedService<GatewaySourcePublisher>();
         services.AddSingleton<RpcBudgets>();
         services.AddSingleton<OnDemandBlocks>();
         services.AddSingleton<LatestBlocks>();

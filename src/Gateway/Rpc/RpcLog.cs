@@ -11,9 +11,6 @@ internal static partial class RpcLog
     [LoggerMessage(6204, LogLevel.Debug, "Block {Number} {Hash} was posted to chain {ChainId}: {Verdict}")]
     public static partial void Posted(ILogger logger, ulong number, string hash, ulong chainId, string verdict);
 
-    [LoggerMessage(6205, LogLevel.Debug, "Failed to register the trusted source of chain {ChainId}; retrying")]
-    public static partial void SourceNotOffered(ILogger logger, ulong chainId, Exception exception);
-
     [LoggerMessage(6206, LogLevel.Warning,
         "Failed to read new heads of chain {ChainId}; subscribers will receive them after recovery")]
     public static partial void HeadsFailed(ILogger logger, ulong chainId, Exception exception);

@@ -310,7 +310,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
     private GatewayChain Served(int index, string name, ChainSpec spec, ReadOnlyMemory<byte>? rollup) => new(name, spec)
     {
         RollupConfigJson = rollup,   // callers also need the keys that do not affect blocks
-        Sources = new SourceConfigParser(values, role, time ?? TimeProvider.System).Parse(index),
+        Sources = new SourceConfigParser(values, time ?? TimeProvider.System).Parse(index),
         TrustPostedBlocks = values.Get(Settings.ChainTrustPosted[index]),
     };
 

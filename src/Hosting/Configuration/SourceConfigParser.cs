@@ -3,7 +3,7 @@ using OpSync.Gateway.Rpc;
 namespace OpSync.Hosting.Configuration;
 
 /// <summary>Parses the trusted sources of a chain's safe and finalized heads.</summary>
-internal sealed class SourceConfigParser(SettingValues values, Role role, TimeProvider time)
+internal sealed class SourceConfigParser(SettingValues values, TimeProvider time)
 {
     /// <summary>Maximum number of trusted sources. More would not make the quorum safer.</summary>
     private const int SourcesMax = 16;
@@ -33,8 +33,6 @@ internal sealed class SourceConfigParser(SettingValues values, Role role, TimePr
             return [.. urls.Zip(originals, (u, first) => new TrustedSourceSettings(u, all) { DuplicateOf = first?.AbsoluteUri })];
         }
 
-        // Older silos did not need this file. A silo without it relies on the gateways to supply the trusted source.
-        if (role == Role.Silo && values.Get(headers) is { } file && !File.Exists(file)) return [];
         return [new TrustedSourceSettings(urls[0], kind) { Headers = new HeaderFile(values).Read(headers) }];
     }
 
