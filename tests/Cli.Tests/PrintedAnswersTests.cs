@@ -124,7 +124,7 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
     {
         JsonNode status = JsonNode.Parse(_answers["GET /v1/status"].Body)!;
         status["verdict"] = JsonNode.Parse("""
-            {"ok":true,"text":"All is well.","count":0,"troubles":[{"id":1,"code":"gossipSinglePeer","level":"notice",
+            {"ok":true,"text":"Healthy.","count":0,"troubles":[{"id":1,"code":"gossipSinglePeer","level":"notice",
             "chainId":7735701,"text":"One peer.","advice":"Add another.","began":"2026-12-01T00:00:00Z"}]}
             """);
         _answers["GET /v1/status"] = (200, status.ToJsonString());

@@ -54,6 +54,6 @@ public sealed class InstanceMessageTests
     {
         HealthSummary health = JsonSerializer.Deserialize<HealthSummary>(
             $$"""{"ok":true,"state":"{{state}}","text":"{{text}}","count":0,"troubles":[]}""", JsonSerializerOptions.Web)!;
-        Assert.Equal((expected, displayed), (health.State, health.DisplayText));
+        Assert.Equal((expected, displayed), (health.State, health.Text));
     }
 }

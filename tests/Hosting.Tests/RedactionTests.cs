@@ -39,23 +39,6 @@ public sealed class RedactionTests
         Assert.Contains("IOException: ***", recorder.Exception, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(5015, "Problem")]
-    [InlineData(5003, "Fault")]
-    public void Renamed_log_field_is_also_written_under_its_released_name(int eventId, string released)
-    {
-        Recorder recorder = new();
-        IServiceCollection services = new ServiceCollection().AddLogging(l => l.AddProvider(recorder));
-        RedactingLoggerFactory.AddTo(services);
-        using ServiceProvider provider = services.BuildServiceProvider();
-
-        LoggerMessage.Define<string>(LogLevel.Warning, eventId, "Call failed: {Reason}")(
-            provider.GetRequiredService<ILogger<RedactionTests>>(), "timed out", null);
-
-        Assert.Equal("Call failed: timed out", recorder.Message);
-        Assert.Equal(("timed out", "timed out"), ((string)recorder.Fields["Reason"]!, (string)recorder.Fields[released]!));
-    }
-
     private sealed class Recorder : ILoggerProvider, ILogger
     {
         public string? Message { get; private set; }

@@ -30,7 +30,7 @@ internal static class ServiceChecks
             if (await ServiceBackfillCheck.RunAsync(client, chain, nodes, cancellationToken) is { } check) checks.Add(check);
         }
 
-        return (checks, status.Verdict?.DisplayText ?? "The health status is unavailable.");
+        return (checks, status.Verdict?.Text ?? "The health status is unavailable.");
     }
 
     /// <summary>Returns the service's problems, most severe first, followed by the remaining components.</summary>

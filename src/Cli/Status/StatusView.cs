@@ -56,7 +56,7 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
         if (status.Verdict is { } verdict) AddProblems(verdict, status);
         else Add("The health status is unavailable.", Tone.Warn);
         ScreenSection health = EndSection();
-        if (status.Verdict is { Ok: true } ok) Add(ok.DisplayText, ok.State == HealthState.Well ? Tone.Good : Tone.Busy);
+        if (status.Verdict is { Ok: true } ok) Add(ok.Text, ok.State == HealthState.Well ? Tone.Good : Tone.Busy);
 
         ScreenSection[] sections = [title, nodeTable, nodeNotes, chainTable, details, health, EndSection()];
         if (layout.Height is { } available)
@@ -85,7 +85,7 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
         Incident[] problems = status.Verdict?.Troubles ?? [];
         if (status.Verdict is { } verdict) AddProblems(verdict, status);
         else Add("The health status is unavailable.", Tone.Warn);
-        if (status.Verdict is { Ok: true } ok) Add(ok.DisplayText, ok.State == HealthState.Well ? Tone.Good : Tone.Busy);
+        if (status.Verdict is { Ok: true } ok) Add(ok.Text, ok.State == HealthState.Well ? Tone.Good : Tone.Busy);
         ScreenSection health = EndSection();
 
         NodeReport[] failing = [.. NodeColumns.Sort(nodes, problems).Where(IsFailing)];

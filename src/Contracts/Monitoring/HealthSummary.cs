@@ -15,9 +15,6 @@ public sealed record HealthSummary
     /// <summary>Maximum number of problems listed.</summary>
     public const int ProblemsMax = 256;
 
-    /// <summary>The CLI of earlier releases reads any other text without problems as "catching up".</summary>
-    private const string HealthyText = "All is well.";
-
     /// <summary>True if JSON was read whose <c>state</c> is not <c>catchingUp</c>, so that its text describes no delay.</summary>
     [NonSerialized] private readonly bool _hasNoDelay;
 
@@ -46,15 +43,12 @@ public sealed record HealthSummary
     {
         get => Count switch
         {
-            0 => Delay ?? HealthyText,
+            0 => Delay ?? "Healthy.",
             1 => "Unhealthy: 1 problem.",
             _ => string.Create(CultureInfo.InvariantCulture, $"Unhealthy: {Count} problems."),
         };
         init => Delay = value;
     }
-
-    /// <summary>The text that user interfaces and notifications display.</summary>
-    [JsonIgnore] public string DisplayText => State == HealthState.Well ? "Healthy." : Text;
 
     /// <summary>Number of problems, excluding notices. Problems with the same cause count once.</summary>
     [Id(0), JsonRequired] public int Count { get; init; }

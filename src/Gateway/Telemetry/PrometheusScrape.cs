@@ -8,14 +8,13 @@ namespace OpSync.Gateway.Telemetry;
 /// <summary>Collects this process's metrics from construction onward and serves Prometheus scrapes.</summary>
 internal sealed class PrometheusScrape : IDisposable
 {
-    private readonly ThreadPoolCounters _threadPool = new();
     private readonly MeterProvider _metrics;
     private readonly RequestDelegate _handler;
 
     public PrometheusScrape(IServiceProvider services)
     {
         _metrics = Sdk.CreateMeterProviderBuilder().AddExportedMeters()
-            .AddMeter(ThreadPoolCounters.MeterName).AddPrometheusExporter(static options =>
+            .AddPrometheusExporter(static options =>
             {
                 // Both would add names and labels that no dashboard expects.
                 options.ScopeInfoEnabled = false;
@@ -37,9 +36,5 @@ internal sealed class PrometheusScrape : IDisposable
         return _handler(context);
     }
 
-    public void Dispose()
-    {
-        _metrics.Dispose();
-        _threadPool.Dispose();
-    }
+    public void Dispose() => _metrics.Dispose();
 }

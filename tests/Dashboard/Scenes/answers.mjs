@@ -104,7 +104,7 @@ export function verdict(troubles, delay = null) {
   const count = new Set(troubles.filter(t => t.level !== 'notice').map(t => t.cause ?? t.id)).size;
   return {
     ok: count === 0, state: count > 0 ? 'notWell' : delay ? 'catchingUp' : 'well', count,
-    text: count === 0 ? delay ?? 'All is well.' : count === 1 ? 'Unhealthy: 1 problem.' : `Unhealthy: ${count} problems.`,
+    text: count === 0 ? delay ?? 'Healthy.' : count === 1 ? 'Unhealthy: 1 problem.' : `Unhealthy: ${count} problems.`,
     troubles: [...troubles].sort((a, b) => order[a.level] - order[b.level]),
   };
 }

@@ -45,8 +45,8 @@ test('Nodes that are ahead or paused are counted as what they are, and a busy on
 
 test('The status of the other HA instance is shown unless it is unreachable', () => {
   const summary = pair => headline({ verdict: { ...verdict([]), pair }, nodes: [], chains: [] }, live).more;
-  const pair = { address: 'http://10.0.0.9:8645', problem: null, verdict: 'All is well.' };
-  assert.equal(summary(pair), 'The other instance at http://10.0.0.9:8645 reports: All is well.');
+  const pair = { address: 'http://10.0.0.9:8645', problem: null, verdict: 'Healthy.' };
+  assert.equal(summary(pair), 'The other instance at http://10.0.0.9:8645 reports: Healthy.');
   assert.equal(summary({ ...pair, problem: 'connection refused' }), '');   // shown in the problem list
   assert.equal(summary({ ...pair, verdict: null }), '');
 });

@@ -31,7 +31,7 @@ public sealed class CatchUpEstimatorTests
             [Well with { Nodes = [NodeOf("a", NodeState.Paused), NodeOf("b", NodeState.Ahead)] }], []));
         Assert.Null(
             CatchUpEstimator.Describe([Well with { Nodes = [NodeOf("a", NodeState.Syncing) with { LagSeconds = 3 }] }], []));
-        Assert.Equal(("All is well.", HealthState.Well, true), Summarize(null));
+        Assert.Equal(("Healthy.", HealthState.Well, true), Summarize(null));
     }
 
     [Fact]

@@ -33,7 +33,7 @@ public sealed class HealthMonitorGrainTests
         });
 
         // An evaluation omits the grains that take too long to activate.
-        await TestTime.UntilAsync(world.Grains.GetHealthMonitor().Evaluate, h => h.Text == "All is well." && outlet.Beats > 0);
+        await TestTime.UntilAsync(world.Grains.GetHealthMonitor().Evaluate, h => h.Text == "Healthy." && outlet.Beats > 0);
 
         world.Store.Full = "The disk is full.";
         await SiloWorld.UntilAsync(

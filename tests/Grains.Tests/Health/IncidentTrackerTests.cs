@@ -34,7 +34,7 @@ public sealed class IncidentTrackerTests
         for (int second = 0; second < 300; second += 5)
             Assert.Empty(Take(tracker, second, second / 20 % 2 == 0 ? [Symptom("late")] : []));
         Assert.True(tracker.Summary.Ok);
-        Assert.Equal("All is well.", tracker.Summary.Text);
+        Assert.Equal("Healthy.", tracker.Summary.Text);
         Assert.Empty(_document.Incidents);
     }
 

@@ -59,7 +59,7 @@ public sealed class ProfileMatrixTests
         using ProfileWorld world = new(ChainProfile.Small, ProfileSource.OpNode, hasGossip: true);
         while (world.Elapsed < TimeSpan.FromMinutes(5)) await world.StepAsync();
 
-        Assert.Equal(("Healthy.", null), (world.Health.DisplayText, world.Heads.Finalized));
+        Assert.Equal(("Healthy.", null), (world.Health.Text, world.Heads.Finalized));
         Assert.Matches("another batch, which is normal after a start.*--safedb.path", world.Heads.FinalityNotice);
         Assert.False(Assert.Single(world.Heads.Sources).HasProof);
 

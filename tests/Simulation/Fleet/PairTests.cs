@@ -19,7 +19,7 @@ public sealed class PairTests
         _one.Disk.Put(SimSilo.IdOf(_one.Grains.GetPair()), 1, """{"Id":"1","Decisions":[]}"""u8.ToArray());
         _other.Disk.Put(SimSilo.IdOf(_other.Grains.GetPair()), 1, """{"Id":"2","Decisions":[]}"""u8.ToArray());
         // as the health monitor does
-        foreach (GrainWorld world in Both) world.Wait(world.Grains.GetPair().ExchangeStatus("All is well.", []));
+        foreach (GrainWorld world in Both) world.Wait(world.Grains.GetPair().ExchangeStatus("Healthy.", []));
     }
 
     private GrainWorld[] Both => [_one, _other];

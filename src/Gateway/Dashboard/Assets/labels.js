@@ -246,5 +246,5 @@ export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, c
       more: `The service did not report it. ${more.join(' ')}`.trim(),
     };
   }
-  return { tone: healthTone(verdict), title: verdict.state === 'well' ? 'Healthy.' : verdict.text, more: more.join(' ') };
+  return { tone: healthTone(verdict), title: verdict.text, more: more.join(' ') };
 }

@@ -111,7 +111,7 @@ internal sealed class HealthMonitorGrain(
         string[] alertedKeys = notifier.HasReceivers ? _deduplicator.GetAlertedKeys(Document.Incidents) : [];
         Task<RollingRestartReport?> restart = TryCallAsync("fleet", () => GrainFactory.GetFleet().GetReport());
         Task<PairReport?> pair =
-            TryCallAsync("pair", () => GrainFactory.GetPair().ExchangeStatus(_health.DisplayText, alertedKeys));
+            TryCallAsync("pair", () => GrainFactory.GetPair().ExchangeStatus(_health.Text, alertedKeys));
         Task<ChainSnapshot[]> snapshots = Task.WhenAll(stores.ChainIds.Select(GetSnapshotAsync));
         (string Name, NodeReport? Report)[]? fleet = await GetNodeReportsAsync();
         NodeReport[] nodes = [.. (fleet ?? []).Select(static n => n.Report).OfType<NodeReport>()];

@@ -32,7 +32,7 @@ internal sealed partial record IncidentPayload(
         string about = subject is null ? problem : $"{subject}: {problem}";
         string? removed = OpSync.Contracts.Monitoring.Incidents.FormatNodes(incidents.Where(static i => i.NodeRemoved));
         string outcome = removed is null ? "resolved" : "closed";
-        string result = removed is null ? $"Current status: {health.DisplayText}" : $"Removed, not repaired: {removed}.";
+        string result = removed is null ? $"Current status: {health.Text}" : $"Removed, not repaired: {removed}.";
         string text = first.Ended is { } ended
             ? $"{settings.Service}, {outcome} after {TextOf(ended - first.Began)} ({first.Code}): {about} {result}"
             : $"{settings.Service}, {EnumText<Severity>.Of(first.Level)} ({first.Code}): {about} {first.Advice}".TrimEnd();
