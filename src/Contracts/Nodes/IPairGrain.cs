@@ -27,11 +27,6 @@ public interface IPairGrain : IGrainWithIntegerKey
     /// </summary>
     [Alias("decide")]
     Task<NodeChangeOutcome> Decide(PairCommand command);
-
-    /// <summary>Records the current state as the latest decision. Gateways of version 0.5.0 call it after a command.</summary>
-    /// <returns>Always true, so that the gateway does not repeat the command.</returns>
-    [Alias("recordDecision")]
-    Task<bool> TryRecordDecision(string[] nodes, DecisionSubject subject);
 }
 
 /// <summary>The part of a node that a command sets. The instances of an HA pair replicate each separately.</summary>

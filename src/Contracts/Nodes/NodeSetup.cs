@@ -59,8 +59,7 @@ public sealed record NodeSetup
     [Id(11), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool IsSoleDriver { get; init; }
 
     /// <summary>
-    /// The settings that the node must still have for this change to apply (compare-and-swap); null to replace any. Silos before
-    /// 0.3.0 ignore it. A new grain method would instead move every node off those silos during an upgrade.
+    /// The settings that the node must still have for this change to apply (compare-and-swap); null to replace any.
     /// </summary>
     [Id(12), JsonIgnore] public NodeSetup? Expected { get; init; }
 
@@ -76,8 +75,7 @@ public sealed record NodeSetup
 
     /// <summary>The <c>driver</c> setting; null for standby and failover.</summary>
     /// <remarks>
-    /// Observe mode sets both flags. Version 0.3.0 stores and replicates them unchanged, and never drives a node that has an
-    /// op-supernode. It would drop a new member from a document, and reject it in a message of the HA pair.
+    /// Observe mode sets both flags. Stored documents and the messages of a 0.6.0 pair instance encode it that way.
     /// </remarks>
     [JsonIgnore]
     public string? Driver => (HasSupernode, IsSoleDriver) switch

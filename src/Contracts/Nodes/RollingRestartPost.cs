@@ -45,7 +45,7 @@ public sealed record RollingRestartPost
     /// <summary>Fingerprint of the script. It is reported for each node on which the script ran.</summary>
     [Id(8), MaxLength(64), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Script { get; init; }
 
-    /// <summary>Limits the rolling restart to a chain. An older silo ignores this, so <see cref="Nodes"/> must be set.</summary>
+    /// <summary>Limits the rolling restart to a chain.</summary>
     [Id(9), JsonIgnore] public ulong? ChainId { get; init; }
 
     /// <summary>True if all nodes of that chain were requested.</summary>

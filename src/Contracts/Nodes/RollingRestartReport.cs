@@ -45,16 +45,16 @@ public sealed record RollingRestartReport
         init => Elsewhere = new RemoteRestarts { Out = value ?? [] };
     }
 
-    /// <summary>Nodes that an operator has drained; null from older silos.</summary>
+    /// <summary>Nodes that an operator has drained; null if unknown.</summary>
     [Id(9), JsonIgnore] public string[]? Drained { get; init; }
 
-    /// <summary>A node's name for each of its planned restarts in the last 10 minutes; null from older silos.</summary>
+    /// <summary>A node's name for each of its planned restarts in the last 10 minutes; null if unknown.</summary>
     [Id(10), JsonIgnore] public string[]? PlannedRestarts { get; init; }
 
-    /// <summary>The rolling restarts of single chains, which this report combines; null if silos do not support them.</summary>
+    /// <summary>The rolling restarts of single chains, which this report combines; null if unknown.</summary>
     [Id(11), JsonIgnore] public Dictionary<ulong, RollingRestartReport>? ByChain { get; init; }
 
-    /// <summary>True in an HA pair. False from silos up to version 0.5.0, which detect commands by scanning the nodes.</summary>
+    /// <summary>True in an HA pair, whose commands must go through <see cref="IPairGrain.Decide"/>.</summary>
     [Id(20), JsonIgnore] public bool AcceptsPairCommands { get; init; }
 
     /// <summary>Returns the chains whose rolling restarts are running; null if a fleet-wide one is, or may be.</summary>

@@ -37,7 +37,7 @@ public sealed record SiloProbeReport(
     /// <summary>True if the latest probe of the database failed. <see cref="HasStore"/> tolerates one failure.</summary>
     [Id(6)] public bool HasMissedStoreProbe { get; init; }
 
-    /// <summary>True if the grains of chains may be rebalanced to the silo; false up to 0.4.0.</summary>
+    /// <summary>Always true. Without it, a silo of 0.6.0 does not rebalance the grains of chains to this one.</summary>
     [Id(20)] public bool AcceptsChains { get; init; }
 
     /// <summary>Whether the silo has <c>alerts.heartbeat</c>; null up to 0.5.0.</summary>

@@ -37,10 +37,10 @@ public sealed record ChainReport(
     /// <summary>The fleet's nodes that are data sources.</summary>
     [Id(12)] public string[] NodeSourceIds { get; init; } = [];
 
-    /// <summary>True if the grain implements <see cref="IReadHoldGrain"/>. False up to 0.5.0.</summary>
+    /// <summary>Always true. Without it, a pruner of 0.6.0 ignores <see cref="IReadHoldGrain"/>.</summary>
     [Id(13)] public bool HasReadHolds { get; init; }
 
-    /// <summary>True if the grain implements <see cref="IRangeOwnerGrain"/>. Gateways of 0.6.0 read it.</summary>
+    /// <summary>Always true. Without it, a gateway of 0.6.0 cancels a shared range for all its owners.</summary>
     [Id(14)] public bool HasRangeOwners { get; init; }
 
     /// <summary>True if the grain implements <see cref="IRangeCommandGrain"/>. False up to 0.6.0.</summary>

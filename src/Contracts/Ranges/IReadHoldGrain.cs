@@ -3,10 +3,6 @@ using Orleans.CodeGeneration;
 namespace OpSync.Contracts.Ranges;
 
 /// <summary>Coordinates automatic pruning with the ranges of one chain. Implemented by the chain grain.</summary>
-/// <remarks>
-/// Call it only if <see cref="ChainReport.HasReadHolds"/> is set. It is separate from <see cref="IChainGrain"/>, because a higher
-/// version of that interface would fail every call to a silo of 0.5.0.
-/// </remarks>
 [Alias("opsync.IReadHoldGrain"), Version(1)]
 public interface IReadHoldGrain : IGrainWithIntegerKey
 {

@@ -40,15 +40,14 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
 
 /// <summary>Converts between a lookup and the result of <see cref="IReceiptReaderGrain.Locate"/>.</summary>
 /// <remarks>
-/// Silos up to release 3a1ee15b return null both for an absent transaction and after a failure, so null must mean unavailable.
-/// Absence is sent as the zero hash, for which gateways of those releases find no block and correctly return null.
+/// Null means unavailable, and the zero hash means absent. Silos and gateways of 0.6.0 use the same encoding.
 /// </remarks>
 public static class LocateResult
 {
     /// <summary>Returns the value that a silo sends.</summary>
     public static Hash32? Encode(LookupResult<Hash32> lookup) => lookup.IsAbsent ? default(Hash32) : lookup.Value;
 
-    /// <summary>Interprets the value from a silo of any release.</summary>
+    /// <summary>Interprets the value that a silo has sent.</summary>
     public static LookupResult<Hash32> Decode(Hash32? result) => result switch
     {
         null => LookupResult.Unavailable<Hash32>("an RPC endpoint of this chain failed or is unreachable"),

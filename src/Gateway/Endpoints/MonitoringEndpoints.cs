@@ -52,8 +52,6 @@ internal static class MonitoringEndpoints
 
     private static async Task<IResult> CheckAsync(IGrainFactory grains, FailOpenTracker failOpenUse, HttpContext context)
     {
-        if (context.RequestServices.GetService<ClusterInterfaces>()?.IsOnAllSilos<IDoctorGrain>() == false)
-            return Problem.Conflict("upgrade-incomplete", "The checks are available once all silos are upgraded.");
         CheckReport[] checks = await grains.GetGrain<IDoctorGrain>(0).Check().WaitAsync(context.RequestAborted);
         if (context.RequestServices.GetService<IServiceChecker>() is { } local) checks = [.. checks, .. local.CheckGateway()];
         if (failOpenUse.Evaluate() is { } notice) checks = [.. checks, notice];

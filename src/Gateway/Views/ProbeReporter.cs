@@ -8,7 +8,7 @@ namespace OpSync.Gateway.Views;
 
 /// <summary>Sends the outcomes of health requests to the health monitor in batches, without delaying a request.</summary>
 /// <remarks>Requests trigger the reports, and repeat every few seconds, so a lost report needs no retry.</remarks>
-internal sealed class ProbeReporter(IGrainFactory grains, TimeProvider time, ClusterInterfaces? cluster = null)
+internal sealed class ProbeReporter(IGrainFactory grains, TimeProvider time)
 {
     /// <summary>Maximum size of each set. A sidecar may request its node under two names.</summary>
     private const int EntriesMax = 2 * INodeRegistryGrain.NodesMax;
@@ -70,7 +70,6 @@ internal sealed class ProbeReporter(IGrainFactory grains, TimeProvider time, Clu
 
         if (_accepted.Count + _rejected.Count + _unknownNodes.Count == 0) return;
         _sentAt = now;
-        if (cluster?.IsOnAllSilos<IProbeMonitorGrain>() == false) return;
         _sending = SendAsync(new ProbeReport([.. _accepted], [.. _rejected], [.. _unknownNodes]));
         _sending.Ignore();
         _accepted.Clear();

@@ -20,9 +20,6 @@ public interface INodePlacement
     /// <summary>True while another silo may have activated a grain of this one, and the store can resolve that.</summary>
     bool MayHaveDuplicates => false;
 
-    /// <summary>True if the cluster has a silo of version 0.4.0 or earlier.</summary>
-    bool HasOlderSilo => false;
-
     /// <summary>True if this silo lacks a chain that another one serves. The chain's nodes then move there.</summary>
     bool IsOnlyServedElsewhere(ulong chainId) => false;
 

@@ -186,8 +186,7 @@ internal sealed class PrunerGrain(
 
             // A full disk stops the whole instance, so only nodes hold blocks then: ranges and states can be requested again, but
             // a node would be stranded.
-            ChainReport? ranges = isFull ? null : await GetChainAsync();
-            Need? hold = ranges is null ? await FindNodeHoldAsync(span) : await FindRetentionHoldAsync(span, ranges);
+            Need? hold = isFull ? await FindNodeHoldAsync(span) : await FindRetentionHoldAsync(span);
             ulong allowed = retention.FindEnd(chain, cut, span.First, span.Last, hold?.Height);
             _holdReason = isFull && allowed <= span.First && hold is not null
                 ? $"Retention allows pruning blocks below {end}, but {hold.By}, still needs them: let it catch up, remove it, or "
@@ -197,7 +196,7 @@ internal sealed class PrunerGrain(
             // Announce the held blocks too: their hold may end after the delay, or a few blocks at a time.
             _pendingBlocks = DescribePending(_blockDelay, "keep", $"{retention}", "blocks", span.First, end);
             if (allowed <= span.First || _pendingBlocks is not null) return;
-            IReadHoldGrain? holds = ranges is { HasReadHolds: true } ? GrainFactory.GetReadHolds(ChainId) : null;
+            IReadHoldGrain? holds = isFull ? null : GrainFactory.GetReadHolds(ChainId);
             ulong reserved = holds is null ? allowed : await holds.ReservePruning(new BlockRange(span.First, allowed - 1));
             if (reserved <= span.First) return;
             await ApplyAsync(store, retention, span, reserved, holds);
@@ -374,10 +373,10 @@ internal sealed class PrunerGrain(
     }
 
     /// <summary>Includes the finality proof, which fetches pruned blocks again. A manual prune causes that only once.</summary>
-    private async Task<Need?> FindRetentionHoldAsync(BlockRange stored, ChainReport ranges)
+    private async Task<Need?> FindRetentionHoldAsync(BlockRange stored)
     {
-        // A chain grain with read holds spares its open ranges in the reservation.
-        Need? hold = await FindHoldAsync(stored, ranges.HasReadHolds ? [] : ranges.OpenRangeIds);
+        // The chain grain spares its open ranges in the reservation.
+        Need? hold = await FindHoldAsync(stored, rangeIds: []);
         HeadsReport heads = await GrainFactory.GetHeads(ChainId).GetReport();
         return heads.ProofFrom is not { } proof || hold?.Height <= proof ? hold : new Need(proof, "the finality proof");
     }

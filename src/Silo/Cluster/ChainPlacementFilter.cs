@@ -11,9 +11,6 @@ internal sealed class ChainPlacementFilter(
 {
     private static readonly GrainType PeerType = GrainType.Create("peer");
 
-    /// <summary>True if a silo does not list its chains, as up to version 0.4.0.</summary>
-    public bool HasOlderSilo => manifests.Current.Silos.Values.Any(static s => ChainAdvertiser.ListOf(s) is null);
-
     /// <summary>True if two silos list different chains.</summary>
     public bool DoSilosDiffer =>
         manifests.Current.Silos.Values.Select(ChainAdvertiser.ListOf).OfType<string>().Distinct().Skip(1).Any();
@@ -36,9 +33,7 @@ internal sealed class ChainPlacementFilter(
     public bool IsOnlyServedElsewhere(ulong chainId) =>
         chains.Find(chainId) is null && cluster.Current.Others.Any(s => s.IsAvailable && Serves(s.Address, chainId) == true);
 
-    /// <summary>
-    /// If any silo is known to lack a chain, older silos are not selected either, because they would send nodes on to that one.
-    /// </summary>
+    /// <summary>If any silo is known to lack a chain, a silo whose manifest is unknown is not selected either.</summary>
     private SiloAddress[] Filter(IEnumerable<ulong> chainIds, SiloAddress[] silos)
     {
         foreach (ulong chainId in chainIds)

@@ -24,8 +24,6 @@ internal sealed class NodePlacement(
     public bool MayHaveDuplicates => cluster is { HasRecentMembershipChange: true, IsStopping: false }
         && cluster.Current is { HasStore: true, HasMissedStoreProbe: false };
 
-    public bool HasOlderSilo => chains.HasOlderSilo;
-
     public bool IsOnlyServedElsewhere(ulong chainId) => chains.IsOnlyServedElsewhere(chainId);
 
     public async Task<SiloAddress?> FindAssignedSiloAsync(string node, Uri url)
@@ -66,11 +64,10 @@ internal sealed class NodePlacement(
     }
 
     /// <summary>Returns a chain's assigned silo, if that is another silo that is ready for it.</summary>
-    /// <remarks>Silos of older versions are left out, because their fork choice lacks later fixes and publishes less.</remarks>
     public SiloObservation? FindAssignedSilo(ulong chainId)
     {
         string key = $"{chainId}";
-        SiloObservation? best = RankOthers(key).FirstOrDefault(static s => s is { IsSettled: true, Report.AcceptsChains: true });
+        SiloObservation? best = RankOthers(key).FirstOrDefault(static s => s.IsSettled);
         if (best is null) return null;
         return RendezvousHash.WeightOf(key, best.Name) > RendezvousHash.WeightOf(key, self.Name) ? best : null;
     }

@@ -252,26 +252,6 @@ public sealed class PairTests
     }
 
     [Theory]
-    [InlineData(true, "on")]
-    [InlineData(false, "paused ")]
-    public void Command_of_an_older_gateway_wins_over_a_decision_that_could_not_be_persisted(bool pauses, string earlier)
-    {
-        IsCut = true;
-        _one.AddNode("a");
-        PairEntry entry = new() { Key = "pause/a", Value = earlier, Own = 1, Others = 0 };
-        PairSyncMessage message = new() { Run = "1", Decisions = [entry] };
-        _one.Disk.Unwritable.Add("pair");
-        Assert.ThrowsAny<Exception>(() => _one.Wait(_one.Grains.GetPair().Exchange(message)));
-        _one.Disk.Unwritable.Clear();
-
-        _one.Wait(_one.Grains.GetNode("a").Pause(pauses));
-        Assert.True(_one.Wait(_one.Grains.GetPair().TryRecordDecision(["a"], DecisionSubject.Pause)));
-        _one.Wait(_one.Grains.GetPair().Exchange(message));
-
-        Assert.Equal(pauses, _one.IsPaused("a"));
-    }
-
-    [Theory]
     [InlineData(0)]
     [InlineData(1)]
     public void Node_that_the_other_instance_restarts_stays_out_without_interruption(int delay)

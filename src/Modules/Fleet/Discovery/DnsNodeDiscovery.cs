@@ -20,7 +20,7 @@ namespace OpSync.Modules.Fleet.Discovery;
 /// <param name="resolve">Resolves a host name.</param>
 internal sealed class DnsNodeDiscovery(
     NodeGroup group, Func<string, CancellationToken, Task<IPAddress[]>> resolve, IGrainFactory grains, TimeProvider time,
-    ILogger<DnsNodeDiscovery> log, ClusterInterfaces? cluster = null) : BackgroundService
+    ILogger<DnsNodeDiscovery> log) : BackgroundService
 {
     internal static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
 
@@ -198,7 +198,6 @@ internal sealed class DnsNodeDiscovery(
     /// <summary>Does not wait, because discovery must continue while the health monitor is busy.</summary>
     private void ReportRemoval(string node, Dictionary<string, IPAddress>? resolved)
     {
-        if (cluster?.IsOnAllSilos<IProbeMonitorGrain>() == false) return;
         bool isRenamed = group.AddressOf(node) is { } address && resolved?.ContainsValue(address) == true;
         if (!isRenamed) grains.GetProbeMonitor().ReportDnsRemoval(node, group.Setup.ChainId).Ignore();
     }

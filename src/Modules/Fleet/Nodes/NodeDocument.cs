@@ -141,7 +141,7 @@ internal sealed record NodeDocument : IDocument
     public bool IsSoleDriver { get; set; }
 
     /// <inheritdoc cref="NodeOverrides.OverriddenDriver"/>
-    /// <remarks>The two flags then store observe mode, so that an older version does not drive the node either.</remarks>
+    /// <remarks>The two flags then store observe mode, which is the driver in effect.</remarks>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? OverriddenDriver { get; set; }
 

@@ -5,8 +5,9 @@ namespace OpSync.Modules.Fleet.Pair;
 
 /// <summary>Derives the other instance's state for one client from its node list, if it sends no heartbeats.</summary>
 /// <remarks>
-/// That is a cluster, or a version up to 0.5.0. It has no terms, so each time that it begins to drive counts as a claim. It
-/// acknowledges nothing. If both keep driving, the second instance must yield, because the first one may never do so.
+/// That is the case for a cluster, a large fleet, or a blocked route. The list has no terms, so each time that the instance
+/// begins to drive counts as a claim. It acknowledges nothing. If both keep driving, the second instance must yield, because the
+/// first one may never do so.
 /// </remarks>
 internal sealed class NodeListAdapter(string name, SteadyTime clock)
 {

@@ -17,7 +17,7 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
 
     private readonly Dictionary<string, NodeOverrides> _nodes = [];
 
-    /// <summary>From the last response; null if there was none, or the other instance is too old to report them.</summary>
+    /// <summary>From the last response; null if there was none.</summary>
     public PauseExemptions? RemoteExemptions { get; set; }
 
     private PairDecision? FleetPause => replica.Find(DecisionKey.FleetPause.Text);
@@ -66,16 +66,16 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
 
     /// <summary>
     /// Reads the state behind a key, and records a difference from its mark as a local decision. Such state predates the pair, or
-    /// was written by an older gateway or an interrupted definition.
+    /// was written by an interrupted definition.
     /// </summary>
-    /// <param name="isDecided">True if a command has just written the state, which then counts even if it is unchanged.</param>
-    public async Task ScanAsync(DecisionKey key, bool isDecided = false)
+    /// <param name="isDefined">True if a command has just defined the node, which then counts even if it is unchanged.</param>
+    public async Task ScanAsync(DecisionKey key, bool isDefined = false)
     {
         if (key.IsStoredInNode)
         {
             NodeOverrides? node = await grains().GetNode(key.Node).GetOverrides();
-            await ScanDefinitionAsync(key.Node, node, isDecided && key.Subject == DecisionSubject.Definition);
-            if (node is not null) ScanPause(key.Node, node, isDecided && key.Subject == DecisionSubject.Pause);
+            await ScanDefinitionAsync(key.Node, node, isDefined);
+            if (node is not null) ScanPause(key.Node, node);
             return;
         }
 
@@ -84,16 +84,16 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
         {
             string mark = PauseMarkOf(fleet.Pause);
             if (FleetPause?.Mark != mark) EvictExemptNodes();
-            Record(key, mark, fleet.Pause is { } pause ? Paused + pause.Why : "", fleet.Pause?.Left, isDecided);
+            Record(key, mark, fleet.Pause is { } pause ? Paused + pause.Why : "", fleet.Pause?.Left);
         }
         else if (fleet.Drained is not null)
         {
             string value = fleet.IsDrained(key.Node) ? Drained : "";
-            Record(key, mark: value, value, remaining: null, isDecided);
+            Record(key, mark: value, value, remaining: null);
         }
     }
 
-    private async Task ScanDefinitionAsync(string name, NodeOverrides? node, bool isDecided)
+    private async Task ScanDefinitionAsync(string name, NodeOverrides? node, bool isDefined)
     {
         DecisionKey key = DecisionKey.DefinitionOf(name);
         PairDecision? known = replica.Find(key.Text);
@@ -114,32 +114,30 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
         }
 
         string value = Fingerprint(node?.GetDecidedSetup());
-        if (isCommandState || isDecided) Record(key, mark: value, value, remaining: null, isDecided);
+        if (isDefined)
+        {
+            replica.Decide(key.Text, value, null, clock.Now);
+            replica.MarkApplied(key.Text, value);
+        }
+        else if (isCommandState)
+        {
+            Record(key, mark: value, value, remaining: null);
+        }
     }
 
-    private void ScanPause(string name, NodeOverrides node, bool isDecided)
+    private void ScanPause(string name, NodeOverrides node)
     {
         DecisionKey key = DecisionKey.PauseOf(name);
         string mark = PauseMarkOf(node);
 
         // A node that the file adds again has lost its pause, which no operator decided.
         bool isReadded = node.Setup.IsConfigured && node.At == default;
-        if (isDecided || !isReadded) Record(key, mark, PauseValueOf(node), node.Left, isDecided);
+        if (!isReadded) Record(key, mark, PauseValueOf(node), node.Left);
         else if (replica.Find(key.Text)?.Mark != mark) replica.MarkPending(key.Text);
     }
 
-    private void Record(DecisionKey key, string mark, string value, TimeSpan? remaining, bool isDecided)
-    {
-        if (isDecided)
-        {
-            replica.Decide(key.Text, value, clock.Now + remaining, clock.Now);
-            replica.MarkApplied(key.Text, mark);
-        }
-        else
-        {
-            replica.RecordLocal(key.Text, mark, value, clock.Now + remaining, clock.Now);
-        }
-    }
+    private void Record(DecisionKey key, string mark, string value, TimeSpan? remaining) =>
+        replica.RecordLocal(key.Text, mark, value, clock.Now + remaining, clock.Now);
 
     private async Task<string?> ApplyDefinitionAsync(string name, PairDecision decision, NodeSetup? setup)
     {
@@ -162,7 +160,7 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
 
     private async Task<string?> ApplyPauseAsync(string name, PairDecision decision, bool isCommand)
     {
-        // From an instance that reports no exemptions, a resume ends a fleet-wide pause that was decided before it.
+        // Until the other instance has reported its exemptions, a resume ends a fleet-wide pause that was decided before it.
         bool isLatest = FleetPause is not { } fleet || fleet.At - decision.At <= AgeTolerance;
         bool isExempt = decision.Value == Resumed && (isCommand || (RemoteExemptions is null && isLatest));
         NodeOverrides? node = await grains().GetNode(name)

@@ -62,15 +62,11 @@ internal sealed class PairDecisionCoordinator(
         });
     }
 
-    /// <summary>Records state that an older gateway has written as the latest decision.</summary>
-    public Task AdoptAsync(DecisionKey key) => RunAsync(key, () => applier.ScanAsync(key, isDecided: true));
-
     /// <summary>Retries unapplied decisions, and scans new nodes. The first call scans everything.</summary>
-    /// <param name="scansAll">True if commands may bypass <see cref="DecideAsync"/>.</param>
-    public async Task ReconcileAsync(bool scansAll)
+    public async Task ReconcileAsync()
     {
         HashSet<string> names = [.. await grains().GetNodeRegistry().List()];
-        if (scansAll || !_hasListedAll)
+        if (!_hasListedAll)
         {
             string[] drained = (await grains().GetFleet().GetReport()).Drained ?? [];
             _unsettled.Add(DecisionKey.FleetPause);
@@ -242,7 +238,7 @@ internal sealed class PairDecisionCoordinator(
 
         if (change.Outcome != NodeChangeOutcome.Done) return change.Outcome;
         _inDoubt.Remove(key.Node);
-        await applier.ScanAsync(key, isDecided: true);
+        await applier.ScanAsync(key, isDefined: true);
         await ApplyPendingAsync(key, setup: null);
         return NodeChangeOutcome.Done;
     }

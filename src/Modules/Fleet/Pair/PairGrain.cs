@@ -2,7 +2,6 @@ using OpSync.Contracts;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Grains;
-using OpSync.Grains.Cluster;
 using OpSync.Grains.Documents;
 using OpSync.Modules.Fleet.PairRules;
 using OpSync.Modules.Heads.Following;
@@ -20,7 +19,7 @@ namespace OpSync.Modules.Fleet.Pair;
 [GrainType("pair")]
 internal sealed class PairGrain(
     [PersistentState("pair", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink link, TimeProvider time,
-    IBlockStores stores, IHeadSourcePoller chains, INodePlacement placement, PairView? view = null)
+    IBlockStores stores, IHeadSourcePoller chains, PairView? view = null)
     : GrainWithDocument<PairDocument>(state, new FencingEpoch(time)), IPairGrain
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
@@ -39,7 +38,6 @@ internal sealed class PairGrain(
     // Versions the other instance has acknowledged.
     private readonly Dictionary<string, (long, long)> _acknowledged = [];
     private string[]? _chainDifferences;
-    private bool _acceptsRestartChains;   // the other instance's last response had that member, so a request may have it too
 
     // Set on activation, once the document is loaded.
     private PairDecisionReplica _replica = null!;
@@ -118,22 +116,9 @@ internal sealed class PairGrain(
         return outcome;
     }
 
-    public async Task<bool> TryRecordDecision(string[] nodes, DecisionSubject subject)
-    {
-        DecisionKey[] keys = subject == DecisionSubject.FleetPause
-            ? [DecisionKey.FleetPause]
-            : [.. nodes.Select(n => new DecisionKey(subject, n))];
-        await Task.WhenAll(keys.Select(_decisions.AdoptAsync));
-
-        // The caller may select nodes by their state next, so the received decisions must be applied.
-        await _decisions.ReconcileAsync(scansAll: false);
-        return true;
-    }
-
     private async Task OnReconcileTick()
     {
-        // Only a cluster can have an older gateway, which writes to the nodes directly.
-        Task pass = _decisions.ReconcileAsync(scansAll: placement.SiloName is not null);
+        Task pass = _decisions.ReconcileAsync();
         pass.Ignore();
         try
         {
@@ -173,7 +158,6 @@ internal sealed class PairGrain(
     private async Task HandleResponseAsync((PairSyncMessage? Answer, string? Problem) end, PairEntry[] sent, Instant sentAt)
     {
         _problem = end.Answer?.Run == _runId ? "pair.url points to this instance itself" : end.Problem;
-        _acceptsRestartChains = end.Answer?.Turn.Chains is not null;
         if (end.Answer is not { } response || _problem is not null) return;
 
         // A response waits for the next tick. It would undo a request since then, and return a drained node to the load balancer.
@@ -233,7 +217,7 @@ internal sealed class PairGrain(
                 Alone = [.. gone.Where(static n => n.IsAlone).Select(static n => n.Name)],
                 Stuck = restart.Stuck,
                 IsHeld = restart is { IsHeld: true, IsOver: false },
-                Chains = !isRequest || (_acceptsRestartChains && restart.IsHeld) ? restart.FindRestartingChains() : null,
+                Chains = !isRequest || restart.IsHeld ? restart.FindRestartingChains() : null,
             },
             Told = _localStatus.Reported,
             Verdict = _localStatus.Health,

@@ -18,7 +18,7 @@ namespace OpSync.Modules.Fleet.Restarts;
 [GrainType("turn")]
 internal sealed class FleetGrain(
     [PersistentState("turn", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink pair, TimeProvider time,
-    IProcessRestartDetector detector, INodePlacement placement)
+    IProcessRestartDetector detector)
     : GrainWithDocument<FleetDocument>(state, new FencingEpoch(time)), IFleetGrain, IRemindable, IDisposable
 {
     private const ulong WholeFleet = RollingRestartSet.WholeFleet;
@@ -80,9 +80,7 @@ internal sealed class FleetGrain(
     {
         await PollNodesAsync();
         RollingRestartOptions defaults = new();
-
-        // An older silo would discard the rolling restarts of single chains if it took this grain over.
-        ulong scope = placement.HasOlderSilo ? WholeFleet : post.ChainId ?? WholeFleet;
+        ulong scope = post.ChainId ?? WholeFleet;
         string[]? names = post.IsWholeChain && scope != WholeFleet ? null : post.Nodes;
 
         // The other instance may start at the same time. Within the default drain time, each learns of the other's restart and
@@ -348,7 +346,7 @@ internal sealed class FleetGrain(
         return report with
         {
             IsAll = shown.All(c => c == _rollouts.ByScope[WholeFleet]) ? report.IsAll : false,
-            ByChain = byChain.Count == 0 && placement.HasOlderSilo ? null : byChain,
+            ByChain = byChain,
         };
     }
 

@@ -102,7 +102,7 @@ internal sealed class ReceiptReaderGrain(
         {
             if (response.Value is Hash32 block) return LookupResult.Found(block);
 
-            // Older silos also return NotFound for errors such as pruned history, and always with a problem.
+            // NotFound with a problem, such as pruned history, does not prove that the transaction is absent.
             if (response is { Outcome: FetchOutcome.NotFound, Problem: "" }) undecided.Remove(endpoint);
         }
 
