@@ -6,30 +6,21 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Fleet;
 
-/// <summary>Compatibility of the state of an undriven node with older silos, in both directions.</summary>
+/// <summary>The pause of a node in the documents of earlier releases.</summary>
 public sealed class NodeDocumentTests
 {
     private static readonly DateTimeOffset Now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
-    [Theory]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    [InlineData(false, false)]
-    public void Older_silo_reads_an_undriven_node_as_paused(bool hasSupernode, bool isPausedWithAll)
+    [Fact]
+    public void Fleet_wide_pause_that_an_older_version_also_wrote_to_the_old_keys_is_not_a_per_node_pause()
     {
-        NodeDocument document = new()
-        {
-            ChainId = 10,
-            HasSupernode = hasSupernode,
-            PausedWithAll = isPausedWithAll ? new NodePause(Now, Now.AddHours(1), "why") : null,
-        };
-
+        NodeDocument document = new() { ChainId = 10, PausedWithAll = new NodePause(Now, Now.AddHours(1), "why") };
         JsonObject json = JsonSerializer.SerializeToNode(document, FleetDocumentJson.Default.NodeDocument)!.AsObject();
+        json.Add("IsPaused", true);
+
         NodeDocument read = json.Deserialize(FleetDocumentJson.Default.NodeDocument)!;
 
-        Assert.Equal(hasSupernode || isPausedWithAll, (bool)json["IsPaused"]!);
-        Assert.Equal(isPausedWithAll ? Now.AddHours(1) : null, (DateTimeOffset?)json["PausedUntil"]);
-        Assert.Equal((false, isPausedWithAll, hasSupernode), (read.Individual!.IsPaused, read.Pause.IsPaused, read.HasSupernode));
+        Assert.Equal((false, true), (read.Individual!.IsPaused, read.Pause.IsPaused));
     }
 
     [Fact]

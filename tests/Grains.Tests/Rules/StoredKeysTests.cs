@@ -89,9 +89,14 @@ public sealed class StoredKeysTests
 
             JsonNode? written = JsonSerializer.SerializeToNode(JsonSerializer.Deserialize(json, type), type);
 
-            Assert.Empty(Values(JsonNode.Parse(json)).Except(Values(written)));
+            // A key without a getter is migrated to another one, which the document's own tests check.
+            JsonObject stored = JsonNode.Parse(json)!.AsObject();
+            foreach (JsonPropertyInfo migrated in type.Properties.Where(IsMigrated)) stored.Remove(migrated.Name);
+            Assert.Empty(Values(stored).Except(Values(written)));
         });
     }
+
+    private static bool IsMigrated(JsonPropertyInfo key) => key is { Get: null, Set: not null };
 
     private static JsonTypeInfo InfoOf(Type type) => Contexts.Select(c => c.GetTypeInfo(type)).First(static i => i is not null)!;
 
@@ -115,7 +120,7 @@ public sealed class StoredKeysTests
         Type[] chain = [.. ancestors, type];
         return info.Kind switch
         {
-            JsonTypeInfoKind.Object => info.Properties.Where(static p => p.Get is not null).SelectMany(
+            JsonTypeInfoKind.Object => info.Properties.Where(static p => p.Get is not null || IsMigrated(p)).SelectMany(
                 p => Paths(p.PropertyType, $"{path}.{p.Name}", p.CustomConverter, chain).Prepend($"{path}.{p.Name}")),
             JsonTypeInfoKind.Enumerable => Paths(info.ElementType!, $"{path}[]", null, chain),
             JsonTypeInfoKind.Dictionary => Paths(info.ElementType!, $"{path}{{}}", null, chain)

@@ -71,29 +71,21 @@ internal sealed record NodeDocument : IDocument
         }
     }
 
-    /// <summary>Pause state for older silos, for which a pause is the only reason not to drive a node.</summary>
+    /// <summary>The pause of a document that has no <see cref="Individual"/> yet. It is read, but never written.</summary>
     [JsonPropertyName("IsPaused")]
-    public bool LegacyIsPaused
-    {
-        get => Pause.IsPaused || HasSupernode;
-        set => ReadLegacyPause(Pause.Individual with { IsPaused = value });
-    }
+    public bool LegacyIsPaused { set => ReadLegacyPause(Pause.Individual with { IsPaused = value }); }
 
     /// <inheritdoc cref="LegacyIsPaused"/>
     [JsonPropertyName("PausedAt")]
-    public DateTimeOffset LegacyPausedAt { get => Pause.Since; set => ReadLegacyPause(Pause.Individual with { At = value }); }
+    public DateTimeOffset LegacyPausedAt { set => ReadLegacyPause(Pause.Individual with { At = value }); }
 
     /// <inheritdoc cref="LegacyIsPaused"/>
     [JsonPropertyName("PausedUntil")]
-    public DateTimeOffset? LegacyPausedUntil
-    {
-        get => HasSupernode ? null : Pause.LastToEnd?.Until;
-        set => ReadLegacyPause(Pause.Individual with { Until = value });
-    }
+    public DateTimeOffset? LegacyPausedUntil { set => ReadLegacyPause(Pause.Individual with { Until = value }); }
 
     /// <inheritdoc cref="LegacyIsPaused"/>
     [JsonPropertyName("PausedFor")]
-    public string LegacyPausedFor { get => Pause.Individual.Why; set => ReadLegacyPause(Pause.Individual with { Why = value }); }
+    public string LegacyPausedFor { set => ReadLegacyPause(Pause.Individual with { Why = value }); }
 
     public bool IsResumed { get => Pause.IsResumed; set => Pause = Pause with { IsResumed = value }; }
 

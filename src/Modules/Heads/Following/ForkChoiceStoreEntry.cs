@@ -20,9 +20,6 @@ internal sealed partial class ForkChoiceStoreEntry
 
     public L2BlockRef? Unsafe { get; set; }
 
-    /// <summary>Only for 0.2.0, which stores the sources' safe block here even if it is on another branch.</summary>
-    public L2BlockRef? Safe { get; set; }
-
     /// <summary>Null up to 0.4.0.</summary>
     public SafeHeadHold? SafeHold { get; set; }
 
@@ -44,7 +41,6 @@ internal sealed partial class ForkChoiceStoreEntry
         HasSpoken = store.HasSeenSignature,
         HasSeenLiveL1 = true,
         Unsafe = store.Unsafe,
-        Safe = store.Safe,
         SafeHold = store.SafeHold,
         Clients = [.. store.Clients.Values],
         Replaced = [.. store.Replaced],

@@ -4,9 +4,11 @@ using OpSync.Modules.Heads.ForkChoice;
 
 namespace OpSync.Modules.Heads.Following;
 
-// The keys that only 0.2.0 and earlier write. They stay declared so that they are not reused with another meaning.
+// The keys that only earlier releases write. They stay declared so that they are not reused with another meaning.
 internal sealed partial class ForkChoiceStoreEntry
 {
+    public L2BlockRef? Safe { get; set; }
+
     public Instant? SpokeAt { get; set; }
 
     public bool? HasCeased { get; set; }
