@@ -1,7 +1,7 @@
 # Build from the repository root:
 #   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t opsync:0.6.0 .
 # The targets standalone (default), silo and gateway differ only in their default command and health check, so any of them can
-# run any role. After changing this file, run "make dockerfiles".
+# run any role.
 ARG SDK=mcr.microsoft.com/dotnet/sdk:10.0-noble
 ARG RUNTIME=mcr.microsoft.com/dotnet/aspnet:10.0-noble
 

@@ -23,9 +23,6 @@ spec:
       labels:
         app.kubernetes.io/name: opsync
         app.kubernetes.io/component: silo
-        # For 0.1.0 silos during an upgrade or rollback. They declare a member dead unless a pod has its name and these labels.
-        orleans/clusterId: opsync
-        orleans/serviceId: opsync
     spec:
       serviceAccountName: opsync-silo
       automountServiceAccountToken: false

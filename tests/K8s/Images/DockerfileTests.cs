@@ -40,17 +40,8 @@ public sealed partial class DockerfileTests
         Assert.Equal(container["args"]!.ToJsonString(), JsonNode.Parse(target[2].Text)!.ToJsonString());
     }
 
-    [Theory]
-    [InlineData("Dockerfile", "standalone")]
-    [InlineData("silo.Dockerfile", "silo")]
-    [InlineData("gateway.Dockerfile", "gateway")]
-    public void Role_Dockerfile_is_a_prefix_of_the_main_Dockerfile_and_ends_with_the_stage_of_its_role(string file, string role)
-    {
-        IReadOnlyList<Instruction> own = Read(file);
-
-        Assert.True(Image.Take(own.Count).SequenceEqual(own), $"{file} is out of date. Run 'make dockerfiles'.");
-        Assert.Equal($"common AS {role}", own[^3].Text);
-    }
+    [Fact]
+    public void Default_target_is_standalone() => Assert.Equal("common AS standalone", Image.Last(i => i.Name == "FROM").Text);
 
     [Fact]
     public void Deployments_use_the_image_tag_of_the_current_version()

@@ -118,19 +118,6 @@ public sealed class HardeningTests
         Assert.Contains(objects, o => o.Name == "opsync-deny" && !o.Node["spec"]!.AsObject().ContainsKey("ingress"));
     }
 
-    /// <summary>Silos of 0.1.0 declare a member dead if no pod has its name and the labels of their cluster.</summary>
-    [Theory]
-    [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
-    public void Silo_pods_have_the_cluster_labels_that_the_first_release_requires(string overlay)
-    {
-        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
-        JsonNode settings = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;
-        JsonObject labels = objects.Single(o => o.ToString() == "StatefulSet opsync-silo").PodLabels;
-
-        Assert.Equal(settings["cluster"]?["id"]?.ToString() ?? "opsync", labels["orleans/clusterId"]!.ToString());
-        Assert.Equal(settings["cluster"]?["service"]?.ToString() ?? "opsync", labels["orleans/serviceId"]!.ToString());
-    }
-
     private static bool IsStandalone(string overlay) => overlay.StartsWith("standalone", StringComparison.Ordinal);
 
     private static long Bytes(string quantity) =>
