@@ -34,7 +34,7 @@ public sealed class ConnectionStringCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Upgrade_check_reports_a_url_whose_server_the_previous_release_did_not_verify()
+    public async Task Upgrade_check_verifies_the_certificate_of_the_server()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         using Certificates right = new(_temp["right"]);
@@ -44,17 +44,11 @@ public sealed class ConnectionStringCommandTests : IDisposable
             _temp["role.sql"], "ALTER ROLE postgres PASSWORD 'p'", TestContext.Current.CancellationToken);
         await server.RestoreAsync(server.ConnectionString, _temp["role.sql"]);
 
-        Assert.Null(await TlsLevelAsync($"sslmode=verify-full&sslrootcert={right.Authority}", exitCode: 0));
-        Assert.Equal("notice", await TlsLevelAsync($"sslmode=require&sslrootcert={right.Authority}", exitCode: 0));
-        Assert.Equal("critical", await TlsLevelAsync($"sslmode=require&sslrootcert={wrong.Authority}", exitCode: 1));
-        Assert.Equal("critical", await TlsLevelAsync("sslmode=require&sslrootcert=system", exitCode: 1));
+        (await CheckAsync($"sslmode=require&sslrootcert={right.Authority}")).ExpectExit(0);
+        Opsync.Result refused = (await CheckAsync($"sslmode=require&sslrootcert={wrong.Authority}")).ExpectExit(1);
+        Assert.Contains("TLS handshake", refused.Error, StringComparison.Ordinal);
 
-        async Task<string?> TlsLevelAsync(string query, int exitCode)
-        {
-            string url = $"postgresql://postgres:p@127.0.0.1:{server.Port}/postgres?{query}";
-            Opsync.Result result = await Opsync.RunAsync("upgrade-check", "--postgres", url, "--json");
-            JsonArray checks = result.ExpectExit(exitCode).Json["trials"]!.AsArray();
-            return (string?)checks.SingleOrDefault(static c => (string?)c!["about"] == "PostgreSQL TLS")?["level"];
-        }
+        Task<Opsync.Result> CheckAsync(string query) =>
+            Opsync.RunAsync("upgrade-check", "--postgres", $"postgresql://postgres:p@127.0.0.1:{server.Port}/postgres?{query}");
     }
 }

@@ -126,6 +126,18 @@ public sealed class ConfigFileTests : IDisposable
         Assert.Equal(isValid, config is not null);
     }
 
+    [Fact]
+    public void Silo_without_the_file_of_its_source_headers_is_rejected()
+    {
+        const string json = """
+            { "postgres": "Host=db",
+              "chains": [ { "network": "op-mainnet", "source": "http://127.0.0.1:1", "sourceHeaders": "missing" } ] }
+            """;
+
+        Assert.Null(Parse(json, out SettingValues values, Role.Silo));
+        Assert.Equal("chains[0].sourceHeaders", Assert.Single(values.Problems).Path);
+    }
+
     [Theory]
     [InlineData("""{ "dataDir": "${CONFIG_FILE_TESTS_EMPTY}" }""", "dataDir")]
     [InlineData("""{ "http": { "jwtSecret": "${CONFIG_FILE_TESTS_EMPTY}" }, """ + Chain + "}", "http.jwtSecret")]

@@ -4,7 +4,6 @@ using OpSync.Cli.Output;
 using OpSync.Hosting;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
-using OpSync.Storage.Postgres.ConnectionStrings;
 
 namespace OpSync.Cli.Diagnostics;
 
@@ -64,43 +63,22 @@ internal static class UpgradeCheckCommand
 
     private static async Task<CheckResult[]> CheckDatabaseAsync(string connection, CancellationToken cancellationToken)
     {
-        const string about = "PostgreSQL TLS";
-        bool hasStricterTls;
+        PostgresOptions options = new() { ConnectionString = connection };
         try
         {
-            hasStricterTls = PostgresConnectionString.Parse(connection).HasStricterTls;
-        }
-        catch (DatabaseRefusedException e) when (e.Reason == DatabaseRefusal.TlsConflict)
-        {
-            return [new CheckResult(about, Severity.Critical, $"{e.Message} OpSync 0.5.0 ignored 'sslrootcert=system'.")];
+            options.CheckConnectionString();
         }
         catch (DatabaseRefusedException e)
         {
             throw new UsageException(e.Message);
         }
 
-        PostgresOptions options = new() { ConnectionString = connection };
-        if (!hasStricterTls) return await CheckDataAsync(options, cancellationToken);
-        const string change = "This version applies 'sslrootcert' and PGSSLMODE as psql does. With this connection string, "
-            + "OpSync 0.5.0 did not verify the server.";
-        try
-        {
-            CheckResult[] data = await CheckDataAsync(options, cancellationToken);
-            return [new CheckResult(about, Severity.Notice, $"{change} The connection still succeeds."), .. data];
-        }
-        catch (IOException e)
-        {
-            return [new CheckResult(about, Severity.Critical, $"{change} The connection fails.", e.Message)];
-        }
-    }
-
-    private static async Task<CheckResult[]> CheckDataAsync(PostgresOptions options, CancellationToken cancellationToken)
-    {
         CheckResult schema = await CheckSchemaAsync(options, cancellationToken);
         if (schema.NeedsAction) return [schema];
 
         // Only a notice, because the silos' new configuration may already have a key.
         List<CheckResult> checks = [schema, .. await StoredSecretsCheck.RunAsync(options, Severity.Notice, cancellationToken)];
+        checks.AddRange(await SiloReleaseCheck.RunAsync(options, cancellationToken));
 
         // This command has no configuration, so the membership table shows whether a member key is needed.
         if (await PostgresMembers.RanWithoutTlsAsync(options, cancellationToken))

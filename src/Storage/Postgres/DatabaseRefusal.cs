@@ -26,9 +26,6 @@ public enum DatabaseRefusal
     /// <summary>The cluster has live silos with different TLS or failover settings.</summary>
     SettingsMismatch = 8,
 
-    /// <summary>The connection string's TLS parameters conflict. OpSync 0.5.0 ignored such conflicts.</summary>
-    TlsConflict = 9,
-
     /// <summary>A connection pooler shares the server's sessions among its clients.</summary>
     SharedSessions = 10,
 

@@ -67,6 +67,13 @@ public static class PostgresMembers
             },
             cancellationToken);
 
+    /// <summary>Returns whether any cluster of the schema has live silos.</summary>
+    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
+    public static Task<bool> HasLiveSilosAsync(PostgresOptions options, CancellationToken cancellationToken) =>
+        PostgresDatabase.QueryAsync(
+            options, static async c => (await ReadLiveAsync(c, clusterId: null).ConfigureAwait(false)).Count > 0,
+            cancellationToken);
+
     /// <summary>Throws if any cluster of the schema has live silos.</summary>
     /// <param name="explain">Returns the message for the names of those silos.</param>
     internal static async Task RefuseLiveSilosAsync(NpgsqlConnection connection, Func<string, string> explain) =>

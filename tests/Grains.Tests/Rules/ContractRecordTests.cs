@@ -10,7 +10,8 @@ namespace OpSync.Grains.Tests.Rules;
 
 /// <summary>
 /// Messages may be extended but never changed, because silos of two versions communicate during a rolling upgrade. The released
-/// contract is recorded next to this file. OPSYNC_WRITE_DOCS=1 adds new lines and never removes any.
+/// contract is recorded next to this file. OPSYNC_WRITE_DOCS=1 adds new lines. The line of a member that the previous release
+/// no longer uses gets the prefix "retired".
 /// </summary>
 public sealed class ContractRecordTests
 {

@@ -64,13 +64,7 @@ public sealed class ConnectionStringTests : IDisposable
     [InlineData("Host=/run/my sockets;Username=CN=u,O=example")]
     [InlineData("options=-c password_encryption=md5 -c app.db_password=x;host=a")]
     [InlineData("Host=a;SSL Mode=Require;Root Certificate=.")]
-    public void Semicolon_form_means_what_it_means_to_Npgsql(string text)
-    {
-        PostgresConnectionString parsed = Parse(text);
-
-        AssertSettings(text, parsed);
-        Assert.False(parsed.HasStricterTls);
-    }
+    public void Semicolon_form_means_what_it_means_to_Npgsql(string text) => AssertSettings(text, Parse(text));
 
     [Theory]
     [InlineData("postgresql://app:hunter2@/app", "has no host")]
@@ -119,20 +113,20 @@ public sealed class ConnectionStringTests : IDisposable
     }
 
     [Theory]
-    [InlineData("postgresql://a", "verify-full", SslMode.VerifyFull, true)]
-    [InlineData("host=a", "require", SslMode.Require, true)]
-    [InlineData("host=a sslrootcert=/ca.crt", "verify-ca", SslMode.VerifyCA, false)]
-    [InlineData("host=a", "verify-ca", SslMode.VerifyCA, true)]
-    [InlineData("postgresql://a", "disable", SslMode.Prefer, false)]
-    [InlineData("postgresql://a?sslmode=prefer", "verify-full", SslMode.Prefer, false)]
-    [InlineData("Host=a", "verify-full", SslMode.Prefer, false)]
-    public void Strict_PGSSLMODE_is_the_default_of_the_libpq_forms(string text, string mode, SslMode expected, bool isStricter)
+    [InlineData("postgresql://a", "verify-full", SslMode.VerifyFull)]
+    [InlineData("host=a", "require", SslMode.Require)]
+    [InlineData("host=a sslrootcert=/ca.crt", "verify-ca", SslMode.VerifyCA)]
+    [InlineData("host=a", "verify-ca", SslMode.VerifyCA)]
+    [InlineData("postgresql://a", "disable", SslMode.Prefer)]
+    [InlineData("postgresql://a?sslmode=prefer", "verify-full", SslMode.Prefer)]
+    [InlineData("Host=a", "verify-full", SslMode.Prefer)]
+    public void Strict_PGSSLMODE_is_the_default_of_the_libpq_forms(string text, string mode, SslMode expected)
     {
         _environment["PGSSLMODE"] = mode;
 
         PostgresConnectionString parsed = Parse(text);
 
-        Assert.Equal((expected, isStricter), (parsed.Settings.SslMode, parsed.HasStricterTls));
+        Assert.Equal(expected, parsed.Settings.SslMode);
     }
 
     [Theory]
@@ -147,10 +141,10 @@ public sealed class ConnectionStringTests : IDisposable
         Directory.CreateDirectory(_temp[".postgresql"]);
         File.WriteAllText(_temp[".postgresql/root.crt"], "");
 
-        Assert.Equal((SslMode.VerifyCA, true), (Parse(url).Settings.SslMode, Parse(url).HasStricterTls));
+        Assert.Equal(SslMode.VerifyCA, Parse(url).Settings.SslMode);
         DatabaseRefusedException refused =
             Assert.Throws<DatabaseRefusedException>(() => Parse("postgresql://a?sslrootcert=system"));
-        Assert.Equal(DatabaseRefusal.TlsConflict, refused.Reason);
+        Assert.Contains("'sslrootcert=system' is not supported", refused.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -52,8 +52,7 @@ internal static class LibpqTls
     {
         if (mode is not (null or SslMode.VerifyFull))
         {
-            throw ConnectionStringError.Invalid(
-                "'sslrootcert=system' requires 'sslmode=verify-full'.", DatabaseRefusal.TlsConflict);
+            throw ConnectionStringError.Invalid("'sslrootcert=system' requires 'sslmode=verify-full'.");
         }
 
         // Npgsql uses the system's authorities only if it finds no file, and takes "system" for a file name.
@@ -61,8 +60,7 @@ internal static class LibpqTls
         {
             throw ConnectionStringError.Invalid(
                 "'sslrootcert=system' is not supported while PGSSLROOTCERT is set or ~/.postgresql/root.crt exists. "
-                    + "Remove those, or set 'sslrootcert' to the system's CA file.",
-                DatabaseRefusal.TlsConflict);
+                    + "Remove those, or set 'sslrootcert' to the system's CA file.");
         }
     }
 

@@ -13,18 +13,14 @@ namespace OpSync.Storage.Postgres.ConnectionStrings;
 /// </remarks>
 public sealed class PostgresConnectionString
 {
-    private PostgresConnectionString(NpgsqlConnectionStringBuilder settings, bool hasStricterTls)
+    private PostgresConnectionString(NpgsqlConnectionStringBuilder settings)
     {
         ValidateCombinations(settings);
 
         // Npgsql rejects a preference among hosts if there is only one.
         if (!HasSeveralHosts(settings)) settings.TargetSessionAttributes = null;
         Settings = settings;
-        HasStricterTls = hasStricterTls;
     }
-
-    /// <summary>True if libpq's rules require TLS or verify the server, and OpSync 0.5.0 connected without that.</summary>
-    public bool HasStricterTls { get; }
 
     /// <summary>The same settings in Npgsql's terms.</summary>
     internal NpgsqlConnectionStringBuilder Settings { get; }
@@ -69,17 +65,15 @@ public sealed class PostgresConnectionString
         // "host=db" alone has the same parameters in both forms.
         return isKeywordForm && !text.Contains(';', StringComparison.Ordinal)
             ? WithLibpqTls(settings, environment, isReleasedForm: true)
-            : new PostgresConnectionString(settings, hasStricterTls: false);
+            : new PostgresConnectionString(settings);
     }
 
     /// <param name="isReleasedForm">True if OpSync 0.5.0 accepted this form.</param>
     private static PostgresConnectionString WithLibpqTls(
         NpgsqlConnectionStringBuilder settings, Func<string, string?> environment, bool isReleasedForm)
     {
-        SslMode written = settings.SslMode;
         LibpqTls.Apply(settings, environment, isReleasedForm);
-        bool isStricter = settings.SslMode >= SslMode.Require && settings.SslMode != written;
-        return new PostgresConnectionString(settings, isReleasedForm && isStricter);
+        return new PostgresConnectionString(settings);
     }
 
     private static NpgsqlConnectionStringBuilder ParseLibpqForm(List<ConnectionParameter> parameters)
