@@ -262,16 +262,16 @@ public sealed class NodeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("nodes", "pause")]
-    [InlineData("nodes", "pause", "--all")]
-    [InlineData("nodes", "pause", "--all", "--reason", "disks")]
-    [InlineData("nodes", "rolling-restart", "--all")]
-    [InlineData("nodes", "rolling-restart", "--", "true")]
-    [InlineData("nodes", "rolling-restart", "a", "--all", "--", "true")]
-    [InlineData("nodes", "rolling-restart", "a", "--min-ready", "soon", "--", "true")]
-    [InlineData("nodes", "rolling-restart", "a", "--", "./no-such-script")]
-    public async Task Invalid_node_commands_fail_before_contacting_the_service(params string[] command) =>
-        Assert.NotEmpty((await Opsync.RunAsync([.. command])).ExpectExit(2).Error);
+    [InlineData("either a node name or --all", "pause")]
+    [InlineData("--all requires --for", "pause", "--all")]
+    [InlineData("--all requires --for", "pause", "--all", "--reason", "disks")]
+    [InlineData("Missing script", "rolling-restart", "--all")]
+    [InlineData("either node names or --all", "rolling-restart", "--", "true")]
+    [InlineData("either node names or --all", "rolling-restart", "a", "--all", "--", "true")]
+    [InlineData("'soon' is not a duration", "rolling-restart", "a", "--min-ready", "soon", "--", "true")]
+    [InlineData("no-such-script", "rolling-restart", "a", "--", "./no-such-script")]
+    public async Task Invalid_node_commands_fail_before_contacting_the_service(string error, params string[] command) =>
+        Assert.Contains(error, (await Opsync.RunAsync(["nodes", .. command])).ExpectExit(2).Error, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("--l2.engine-sync", "--syncmode", "execution-layer")]

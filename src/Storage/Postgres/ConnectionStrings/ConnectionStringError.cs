@@ -6,9 +6,8 @@ internal static class ConnectionStringError
     private const string Examples = "Examples: 'postgresql://opsync@db.example/opsync', 'host=db.example dbname=opsync', "
         + "'Host=db.example;Database=opsync'.";
 
-    public static DatabaseRefusedException Invalid(
-        string reason, DatabaseRefusal refusal = DatabaseRefusal.BadConnectionString) =>
-        new(refusal, $"The PostgreSQL connection string is invalid. {reason}");
+    public static DatabaseRefusedException Invalid(string reason) =>
+        new(DatabaseRefusal.BadConnectionString, $"The PostgreSQL connection string is invalid. {reason}");
 
     public static DatabaseRefusedException Malformed(string reason) => Invalid($"{reason} {Examples}");
 
