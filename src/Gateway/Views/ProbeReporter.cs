@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Security;

@@ -3,7 +3,6 @@ using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Grains;
-using OpSync.Grains.Cluster;
 using OpSync.Grains.Documents;
 using OpSync.Modules.Fleet.Nodes;
 using OpSync.Modules.Fleet.Pair;
