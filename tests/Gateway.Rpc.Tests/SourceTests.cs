@@ -6,7 +6,6 @@ using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.SiloKit;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;

@@ -3,7 +3,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
-using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using Orleans.Metadata;
 using Orleans.Serialization;
 using Orleans.Serialization.TypeSystem;

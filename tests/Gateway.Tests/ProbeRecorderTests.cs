@@ -4,6 +4,7 @@ using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using OpSync.TestKit;
 using Xunit;
 
