@@ -119,14 +119,19 @@ internal static class SetupAdvice
             return [new CheckResult($"gossip of {chain.Name}", Severity.Warning, text, EnableGossip)];
         }
 
-        if (chain.Following.Finality == FinalityMode.Source || chain.Gateway.Sources.Count == 0
-            || !chain.Gateway.Sources.All(s => MaySkipParentCheck(chain.Spec, FindSource(s.Url, chain, probed))))
+        ProbedNode?[] consensusClients =
+        [
+            .. chain.Gateway.Sources.Select(s => FindSource(s.Url, chain, probed))
+                .Where(static s => s?.Kind != ProbedNodeKind.Execution),
+        ];
+        if (chain.Following.Finality == FinalityMode.Source || consensusClients is []
+            || !consensusClients.All(s => MaySkipParentCheck(chain.Spec, s)))
         {
             return [];
         }
 
-        const string cause = "No block will be finalized: gossip is not configured, and every trusted source is kona-node, or "
-            + "base-consensus before 1.5.1. These can extend a non-canonical branch.";
+        const string cause = "No block will be finalized: gossip is not configured, and every trusted consensus client is "
+            + "kona-node, or base-consensus before 1.5.1. These can extend a non-canonical branch.";
         const string alternative = " Or add an op-node to chains[].source. On Base, upgrade base-consensus.";
         return [new CheckResult($"gossip of {chain.Name}", Severity.Warning, cause, EnableGossip + alternative)];
     }

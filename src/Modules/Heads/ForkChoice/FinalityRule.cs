@@ -31,8 +31,10 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     private SafeBlockAge Age => field ??= new SafeBlockAge(context, chain, _now);
 
     /// <summary>The responding sources that are not known to skip the parent check.</summary>
+    /// <remarks>An execution client is none of them, because the kona-node that it would confirm may be driving it.</remarks>
     private SourceBallots CheckingSources => field ??= FindResponding()
-        .WithSources(static b => !b.SkipsParentCheck && !Array.Exists(b.Reports, static r => r.SkipsParentCheck));
+        .WithSources(
+            static b => !b.SkipsParentCheck && !Array.Exists(b.Reports, static r => r.SkipsParentCheck || r.MayMixNodes));
 
     public FinalityChoice SelectFinalized()
     {

@@ -106,6 +106,18 @@ public sealed class DerivationTests
         world.Recover();
     }
 
+    [Fact]
+    public void Execution_client_of_a_kona_node_does_not_confirm_its_dead_branch()
+    {
+        DerivationWorld world = new(new RollupPlan(Hardfork, BatchInterval: 1, HasSpans: false), new Random(1));
+        DerivingNode kona = new(world.Rollup) { RejectedHeight = Hardfork, SkipsParentCheck = true };
+        world.Sources.Add(new DerivingSource("kona", [kona], ServesConfig: true));
+        world.Sources.Add(new DerivingSource("execution", [kona], IsExecutionClient: true));
+        world.Run(Hardfork + 60);
+        Assert.True(kona.Finalized.Diverges(world.Rollup.Tip));
+        Assert.Equal(FinalityWait.ParentCheck, world.Follower.Heads.ForkChoice!.FinalityWait);
+    }
+
     [Theory]
     [InlineData(true, false, true)]
     [InlineData(false, true, true)]
