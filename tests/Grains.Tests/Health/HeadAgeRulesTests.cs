@@ -111,15 +111,15 @@ public sealed class HeadAgeRulesTests
     [Fact]
     public void Warning_waits_for_the_length_of_the_last_batch_even_if_it_was_derived_in_steps()
     {
-        Dictionary<ulong, HeadProgress> stored = [];
-        HeadAgeRules rules = new(stored);
+        HealthMonitorDocument document = new();
+        HeadAgeRules rules = new(document.HeadProgress, document.MarkChanged);
         Assert.Null(Evaluate(Heads(7, 7), rules));
         for (int hours = 6; hours >= 0; hours--) Assert.Null(Evaluate(Heads(hours, hours), rules));
-        Assert.True(rules.TakeChanges());
+        Assert.True(document.TakeChanges());
         Assert.Null(Evaluate(WithoutBatch(7.5), rules));
-        Assert.False(rules.TakeChanges());
+        Assert.False(document.TakeChanges());
 
-        HeadAgeRules restarted = new(stored);
+        HeadAgeRules restarted = new(document.HeadProgress);
         Assert.Null(Evaluate(WithoutBatch(7.5), restarted));
         Assert.Equal(Severity.Warning, Evaluate(WithoutBatch(8), restarted)?.Level);
 

@@ -1,5 +1,4 @@
 using OpSync.Modules.Health.Monitoring;
-using OpSync.Modules.Health.Rules;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;

@@ -12,6 +12,8 @@ namespace OpSync.Modules.Health.Monitoring;
 /// <summary>Persisted state of the health monitor grain.</summary>
 internal sealed partial class HealthMonitorDocument : IDocument
 {
+    private bool _hasChanges;
+
     public static int CurrentVersion => 1;
 
     public static JsonTypeInfo JsonType => HealthDocumentJson.Default.HealthMonitorDocument;
@@ -59,6 +61,11 @@ internal sealed partial class HealthMonitorDocument : IDocument
     public long LastId { get; set; }
 
     public long Epoch { get; set; }
+
+    public void MarkChanged() => _hasChanges = true;
+
+    /// <summary>Returns true if a change that needs a write was marked since the last call.</summary>
+    public bool TakeChanges() => Interlocked.Exchange(ref _hasChanges, false);
 
     /// <summary>
     /// Masks secrets in incidents that version 0.1.0 stored. It reported a secret that was pasted in place of its file as a

@@ -53,21 +53,13 @@ internal sealed class HealthMonitorGrain(
     private readonly Dictionary<ulong, (BlockId Stored, long At)> _stored = [];
     private readonly HealthEventLog _events = new(log, time.GetUtcNow());
     private readonly HeartbeatSchedule _heartbeat = new();
-    private readonly CertificateExpiryRules _certificates = new();
-    private readonly ConfigReloadRules _configuration = new();
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
     private readonly PendingCalls _calls = new();
     private readonly long _activatedAt = time.GetTimestamp();
     private IncidentTracker _tracker = null!;   // these are set on activation, once the document is loaded
-    private HeadAgeRules _headAges = null!;
-    private ChainServingRules _serving = null!;
-    private MaintenanceTracker _maintenance = null!;
-    private NodeDerivationRules _derivation = null!;
-    private ResumedDetectionRules _resumed = null!;
-    private ProbeRules _probes = null!;
+    private HealthRuleSet _rules = null!;
     private PairAlertDeduplicator _deduplicator = null!;
     private WriteInterruptionLog? _interruptions;
-    private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
     private HealthSummary _health = new();
     private long? _evaluatedAt;
     private ClusterSnapshot _cluster = new();
@@ -75,7 +67,6 @@ internal sealed class HealthMonitorGrain(
     private ClusterSnapshot _callsCluster = new();   // at the start of the previous evaluation
     private Task _writing = Task.CompletedTask;
     private long _writeStartedAt;
-    private bool _hasUnwrittenChanges;
 
     /// <summary>A new activation would lose the latest observations, and so delay incidents.</summary>
     protected override bool SurvivesLostResponses => true;
@@ -86,12 +77,7 @@ internal sealed class HealthMonitorGrain(
     {
         if (Document.MaskSecrets()) await TryAsync(WriteAsync());
         _tracker = new IncidentTracker(Document);
-        _headAges = new HeadAgeRules(Document.HeadProgress);
-        _serving = new ChainServingRules(Document.ServedChains);
-        _maintenance = new MaintenanceTracker(Document.SettledPods);
-        _derivation = new NodeDerivationRules(Document);
-        _resumed = new ResumedDetectionRules(Document);
-        _probes = new ProbeRules(Document.Probes);
+        _rules = new HealthRuleSet(Document, sources);
         _interruptions = writeFailures is null ? null : new WriteInterruptionLog(Document, writeFailures, time);
         _deduplicator = new PairAlertDeduplicator(
             Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
@@ -117,38 +103,22 @@ internal sealed class HealthMonitorGrain(
         NodeReport[] nodes = [.. (fleet ?? []).Select(static n => n.Report).OfType<NodeReport>()];
         ChainSnapshot[] chains =
             [.. (await snapshots).Select(c => c with { Nodes = [.. nodes.Where(n => n.ChainId == c.Spec.ChainId)] })];
-        _rollingRestart = await restart;
+        RollingRestartReport? rollingRestart = await restart;
         PairReport? other = await pair;
-        MissingInputs missing = new(chains, fleet, _rollingRestart, time.GetElapsedTime(_activatedAt));
-        PairHealthRules pairRules = new(other, pairView?.GetSnapshot() ?? default, nodes, missing.HasAllNodes);
         _evaluatedCluster = _cluster;
         DateTimeOffset now = time.GetUtcNow();
+        HealthInputs inputs = new(
+            Document, _cluster, [.. stores.ChainIds], chains, nodes, fleet, rollingRestart, other,
+            pairView?.GetSnapshot() ?? default, _tracker.Summary.Troubles, now, time.GetElapsedTime(0),
+            time.GetElapsedTime(_activatedAt));
         HashSet<long> wereOpen = [.. Document.Incidents.Where(static i => i.Ended is null).Select(static i => i.Id)];
-        HealthFinding[] ofChains = _maintenance.Apply(
-            EvaluateChains(chains, now, isPaired: other is not null), nodes, _rollingRestart, time.GetElapsedTime(0));
-        int servedChains = Document.ServedChains.Count;
-        PendingFinding[] pending = Document.Pending;
         List<Incident> update = _tracker.Update(
-            [
-                .. ClusterHealthRules.Evaluate(_cluster),
-                .. ofChains,
-                .. missing.HasAllNodes ? EvaluateServing(chains, ofChains) : [],
-                .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
-                .. EvaluateProbes(nodes),
-                .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
-                .. _configuration.Evaluate(time.GetElapsedTime(0)), .. pairRules.Evaluate(Document.Incidents, now),
-            ],
-            now, time.GetElapsedTime(0),
-            incident => missing.Affect(incident) || pairRules.CannotCheck(incident),
-            fleet?.Select(static n => n.Name).ToHashSet());
-        _hasUnwrittenChanges |= Document.ServedChains.Count != servedChains || Document.SettledPods != _maintenance.SettledPods;
-        _hasUnwrittenChanges |= Document.Pending != pending;
-        Document.SettledPods = _maintenance.SettledPods;
-        bool isRejoining = other is not null && time.GetElapsedTime(_activatedAt) < RejoinTime;
+            _rules.Evaluate(inputs), now, inputs.Clock, inputs.CannotCheck, fleet?.Select(static n => n.Name).ToHashSet());
+        bool isRejoining = other is not null && inputs.Uptime < RejoinTime;
         _health = _tracker.Summary with
         {
             Delay = CatchUpEstimator.Describe(chains, _tracker.Pending, isRejoining),
-            Pair = pairRules.BuildReport(Environment.MachineName),
+            Pair = inputs.Pair.BuildReport(Environment.MachineName),
             Silos = _cluster.Silos,
             Observed = ObservationSummarizer.Summarize(nodes, _tracker.List(now), now),
         };
@@ -162,25 +132,25 @@ internal sealed class HealthMonitorGrain(
 
     public Task ReportCertificates(ExpiringCertificate[] certificates)
     {
-        _certificates.Record(certificates, time.GetElapsedTime(0));
+        _rules.Certificates.Record(certificates, time.GetElapsedTime(0));
         return Task.CompletedTask;
     }
 
     public Task ReportConfiguration(ConfigReloadStatus update)
     {
-        _configuration.Record(update, time.GetElapsedTime(0));
+        _rules.Configuration.Record(update, time.GetElapsedTime(0));
         return Task.CompletedTask;
     }
 
     public Task ReportProbes(ProbeReport report)
     {
-        _probes.Record(report, time.GetElapsedTime(0));
+        _rules.Probes.Record(report, time.GetElapsedTime(0));
         return Task.CompletedTask;
     }
 
     public Task ReportDnsRemoval(string node, ulong chainId)
     {
-        _probes.RecordRemoval(new RemovedDnsNode(node, chainId));
+        _rules.Probes.RecordRemoval(new RemovedDnsNode(node, chainId));
         return Task.CompletedTask;
     }
 
@@ -193,82 +163,13 @@ internal sealed class HealthMonitorGrain(
         if (hasNodeReports && _heartbeat.IsDue(chains, time.GetElapsedTime(0))) notifier.SendHeartbeat();
     }
 
-    private List<HealthFinding> EvaluateChains(ChainSnapshot[] chains, DateTimeOffset now, bool isPaired)
-    {
-        var before = (Document.Suspicions, Document.SourceDerivations, Document.NodeLags);
-        List<HealthFinding> findings = _resumed.Evaluate(chains, now, time.GetElapsedTime(0));
-        findings.AddRange(chains.SelectMany(c => EvaluateChain(c, now, isPaired)));
-        _hasUnwrittenChanges |= before != (Document.Suspicions, Document.SourceDerivations, Document.NodeLags);
-        return findings;
-    }
-
-    private IEnumerable<HealthFinding> EvaluateChain(ChainSnapshot chain, DateTimeOffset now, bool isPaired)
-    {
-        bool isLate = chain.Heads is not { State: FollowState.Live or FollowState.Off };
-        IEnumerable<HealthFinding> ofChain = _cluster.IsDatabaseDown ? [] : ChainHealthRules.Evaluate(chain, now);
-        return ofChain.Concat(_headAges.Evaluate(chain, time.GetElapsedTime(0)))
-            .Select(f => f with { ChainId = chain.Spec.ChainId })
-            .Concat(chain.Nodes.Select(n => NodeHealthRules.Evaluate(n, isLate, chain.Ranges)).OfType<HealthFinding>())
-            .Concat(chain.Nodes.SelectMany(
-                n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired, _rollingRestart?.PlannedRestarts)))
-            .Concat(chain.Nodes.SelectMany(n => NodeServingRules.Evaluate(n, _rollingRestart)))
-            .Concat(chain.Nodes.SelectMany(n => NodeObservationRules.Evaluate(n, now)))
-            .Concat(_derivation.Evaluate(chain, time.GetElapsedTime(0)))
-            .Concat(ObservedDuplicateRules.Evaluate(chain.Nodes))
-            .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
-            .Concat(SourceHealthRules.Evaluate(chain, now))
-            .Concat(GossipHealthRules.CheckRedundancy(chain, sources))
-            .Concat(InteropSourceRules.Evaluate(chain, now))
-            .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now, Document.Incidents))
-            .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
-    }
-
-    private IEnumerable<HealthFinding> EvaluateProbes(NodeReport[] nodes)
-    {
-        List<HealthFinding> findings = _probes.Evaluate(nodes, time.GetElapsedTime(0));
-        _hasUnwrittenChanges |= Document.Probes != _probes.History;
-        Document.Probes = _probes.History;
-        return findings.Where(f => stores.ChainIds.Contains(f.ChainId!.Value));
-    }
-
-    private IEnumerable<HealthFinding> EvaluateServing(ChainSnapshot[] chains, HealthFinding[] findings) =>
-        from chain in chains
-        let others = findings.Where(f => f.ChainId == chain.Spec.ChainId)
-        let observed = chain with { Nodes = [.. chain.Nodes.Select(WithPair)] }
-        let found = _serving.Evaluate(observed, _rollingRestart, others, _tracker.Summary.Troubles)
-        where found is not null
-        select found;
-
-    /// <summary>Returns the report from which the health check decides, which can come from the other instance.</summary>
-    private NodeReport WithPair(NodeReport node)
-    {
-        if (!PairObservation.IsNeeded(node, limits: default)) return node;
-
-        NodeReport? remote = pairView?.GetSnapshot().Nodes?.GetValueOrDefault(node.Name);
-        return remote?.ChainId == node.ChainId ? PairObservation.Combine(node, remote) ?? node : node;
-    }
-
-    /// <summary>
-    /// Evaluates nodes that belong to no served chain: their encryption keys are lost, their chain was removed, or their status
-    /// is unavailable. They receive no blocks either.
-    /// </summary>
-    private IEnumerable<HealthFinding> EvaluateOrphanedNodes((string Name, NodeReport? Report)[] fleet) =>
-        from node in fleet
-        where node.Report is null || !stores.ChainIds.Contains(node.Report.ChainId)
-        let found = node.Report is { } report
-            ? NodeHealthRules.Evaluate(report, isChainLate: false)
-            : NodeHealthRules.StatusUnavailable(node.Name)
-        where found is not null
-        select found with { ChainId = null };
-
     /// <summary>Persists and logs the changes of an evaluation, and publishes the resulting state to the receivers.</summary>
     private async Task NotifyAsync(List<Incident> changed, HashSet<long> wereOpen, PairReport? other)
     {
         ILookup<bool, Incident> isNewSeverity = changed.ToLookup(i => i.Ended is null && wereOpen.Contains(i.Id));
         List<Incident> due = _deduplicator.Filter([.. isNewSeverity[false]], other, time.GetElapsedTime(0));
         long[] held = _deduplicator.Suppressed;
-        _hasUnwrittenChanges |= changed.Count > 0 || !held.SequenceEqual(Document.Held);
-        _hasUnwrittenChanges |= _headAges.TakeChanges();
+        if (!held.SequenceEqual(Document.Held)) Document.MarkChanged();
         Document.Held = held;
         Document.Undelivered = [.. Document.Undelivered, .. due.Where(static i => i.Ended is not null).Select(static i => i.Id)];
         await PersistAsync();
@@ -284,7 +185,7 @@ internal sealed class HealthMonitorGrain(
             _health, Document.Accepted);
         if (Document.Undelivered.All(pending.Contains) && CountAccepted() == accepted) return;
         Document.Undelivered = [.. Document.Undelivered.Where(pending.Contains)];
-        _hasUnwrittenChanges = true;
+        Document.MarkChanged();
         await PersistAsync();
 
         int CountAccepted() => Document.Accepted.Sum(static a => 1 + a.Value.Length);
@@ -294,11 +195,10 @@ internal sealed class HealthMonitorGrain(
     private async Task PersistAsync()
     {
         if (_cluster.IsDatabaseDown || !_writing.IsCompleted) return;
-        _hasUnwrittenChanges |= _interruptions?.Record() == true;
+        _interruptions?.Record();
         bool isRetryDue = HasFailedWrite && time.GetElapsedTime(_writeStartedAt) >= WriteRetryInterval;
         bool needsProbes = writeFailures?.NeedsProbes(time.GetElapsedTime(0)) == true;
-        if (!_hasUnwrittenChanges && !isRetryDue && !needsProbes) return;
-        _hasUnwrittenChanges = false;
+        if (!Document.TakeChanges() && !isRetryDue && !needsProbes) return;
         _writeStartedAt = time.GetTimestamp();
         _writing = TryAsync(needsProbes ? ProbeStoreAsync() : WriteAsync());
         await TryAsync(_writing.WaitAsync(CallTimeout, time));

@@ -1,5 +1,6 @@
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
+using OpSync.Modules.Fleet.Pair;
 
 namespace OpSync.Modules.Health.Rules;
 
@@ -26,6 +27,20 @@ internal sealed class ChainServingRules(List<ulong> served)
     private static readonly Condition[] Startup = [Conditions.TipUnknown, Conditions.ChainCatchingUp, Conditions.NodeCatchingUp];
 
     private readonly HashSet<ulong> _explained = [];   // chains whose current outage has had another critical incident
+
+    public IEnumerable<HealthFinding> Evaluate(HealthInputs inputs)
+    {
+        if (!inputs.HasAllNodes) yield break;   // a node without a report may be serving
+        int servedBefore = served.Count;
+        foreach (ChainSnapshot chain in inputs.Chains)
+        {
+            ChainSnapshot observed = chain with { Nodes = [.. chain.Nodes.Select(n => WithPair(n, inputs.PairView))] };
+            IEnumerable<HealthFinding> others = inputs.Findings.Where(f => f.ChainId == chain.Spec.ChainId);
+            if (Evaluate(observed, inputs.Restart, others, inputs.Open) is { } found) yield return found;
+        }
+
+        if (served.Count != servedBefore) inputs.Document.MarkChanged();
+    }
 
     /// <param name="findings">The other findings of this chain and its nodes.</param>
     /// <param name="open">The open incidents.</param>
@@ -72,6 +87,15 @@ internal sealed class ChainServingRules(List<ulong> served)
             GracePeriod = _explained.Contains(id) ? RecoveryTime : GracePeriod,
             IsDelay = isStarting || !hasServed,
         };
+    }
+
+    /// <summary>Returns the report from which the health check decides, which can come from the other instance.</summary>
+    private static NodeReport WithPair(NodeReport node, PairSnapshot pair)
+    {
+        if (!PairObservation.IsNeeded(node, limits: default)) return node;
+
+        NodeReport? remote = pair.Nodes?.GetValueOrDefault(node.Name);
+        return remote?.ChainId == node.ChainId ? PairObservation.Combine(node, remote) ?? node : node;
     }
 
     /// <summary>A replica that is held at a lagging head cannot replace one at the tip.</summary>

@@ -31,4 +31,8 @@ internal sealed record ChainSnapshot(ChainSpec Spec)
 
     /// <summary>False if any of the chain's grains did not respond. Nodes are not considered.</summary>
     public bool IsComplete { get; init; } = true;
+
+    public bool IsLate => Heads is not { State: FollowState.Live or FollowState.Off };
+
+    public HealthFinding Attribute(HealthFinding finding) => finding with { ChainId = Spec.ChainId };
 }

@@ -12,7 +12,7 @@ namespace OpSync.Modules.Health.Rules;
 /// </summary>
 /// <remarks>Waits are measured with the tip's timestamp and not the clock: a halted chain has its own incident.</remarks>
 /// <param name="stored">The stored observations by chain ID, which each evaluation updates.</param>
-internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
+internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored, Action? onChanged = null)
 {
     /// <summary>Fraction of the window without a batch for a warning: 6.6 h of 12 h. Standard chains allow 6 h.</summary>
     private const double BatchWarningShare = 0.55;
@@ -41,15 +41,6 @@ internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
     /// <summary>For each head above the warning threshold: its wait when it last gained, and when that was.</summary>
     private readonly Dictionary<(ulong Chain, string Code), (double Wait, TimeSpan At)> _gains = [];
     private readonly Dictionary<ulong, BatchLengthEstimator> _batches = [];
-    private bool _hasChanges;
-
-    /// <summary>Returns true if the stored observations have changed since the last call.</summary>
-    public bool TakeChanges()
-    {
-        bool hadChanges = _hasChanges;
-        _hasChanges = false;
-        return hadChanges;
-    }
 
     /// <param name="clock">Monotonic time.</param>
     public IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, TimeSpan clock)
@@ -107,7 +98,7 @@ internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
         SafeHeadSample current = new(heads.Safe?.Id.Number ?? 0, tipTime);
         progress = progress.WithHeads(current, heads.Finalized?.Id.Number, GainShare * window);
         stored[chain.ChainId] = progress;
-        _hasChanges |= progress != before;
+        if (progress != before) onChanged?.Invoke();
         return progress;
     }
 

@@ -24,14 +24,15 @@ internal sealed class NodeDerivationRules(HealthMonitorDocument document)
     /// <summary>A lag that was not observed for this long is measured again: the node was down, or had a failover.</summary>
     private static readonly TimeSpan ObservationGapMax = TimeSpan.FromMinutes(2);
 
-    private readonly Dictionary<(ulong Chain, string Node, string Head), Lag> _lags = [];
-    private bool _isRestored;
+    private readonly DurationSet<(ulong Chain, string Node, string Head), NodeHeadLag> _lags = new(
+        document, document.NodeLags.ToDictionary(static l => (l.ChainId, l.Node, l.Head)), static l => l.Observed,
+        lags => document.NodeLags = [.. lags.Values]);
 
     /// <param name="clock">Monotonic time.</param>
     public IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, TimeSpan clock)
     {
-        if (!_isRestored) Restore(clock);
-        foreach (var old in _lags.Where(l => clock - l.Value.SeenAt >= ObservationGapMax).ToArray()) _lags.Remove(old.Key);
+        _lags.ResumeAll(clock);
+        _lags.EndAfterGap(ObservationGapMax, clock);
         if (snapshot.Heads is not { } heads) return [];
         List<HealthFinding> findings = [];
         foreach (NodeReport node in snapshot.Nodes.Where(DerivesItself))
@@ -42,27 +43,8 @@ internal sealed class NodeDerivationRules(HealthMonitorDocument document)
             if (found is not null) findings.Add(found);
         }
 
-        Save();
+        _lags.Save();
         return findings;
-    }
-
-    private void Restore(TimeSpan clock)
-    {
-        _isRestored = true;
-        foreach (NodeHeadLag lag in document.NodeLags)
-            _lags[(lag.ChainId, lag.Node, lag.Head)] = new Lag(lag.BlockTime, clock - lag.Observed) { SeenAt = clock };
-    }
-
-    private void Save()
-    {
-        HashSet<NodeHeadLag> lasting =
-        [
-            .. from lag in _lags
-               let observed = PendingFindingLog.Round(lag.Value.SeenAt - lag.Value.Since, StallThreshold)
-               where observed > TimeSpan.Zero
-               select new NodeHeadLag(lag.Key.Chain, lag.Key.Node, lag.Key.Head, lag.Value.BlockTime, observed),
-        ];
-        if (!lasting.SetEquals(document.NodeLags)) document.NodeLags = [.. lasting];
     }
 
     /// <summary>True if no OpSync sets the node's safe head. A node that is not at the tip has another incident.</summary>
@@ -78,12 +60,16 @@ internal sealed class NodeDerivationRules(HealthMonitorDocument document)
         var key = (chain.ChainId, node.Name, head);
         DateTimeOffset blockTime = chain.TimeOf(Math.Min(block.Number, target.Number));
         TimeSpan distance = chain.TimeOf(target.Number) - blockTime;
-        _lags.Remove(key, out Lag? lag);
-        if (distance < LagMin) return null;
 
         // A head that advances faster than the chain is catching up, as after a snapshot was restored.
-        if (lag is null || blockTime - lag.BlockTime > clock - lag.Since) lag = new Lag(blockTime, clock);
-        _lags.Add(key, lag with { SeenAt = clock });
+        bool isCatchingUp = blockTime - _lags.FindRunning(key)?.BlockTime > _lags.Measure(key, clock);
+        if (distance < LagMin || isCatchingUp) _lags.End(key);
+        if (distance < LagMin) return null;
+
+        TimeSpan observed = _lags.Measure(key, clock);
+        DateTimeOffset startTime = _lags.FindRunning(key)?.BlockTime ?? blockTime;
+        NodeHeadLag lag = new(chain.ChainId, node.Name, head, startTime, ObservedTime.Round(observed, StallThreshold));
+        _lags.Record(key, lag, observed, clock);
         string text = string.Create(
             CultureInfo.InvariantCulture,
             $"The op-node receives new blocks, but leaves the {head} head at block {block.Number:N0}, "
@@ -93,17 +79,11 @@ internal sealed class NodeDerivationRules(HealthMonitorDocument document)
             ChainId = node.ChainId,
             Node = node.Name,
             IsPlanned = true,
-            GracePeriod = clock - lag.Since >= StallThreshold ? TimeSpan.Zero : HealthFinding.KeepOpenOnly,
+            GracePeriod = observed >= StallThreshold ? TimeSpan.Zero : HealthFinding.KeepOpenOnly,
         };
-    }
-
-    /// <param name="BlockTime">Time of the node's head when the lag began, or when the head last gained on the chain.</param>
-    /// <param name="Since">When that was.</param>
-    private sealed record Lag(DateTimeOffset BlockTime, TimeSpan Since)
-    {
-        public TimeSpan SeenAt { get; init; }
     }
 }
 
 /// <summary>A node's safe or finalized head that is far behind OpSync's, and how long that has been observed.</summary>
+/// <param name="BlockTime">Time of the node's head when the lag began, or when the head last gained on the chain.</param>
 internal sealed record NodeHeadLag(ulong ChainId, string Node, string Head, DateTimeOffset BlockTime, TimeSpan Observed);

@@ -10,10 +10,6 @@ internal static class NodeHealthRules
     /// <summary>Grace period that lets a node restart without an incident.</summary>
     private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(15);
 
-    /// <summary>The finding for when the node registry cannot be read.</summary>
-    public static HealthFinding AllStatusUnavailable { get; } =
-        new(Conditions.NodeUnknown, "The node registry is unavailable. Nodes may not be receiving blocks.");
-
     /// <param name="isChainLate">
     /// True if the chain itself is lagging, in which case the problem is reported for the chain.
     /// </param>
@@ -32,8 +28,22 @@ internal static class NodeHealthRules
         return found is null ? null : found with { ChainId = node.ChainId, Node = node.Name };
     }
 
-    /// <summary>Returns the finding for a node whose status is unavailable.</summary>
-    public static HealthFinding StatusUnavailable(string node) =>
+    /// <summary>
+    /// Evaluates nodes that belong to no served chain: their encryption keys are lost, their chain was removed, or their status
+    /// is unavailable. They receive no blocks either.
+    /// </summary>
+    public static IEnumerable<HealthFinding> FindOrphans(HealthInputs inputs)
+    {
+        if (inputs.Fleet is null)
+            return [new(Conditions.NodeUnknown, "The node registry is unavailable. Nodes may not be receiving blocks.")];
+        return from node in inputs.Fleet
+               where node.Report is null || !inputs.ChainIds.Contains(node.Report.ChainId)
+               let found = node.Report is { } report ? Evaluate(report, isChainLate: false) : StatusUnavailable(node.Name)
+               where found is not null
+               select found with { ChainId = null };
+    }
+
+    private static HealthFinding StatusUnavailable(string node) =>
         new(Conditions.NodeUnknown, "The node's status is unavailable. OpSync's log has the cause.")
         {
             Advice = "Check the silos, and the database or data directory. A node leaves a dead silo only while the database "

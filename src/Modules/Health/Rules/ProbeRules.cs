@@ -39,6 +39,14 @@ internal sealed class ProbeRules(ProbeHistory history)
     public void RecordRemoval(RemovedDnsNode node) =>
         History = History with { RemovedNodes = Append(History.RemovedNodes, node) };
 
+    public IEnumerable<HealthFinding> Evaluate(HealthInputs inputs)
+    {
+        List<HealthFinding> findings = Evaluate(inputs.Nodes, inputs.Clock);
+        if (inputs.Document.Probes != History) inputs.Document.MarkChanged();
+        inputs.Document.Probes = History;
+        return findings.Where(f => inputs.ChainIds.Contains(f.ChainId!.Value));
+    }
+
     /// <param name="nodes">The nodes whose status is known.</param>
     /// <param name="clock">Monotonic time.</param>
     public List<HealthFinding> Evaluate(IReadOnlyList<NodeReport> nodes, TimeSpan clock)

@@ -25,7 +25,13 @@ internal sealed class ResumedDetectionRules(HealthMonitorDocument document)
     /// <summary>A chain without a new block for this long may have halted, which would explain a frozen source.</summary>
     private static readonly TimeSpan HeadAgeMax = TimeSpan.FromSeconds(15);
 
-    private readonly SuspicionLog _suspicions = new(document);
+    private readonly DurationSet<string, Suspicion> _suspicions = new(
+        document, document.Suspicions.ToDictionary(static s => s.Key), static s => s.Observed,
+        suspicions => document.Suspicions = [.. suspicions.Values]);
+
+    private readonly DurationSet<string, DerivationState> _stalls = new(
+        document, document.SourceDerivations, static s => s.Highest.Age, stalls => document.SourceDerivations = stalls);
+
     private readonly Dictionary<string, DerivationProgress> _derivations = [];
 
     /// <summary>Returns findings that must precede those of the other rules, whose grace periods may be longer.</summary>
@@ -37,8 +43,8 @@ internal sealed class ResumedDetectionRules(HealthMonitorDocument document)
             .. chains.SelectMany(static c => c.Nodes).Select(n => CheckPort(n, clock)).OfType<HealthFinding>(),
             .. chains.Select(c => CheckSources(c.Heads, now, clock)).OfType<HealthFinding>(),
         ];
-        _suspicions.Complete(clock);
-        SaveDerivations(chains);
+        _suspicions.CompleteEvaluation(clock);
+        SaveDerivations(chains, clock);
         return findings;
     }
 
@@ -47,7 +53,7 @@ internal sealed class ResumedDetectionRules(HealthMonitorDocument document)
         if (!node.MayRpcBeFailing) return null;
         HealthFinding? confirmed = NodeServingRules.Evaluate(node with { IsRpcFailing = true }, fleet: null)
             .FirstOrDefault(static f => f.Condition == Conditions.NodeRpcClosed);
-        if (confirmed is null || !_suspicions.Observe($"port {node.Name}", FailingPortThreshold, clock)) return null;
+        if (confirmed is null || !Suspect($"port {node.Name}", FailingPortThreshold, clock)) return null;
         return confirmed with { GracePeriod = TimeSpan.Zero };
     }
 
@@ -66,7 +72,7 @@ internal sealed class ResumedDetectionRules(HealthMonitorDocument document)
             if (source.Trouble is not null && !isReported) continue;
 
             bool isFrozen = isChainAdvancing
-                && _suspicions.Observe($"source {key} {position.Head} {position.Safe?.Id.Number}", FrozenSourceThreshold, clock);
+                && Suspect($"source {key} {position.Head} {position.Safe?.Id.Number}", FrozenSourceThreshold, clock);
             hasFrozenSource |= isFrozen;
             if (!isReported && (isFrozen || isStalled)) stopped.Add(source.Host);
         }
@@ -79,12 +85,20 @@ internal sealed class ResumedDetectionRules(HealthMonitorDocument document)
         return hasFrozenSource ? finding with { GracePeriod = TimeSpan.Zero } : finding;
     }
 
+    /// <summary>Records a suspicion of this evaluation, and returns whether it has lasted for the threshold.</summary>
+    private bool Suspect(string key, TimeSpan threshold, TimeSpan clock)
+    {
+        TimeSpan observed = _suspicions.Measure(key, clock);
+        Suspicion suspicion = new(key, ObservedTime.Round(observed, threshold - ObservedTime.ConfirmationTime));
+        _suspicions.Record(key, suspicion, observed, clock);
+        return observed >= threshold;
+    }
+
     private bool IsStalled(string key, SourcePosition position, Instant now)
     {
         if (!_derivations.TryGetValue(key, out DerivationProgress? progress))
         {
-            DerivationState? stored = document.SourceDerivations.GetValueOrDefault(key);
-            progress = stored is null ? new DerivationProgress() : DerivationProgress.Restore(stored, now);
+            progress = _stalls.Resume(key) is { } stored ? DerivationProgress.Restore(stored, now) : new DerivationProgress();
             _derivations.Add(key, progress);
         }
 
@@ -98,31 +112,31 @@ internal sealed class ResumedDetectionRules(HealthMonitorDocument document)
         return progress.IsStalled;
     }
 
-    private void SaveDerivations(IReadOnlyList<ChainSnapshot> chains)
+    private void SaveDerivations(IReadOnlyList<ChainSnapshot> chains, TimeSpan clock)
     {
-        Dictionary<string, DerivationState> states = new(document.SourceDerivations);
         if (chains.All(static c => c.Heads is not null))
         {
             IEnumerable<string> configured = chains.SelectMany(static c => KeysOf(c.Heads!));
-            foreach (string removed in states.Keys.Union(_derivations.Keys).Except(configured).ToArray())
+            foreach (string removed in _stalls.Keys.Union(_derivations.Keys).Except(configured).ToArray())
             {
-                states.Remove(removed);
+                _stalls.End(removed);
                 _derivations.Remove(removed);
             }
         }
 
         foreach ((string key, DerivationProgress progress) in _derivations)
         {
-            if (progress.Save(PendingFindingLog.Resolution) is { } state) states[key] = state;
-            else states.Remove(key);
+            if (progress.Save(ObservedTime.Resolution) is { } state) _stalls.Record(key, state, state.Highest.Age, clock);
+            else _stalls.End(key);
         }
 
-        bool isStored = states.Count == document.SourceDerivations.Count
-            && states.All(s => s.Value == document.SourceDerivations.GetValueOrDefault(s.Key));
-        if (!isStored) document.SourceDerivations = states;
+        _stalls.Save();
     }
 
     /// <summary>The index distinguishes sources whose URLs differ only in the path, which may be secret.</summary>
     private static IEnumerable<string> KeysOf(HeadsReport heads) =>
         heads.Sources.Select((source, index) => $"{heads.ChainId} {index} {source.Host}");
 }
+
+/// <summary>A suspected fault, and how long it has been observed.</summary>
+internal sealed record Suspicion(string Key, TimeSpan Observed);

@@ -39,7 +39,13 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     private static readonly TimeSpan SameCauseWindow = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<IncidentKey, TrackedProblem> _problems = FindOpen(document);
-    private readonly PendingFindingLog _pendingLog = new(document);
+    private readonly DurationSet<IncidentKey, PendingFinding> _gracePeriods = new(
+        document, document.Pending.ToDictionary(static p => new IncidentKey(p.Code, p.ChainId, p.Node, p.Range, p.Peer)),
+        static p => p.Observed, pending => document.Pending = [.. pending.Values])
+    {
+        IsUpToDate = static (stored, current) => current.Observed - stored.Observed < ObservedTime.Resolution,
+    };
+
     private TimeSpan _evaluatedAt;
     private TimeSpan? _startedAt;
 
@@ -82,7 +88,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         OrderedDictionary<IncidentKey, HealthFinding> seen = Track(findings, now, clock);
         List<Incident> changed = OpenOrUpdate(seen, now, clock);
         Pending = [.. seen.Where(s => _problems[s.Key].Incident is null && !s.Value.IsPlanned).Select(static s => s.Value)];
-        _pendingLog.Record(FindUnreported(seen, clock), clock - _startedAt.Value);
+        SaveGracePeriods(seen.Values, clock);
         List<Incident> present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
         foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
         {
@@ -114,6 +120,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
                     .Take(HealthSummary.ProblemsMax),
             ],
         };
+        if (changed.Count > 0) document.MarkChanged();
         return changed;
     }
 
@@ -134,7 +141,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
                 _problems.Add(finding.Key, problem = new TrackedProblem(began) { BeganAt = clock - (now - began) });
             }
 
-            TimeSpan resumedFrom = clock - _pendingLog.Resume(finding);
+            TimeSpan resumedFrom = clock - ResumeGracePeriod(finding);
             if (resumedFrom < problem.BeganAt) problem.BeganAt = resumedFrom;
 
             // The time for which a problem was only minor does not count toward the grace period of its warning.
@@ -152,9 +159,29 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         return seen;
     }
 
-    private IEnumerable<(HealthFinding Finding, TimeSpan Observed)> FindUnreported(
-        OrderedDictionary<IncidentKey, HealthFinding> seen, TimeSpan clock) =>
-        seen.Values.Where(f => _problems[f.Key].Incident is null).Select(f => (f, clock - _problems[f.Key].BeganAt));
+    /// <summary>Returns how long a finding was observed before the restart; zero if it was not, or was resumed before.</summary>
+    private TimeSpan ResumeGracePeriod(HealthFinding finding)
+    {
+        // Time in maintenance must not count toward the usual grace period, which applies until the drains are known again.
+        TimeSpan limit = finding.GracePeriod - ObservedTime.ConfirmationTime;
+        if (limit <= TimeSpan.Zero || _gracePeriods.Resume(finding.Key, p => finding.IsPlanned || !p.IsPlanned) is not { } stored)
+            return TimeSpan.Zero;
+        return stored.Observed < limit ? stored.Observed : limit;
+    }
+
+    private void SaveGracePeriods(IEnumerable<HealthFinding> findings, TimeSpan clock)
+    {
+        foreach (HealthFinding found in findings.Where(f => _problems[f.Key].Incident is null).Take(IncidentsMax))
+        {
+            TimeSpan observed = clock - _problems[found.Key].BeganAt;
+            if (observed < ObservedTime.Resolution || observed > found.GracePeriod) continue;
+            if (found.GracePeriod == HealthFinding.KeepOpenOnly) continue;
+            PendingFinding entry = new(found.Code, found.ChainId, found.Node, found.Range, found.Peer, found.IsPlanned, observed);
+            _gracePeriods.Record(found.Key, entry, observed, clock);
+        }
+
+        _gracePeriods.CompleteEvaluation(clock);
+    }
 
     /// <summary>Returns the incidents that opened or changed severity.</summary>
     private List<Incident> OpenOrUpdate(OrderedDictionary<IncidentKey, HealthFinding> seen, DateTimeOffset now, TimeSpan clock)
@@ -321,3 +348,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         public Incident? Incident { get; set; }
     }
 }
+
+/// <summary>A finding within its grace period, and how long it has been observed.</summary>
+internal sealed record PendingFinding(
+    string Code, ulong? ChainId, string? Node, string? Range, string? Peer, bool IsPlanned, TimeSpan Observed);

@@ -1,7 +1,6 @@
-using OpSync.Modules.Health.Monitoring;
 using OpSync.Sync.Storing;
 
-namespace OpSync.Modules.Health.Rules;
+namespace OpSync.Modules.Health.Monitoring;
 
 /// <summary>Carries the count of intermittent write failures through a restart.</summary>
 /// <remarks>The count moves with the health monitor, because all silos write to the same database.</remarks>
@@ -37,6 +36,7 @@ internal sealed class WriteInterruptionLog
         _recorded = current;
         DateTimeOffset now = _time.GetUtcNow();
         _document.WriteInterruptions = [.. current.Select(i => new WriteInterruption(i.Writer, now - (clock - i.At)))];
+        _document.MarkChanged();
         return true;
     }
 }
