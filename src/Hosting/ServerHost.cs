@@ -175,7 +175,6 @@ internal static class ServerHost
         console.AddLogging(builder.Logging.SetLevels(config.LogLevel, stop), config.JsonLogs);
         RedactingLoggerFactory.AddTo(builder.Services);
         builder.Services.AddSingleton(config);
-        builder.Services.AddSingleton<ClusterInterfaces>();
         if (config.CreateChecker is { } createChecker) builder.Services.AddSingleton(createChecker);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
