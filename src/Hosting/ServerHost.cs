@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
-using OpSync.Contracts;
 using OpSync.Gateway.Hosting;
 using OpSync.Gateway.Telemetry;
 using OpSync.Hosting.AdminTokens;

@@ -10,7 +10,7 @@ using OpSync.Sync.Ranges;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>Invariants that are checked on every grain call and after range steps.</summary>
-public sealed class Checks(GrainWorld world)
+internal sealed class Checks(GrainWorld world)
 {
     /// <summary>
     /// Lowest allowed score of an honest peer: the maximum effect of timeouts and failed responses (docs/internals/adr/0003).

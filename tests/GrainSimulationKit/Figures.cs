@@ -6,7 +6,7 @@ using OpSync.Sync.Ranges;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>Scheduler performance metrics in virtual time, which are identical on every machine.</summary>
-public static class Figures
+internal static class Figures
 {
     /// <summary>Returns all metrics in print order.</summary>
     public static IReadOnlyList<Figure> All() =>
@@ -158,7 +158,7 @@ public static class Figures
 /// <param name="Value">The result.</param>
 /// <param name="Goal">The target.</param>
 /// <param name="IsLeast">True if the target is a minimum, false if it is a maximum.</param>
-public sealed record Figure(string What, double Value, double Goal, bool IsLeast = false)
+internal sealed record Figure(string What, double Value, double Goal, bool IsLeast = false)
 {
     public bool IsReached => IsLeast ? Value >= Goal : Value <= Goal;
 

@@ -23,7 +23,7 @@ namespace OpSync.GrainSimulationKit;
 /// <summary>
 /// Runs the production grains with simulated peers, network, clock and disk. The seed determines the whole run.
 /// </summary>
-public sealed class GrainWorld
+internal sealed class GrainWorld
 {
     /// <summary>Origin of the times in a plan. The silo starts 1 second earlier.</summary>
     public static readonly TimeSpan Start = TimeSpan.FromSeconds(1);

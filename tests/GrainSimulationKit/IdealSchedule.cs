@@ -14,7 +14,7 @@ namespace OpSync.GrainSimulationKit;
 /// the in-flight window (small at first, growing by one per response), round trips, bandwidth, the range window, and local
 /// processing time. Block sizes, missing heights and slow responses are not known in advance.
 /// </remarks>
-public static class IdealSchedule
+internal static class IdealSchedule
 {
     /// <summary>
     /// Time from the last byte of a response to the next request: verification, report batching and grain calls.

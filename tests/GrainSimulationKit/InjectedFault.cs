@@ -4,10 +4,10 @@ namespace OpSync.GrainSimulationKit;
 /// <param name="At">Time after the start.</param>
 /// <param name="Kind">The kind of event.</param>
 /// <param name="Target">The affected range or peer, if any.</param>
-public readonly record struct InjectedFault(TimeSpan At, DisturbanceKind Kind, string Target = "");
+internal readonly record struct InjectedFault(TimeSpan At, DisturbanceKind Kind, string Target = "");
 
 /// <summary>Kinds of disturbance.</summary>
-public enum DisturbanceKind
+internal enum DisturbanceKind
 {
     /// <summary>The process is killed and started again.</summary>
     Restart,

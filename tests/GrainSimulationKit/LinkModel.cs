@@ -8,7 +8,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>Simulates the silo's connection to one peer, its requests, and the verifier.</summary>
-public sealed class LinkModel(GrainWorld world, PeerRecord record)
+internal sealed class LinkModel(GrainWorld world, PeerRecord record)
 {
     /// <summary>Limits as in the silo.</summary>
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(10);

@@ -1,7 +1,7 @@
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>A peer's behavior. Values from <see cref="WrongNumber"/> on are malicious.</summary>
-public enum PeerBehavior
+internal enum PeerBehavior
 {
     /// <summary>Serves the blocks it has, within its rate limits.</summary>
     Honest,

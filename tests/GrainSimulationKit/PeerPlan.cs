@@ -1,7 +1,7 @@
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>One simulated peer.</summary>
-public sealed record PeerPlan
+internal sealed record PeerPlan
 {
     public required string Name { get; init; }
 

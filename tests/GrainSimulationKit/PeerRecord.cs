@@ -4,7 +4,7 @@ using OpSync.Contracts.Fetching;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>A simulated peer and its request history. Survives restarts of the process under test.</summary>
-public sealed class PeerRecord(PeerPlan plan, Random random)
+internal sealed class PeerRecord(PeerPlan plan, Random random)
 {
     /// <summary>The peer's current behavior.</summary>
     public PeerPlan Plan { get; set; } = plan;

@@ -7,7 +7,7 @@ namespace OpSync.GrainSimulationKit;
 /// Every third plan is fault-free: nothing fails locally and honest peers stay connected, so its duration can be checked. In the
 /// others, messages are lost, processes die, disks fill up, ranges pause and honest peers disconnect too.
 /// </remarks>
-public static class Plans
+internal static class Plans
 {
     private static readonly TrustRank[] Ranks = [TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized];
 

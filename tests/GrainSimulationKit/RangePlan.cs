@@ -1,7 +1,7 @@
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>One range to be posted.</summary>
-public sealed record RangePlan
+internal sealed record RangePlan
 {
     public required string Id { get; init; }
 

@@ -3,7 +3,7 @@ using OpSync.Contracts.Ranges;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>The caller's view of a range in the plan.</summary>
-public sealed class RangeRecord(RangePlan plan)
+internal sealed class RangeRecord(RangePlan plan)
 {
     public RangePlan Plan => plan;
 

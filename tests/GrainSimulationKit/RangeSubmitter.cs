@@ -5,7 +5,7 @@ namespace OpSync.GrainSimulationKit;
 /// <summary>
 /// Posts the plan's ranges, pauses them, and waits for them to end. Retries failed calls, as a real API client does.
 /// </summary>
-public sealed class RangeSubmitter(GrainWorld world)
+internal sealed class RangeSubmitter(GrainWorld world)
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 

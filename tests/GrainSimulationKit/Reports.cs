@@ -6,7 +6,7 @@ namespace OpSync.GrainSimulationKit;
 /// <summary>
 /// Reports request outcomes to ranges and peers as the silo does: in sequential batches with up to 3 attempts each.
 /// </summary>
-public sealed class Reports(GrainWorld world)
+internal sealed class Reports(GrainWorld world)
 {
     private const int BatchMax = 64, TriesMax = 3;
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(2), RetryAfter = TimeSpan.FromMilliseconds(250);

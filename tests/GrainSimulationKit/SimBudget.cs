@@ -7,7 +7,7 @@ namespace OpSync.GrainSimulationKit;
 /// The budget resumes its waiters on other threads. Its counter shows immediately how much was granted, so each call here blocks
 /// until exactly those waiters have resumed. This keeps runs deterministic.
 /// </remarks>
-public sealed class SimBudget(long capacity, EventScheduler scheduler) : IByteBudget
+internal sealed class SimBudget(long capacity, EventScheduler scheduler) : IByteBudget
 {
     private readonly ByteBudget _budget = new(capacity);
     private readonly List<Waiter> _waiters = [];

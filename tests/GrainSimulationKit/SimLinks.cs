@@ -8,7 +8,7 @@ using OpSync.Sync.Peers;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>Simulates the peer connections of one silo process.</summary>
-public sealed class SimLinks(GrainWorld world) : IPeerLinks, IPeerRequestSender
+internal sealed class SimLinks(GrainWorld world) : IPeerLinks, IPeerRequestSender
 {
     /// <summary>Number of heights that a peer searches for a hash.</summary>
     private const ulong SearchedMax = 2_000;

@@ -7,7 +7,7 @@ namespace OpSync.GrainSimulationKit;
 /// <summary>
 /// The stored blocks of one chain. Follows the rules of the real stores, completes synchronously, and survives restarts.
 /// </summary>
-public sealed class SimStore(SimChain chain) : RowStore(new StoredChain())
+internal sealed class SimStore(SimChain chain) : RowStore(new StoredChain())
 {
     private readonly Dictionary<Hash32, StoredBlock> _blocks = [];
     private bool _isReplaced;

@@ -5,7 +5,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>Simulates the silo's single store writer, which commits in groups and acknowledges durable blocks.</summary>
-public sealed class SimWriter(GrainWorld world) : IStoreQueue
+internal sealed class SimWriter(GrainWorld world) : IStoreQueue
 {
     private const int GroupMax = 256;
 

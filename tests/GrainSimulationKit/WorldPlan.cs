@@ -7,7 +7,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>The parameters of a simulation. Together with the seed they determine the whole run.</summary>
-public sealed record WorldPlan
+internal sealed record WorldPlan
 {
     public int Seed { get; init; }
 

@@ -4,7 +4,7 @@ using OpSync.Contracts.Ranges;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>Runs one range simulation and checks its outcome.</summary>
-public static class WorldRun
+internal static class WorldRun
 {
     /// <summary>Maximum ratio of the actual to the ideal duration, where an ideal is defined.</summary>
     public const double IdealFactor = 1.5;
@@ -110,4 +110,4 @@ public static class WorldRun
 /// <summary>The outcome of one simulation.</summary>
 /// <param name="IdealTime">Lower bound for the duration.</param>
 /// <param name="Steps">Number of events that ran.</param>
-public readonly record struct SeedOutcome(int Seed, TimeSpan IdealTime, TimeSpan Took, long Steps);
+internal readonly record struct SeedOutcome(int Seed, TimeSpan IdealTime, TimeSpan Took, long Steps);

@@ -42,7 +42,7 @@ public sealed class RetrieverTests
     [InlineData(PeerBehavior.Absent)]
     [InlineData(PeerBehavior.Failing)]
     [InlineData(PeerBehavior.Truncating)]
-    public void Not_found_error_or_truncated_response_is_not_penalized_and_another_peer_fills_the_range(PeerBehavior manner)
+    internal void Not_found_error_or_truncated_response_is_not_penalized_and_another_peer_fills_the_range(PeerBehavior manner)
     {
         GrainWorld world = Scenario.Plan([Scenario.Bad("other", manner), Scenario.Honest("a")], 1_000, 1_040).Run();
         world.IsComplete();
@@ -55,7 +55,7 @@ public sealed class RetrieverTests
     [InlineData(PeerBehavior.Garbage)]
     [InlineData(PeerBehavior.Fork)]
     [InlineData(PeerBehavior.HalfFork)]
-    public void Invalid_response_is_penalized_and_the_next_peer_is_queried(PeerBehavior manner)
+    internal void Invalid_response_is_penalized_and_the_next_peer_is_queried(PeerBehavior manner)
     {
         GrainWorld world = Scenario.Plan([Scenario.Bad("lying", manner), Scenario.Honest("a")], 1_000, 1_100).Run();
         world.IsComplete();

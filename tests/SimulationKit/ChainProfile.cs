@@ -6,7 +6,7 @@ namespace OpSync.SimulationKit;
 /// <summary>The timing of one kind of production chain.</summary>
 /// <param name="BatchInterval">Time between two batches of a healthy batcher.</param>
 /// <param name="Height">A realistic height of the tip.</param>
-public sealed record ChainProfile(string Name, TimeSpan BlockTime, TimeSpan BatchInterval, ulong Height)
+internal sealed record ChainProfile(string Name, TimeSpan BlockTime, TimeSpan BatchInterval, ulong Height)
 {
     private const ulong ChainId = 901;
 

@@ -2,7 +2,7 @@ namespace OpSync.SimulationKit;
 
 /// <summary>Single-threaded virtual-time scheduler. Events run in time order, then in the order they were scheduled.</summary>
 /// <remarks>Events scheduled by the process under test are dropped when it is killed; external events still run.</remarks>
-public sealed class EventScheduler
+internal sealed class EventScheduler
 {
     private readonly Timeline _timeline;
     private Life _life = new();

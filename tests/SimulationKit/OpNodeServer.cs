@@ -13,7 +13,7 @@ namespace OpSync.SimulationKit;
 /// Requests per second from other well-behaved peers, which use global tokens and never wait for their own.
 /// </param>
 /// <param name="random">Randomizes the arrival times of background requests.</param>
-public sealed class OpNodeServer(ServerLimits limits, double background, Random random)
+internal sealed class OpNodeServer(ServerLimits limits, double background, Random random)
 {
     private readonly TokenBucket _total = new(limits.TotalRate, limits.TotalBurst, TimeSpan.Zero);
     private readonly Dictionary<string, TokenBucket> _askers = [];

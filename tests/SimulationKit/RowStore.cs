@@ -7,7 +7,7 @@ namespace OpSync.SimulationKit;
 /// <summary>
 /// Exposes a <see cref="StoredChain"/> through the real store interface. Completes synchronously and has no payloads.
 /// </summary>
-public abstract class RowStore(StoredChain rows) : IBlockStore
+internal abstract class RowStore(StoredChain rows) : IBlockStore
 {
     /// <summary>
     /// A small page size, so that short simulated chains need several pages. A real store may also end a page early.

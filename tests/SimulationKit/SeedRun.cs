@@ -5,7 +5,7 @@ using System.Globalization;
 namespace OpSync.SimulationKit;
 
 /// <summary>Runs simulations by seed and reports failures with instructions to reproduce them.</summary>
-public static class SeedRun
+internal static class SeedRun
 {
     /// <summary>Environment variable that selects a single seed.</summary>
     public const string SeedVariable = "OPSYNC_SEED";

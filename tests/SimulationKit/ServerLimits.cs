@@ -6,7 +6,7 @@ namespace OpSync.SimulationKit;
 /// <param name="TotalRate">Requests per second across all peers.</param>
 /// <param name="TotalBurst">Burst size across all peers.</param>
 /// <param name="ThrottleMax">Maximum delay before a request is rejected.</param>
-public sealed record ServerLimits(double PeerRate, int PeerBurst, double TotalRate, int TotalBurst, TimeSpan ThrottleMax)
+internal sealed record ServerLimits(double PeerRate, int PeerBurst, double TotalRate, int TotalBurst, TimeSpan ThrottleMax)
 {
     /// <summary>An op-node server (op-node p2p/sync.go).</summary>
     public static ServerLimits OpNode { get; } = new(4, 15, 20, 40, TimeSpan.FromSeconds(20));

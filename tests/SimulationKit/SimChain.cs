@@ -9,7 +9,7 @@ namespace OpSync.SimulationKit;
 /// <param name="size">Returns the block size at a height, in bytes.</param>
 /// <param name="forkPoint">Highest block that all forks share.</param>
 /// <param name="leaves">First height that a reorg replaces.</param>
-public sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 0, ulong leaves = ulong.MaxValue)
+internal sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 0, ulong leaves = ulong.MaxValue)
 {
     /// <summary>The fork that is canonical after the reorg.</summary>
     public const ulong Next = 5_000_000;

@@ -1,4 +1,4 @@
 namespace OpSync.SimulationKit;
 
 /// <summary>An invariant was violated in a simulation.</summary>
-public sealed class SimulationException(string message) : Exception(message);
+internal sealed class SimulationException(string message) : Exception(message);

@@ -5,7 +5,7 @@ namespace OpSync.SimulationKit;
 
 /// <summary>A ring buffer of recent events for diagnosing a failed run.</summary>
 /// <param name="kept">Number of events to keep.</param>
-public sealed class Trace(int kept)
+internal sealed class Trace(int kept)
 {
     /// <summary>Default number of events to keep.</summary>
     public const int Usual = 48;

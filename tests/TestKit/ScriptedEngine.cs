@@ -34,7 +34,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
     /// <param name="chainId">The chain ID that it reports; defaults to the chain's.</param>
     /// <param name="kind">The client implementation.</param>
     /// <param name="endPoint">The listen address; defaults to a free port.</param>
-    public ScriptedEngine(
+    internal ScriptedEngine(
         ChainSpec chain, ulong? chainId = null, ClientKind kind = ClientKind.Geth, IPEndPoint? endPoint = null)
         : this(chain, chainId, new ClientModel(chain.Genesis, kind), new ClientBlocks(chain), new Lock(), endPoint)
     {
@@ -56,7 +56,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
 
     public Uri Url { get; }
 
-    public ClientModel Model { get; }
+    internal ClientModel Model { get; }
 
     public byte[] JwtSecret { get; } = new byte[32];
 
@@ -85,7 +85,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
     public bool HasStuckCall { get; private set; }
 
     /// <summary>Runs before each read of the latest block, so another driver is never late, however slow the machine.</summary>
-    public Action<ClientModel>? OtherDriver { get; set; }
+    internal Action<ClientModel>? OtherDriver { get; set; }
 
     /// <summary>
     /// True while it has all blocks but still indexes transactions (op-geth) or downloads history (Nethermind).
@@ -126,7 +126,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
         new(_chain, _chainId, Model, _blocks, _lock, endPoint) { IsOrdinary = true };
 
     /// <summary>Runs an action on the model while no request is being processed.</summary>
-    public void Do(Action<ClientModel> act)
+    internal void Do(Action<ClientModel> act)
     {
         lock (_lock) act(Model);
     }

@@ -25,7 +25,7 @@ public sealed class ScriptedOpNode : IAsyncDisposable
     /// <param name="chain">The chain.</param>
     /// <param name="isOld">Whether it predates the payload envelope.</param>
     /// <param name="kind">The client implementation.</param>
-    public ScriptedOpNode(ChainSpec chain, bool isOld = false, OpNodeKind kind = OpNodeKind.OpNode)
+    internal ScriptedOpNode(ChainSpec chain, bool isOld = false, OpNodeKind kind = OpNodeKind.OpNode)
     {
         (_chain, _isOld, _kind, Model) = (chain, isOld, kind, new OpNodeModel(chain.Genesis, kind));
         Url = new Uri($"http://127.0.0.1:{FreePort.Find()}/");
@@ -36,7 +36,7 @@ public sealed class ScriptedOpNode : IAsyncDisposable
 
     public Uri Url { get; }
 
-    public OpNodeModel Model { get; }
+    internal OpNodeModel Model { get; }
 
     /// <summary>The chain ID that it reports; null for the number, or the chain name for base-consensus.</summary>
     public string? ChainId { get; set; }
@@ -51,7 +51,7 @@ public sealed class ScriptedOpNode : IAsyncDisposable
     public string? UpgradeReadiness { get; init; }
 
     /// <summary>Runs an action on the model while no request is being processed.</summary>
-    public T Do<T>(Func<OpNodeModel, T> act)
+    internal T Do<T>(Func<OpNodeModel, T> act)
     {
         lock (_lock) return act(Model);
     }

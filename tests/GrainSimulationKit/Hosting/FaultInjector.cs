@@ -2,7 +2,7 @@ namespace OpSync.GrainSimulationKit.Hosting;
 
 /// <summary>Seeded randomness for the process under test.</summary>
 /// <param name="loss">Share of calls that fail. State writes fail a quarter as often.</param>
-public sealed class FaultInjector(int seed, double loss)
+internal sealed class FaultInjector(int seed, double loss)
 {
     private readonly Random _random = new(seed);
 
@@ -24,7 +24,7 @@ public sealed class FaultInjector(int seed, double loss)
 }
 
 /// <summary>The outcome of a call or a write.</summary>
-public enum Fate
+internal enum Fate
 {
     Usual,
 

@@ -4,7 +4,7 @@ using OpSync.Modules.Fleet.Nodes;
 namespace OpSync.GrainSimulationKit.Hosting;
 
 /// <summary>Replaces the thread pool of a simulated process. Its work ends when the process is killed.</summary>
-public sealed class SimBackground(SimSilo silo) : BackgroundScheduler
+internal sealed class SimBackground(SimSilo silo) : BackgroundScheduler
 {
     private readonly Context _context = new(silo);
 

@@ -5,7 +5,7 @@ using Orleans.Concurrency;
 namespace OpSync.GrainSimulationKit.Hosting;
 
 /// <summary>One grain call, from request to response.</summary>
-public abstract class SimCall
+internal abstract class SimCall
 {
     private static readonly ConcurrentDictionary<MethodInfo, Func<SimCall>> Makers = new();
 

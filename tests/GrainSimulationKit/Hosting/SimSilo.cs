@@ -14,7 +14,7 @@ namespace OpSync.GrainSimulationKit.Hosting;
 /// reordered, and sometimes fail.
 /// </summary>
 /// <remarks>Grains that use the thread pool cannot run here, which excludes those that fetch state.</remarks>
-public sealed class SimSilo
+internal sealed class SimSilo
 {
     private const string RuntimeContext = "Orleans.Runtime.RuntimeContext, Orleans.Core.Abstractions";
 

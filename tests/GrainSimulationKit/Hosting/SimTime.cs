@@ -1,7 +1,7 @@
 namespace OpSync.GrainSimulationKit.Hosting;
 
 /// <summary>The clocks of a simulated machine. Timers run on the virtual-time scheduler.</summary>
-public sealed class SimTime(EventScheduler scheduler) : TimeProvider
+internal sealed class SimTime(EventScheduler scheduler) : TimeProvider
 {
     private const int ReadsPerInstantMax = 2_000_000;
 

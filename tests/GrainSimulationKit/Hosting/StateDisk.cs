@@ -4,7 +4,7 @@ using Orleans.Storage;
 namespace OpSync.GrainSimulationKit.Hosting;
 
 /// <summary>Persisted grain state and reminders. Survives restarts.</summary>
-public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
+internal sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
 {
     private readonly Dictionary<GrainId, Row> _rows = [];
     private long _tags;

@@ -36,7 +36,7 @@ public sealed class NodeGrainTests
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Nethermind)]
-    public async Task Client_that_is_backfilling_its_own_history_still_receives_the_safe_head(ClientKind kind)
+    internal async Task Client_that_is_backfilling_its_own_history_still_receives_the_safe_head(ClientKind kind)
     {
         await using SiloWorld world = await StartAsync(300);
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: kind) { IsBackfilling = true };
@@ -192,7 +192,7 @@ public sealed class NodeGrainTests
     [Theory]
     [InlineData(OpNodeKind.Base)]
     [InlineData(OpNodeKind.OpNode)]
-    public async Task Op_node_is_brought_to_the_tip_after_each_start(OpNodeKind kind)
+    internal async Task Op_node_is_brought_to_the_tip_after_each_start(OpNodeKind kind)
     {
         await using SiloWorld world = await StartAsync(300);
         await using ScriptedOpNode opNode = new(TestChain.Right.Spec, kind: kind);

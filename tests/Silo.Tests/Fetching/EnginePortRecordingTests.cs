@@ -32,7 +32,7 @@ public sealed class EnginePortRecordingTests
     [Theory]
     [InlineData("op-geth", ClientKind.Geth)]
     [InlineData("op-reth", ClientKind.Reth)]
-    public async Task Scripted_engine_returns_the_recorded_blocks_and_errors(string client, ClientKind kind)
+    internal async Task Scripted_engine_returns_the_recorded_blocks_and_errors(string client, ClientKind kind)
     {
         JsonElement[] calls = Load(client);
         (ChainSpec chain, ExecutionPayload block, PayloadVersion version) = ReadBlock(calls);

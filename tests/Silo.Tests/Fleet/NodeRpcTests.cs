@@ -80,7 +80,7 @@ public sealed class NodeRpcTests
     [InlineData(413, "", NodeStatusCode.TooLarge, "413")]
     [InlineData(200, "{\"error\":{\"code\":-38006,\"message\":\"Too deep reorg\"}}", NodeStatusCode.TooDeep, "Too deep reorg")]
     [InlineData(200, "{\"error\":{\"code\":-38002,\"message\":\"x\"}}", NodeStatusCode.BadHeads, "x")]
-    public async Task Node_errors_are_classified(int status, string body, NodeStatusCode expected, string words)
+    internal async Task Node_errors_are_classified(int status, string body, NodeStatusCode expected, string words)
     {
         using JsonRpcClient client = new(
             PatientTime.Instance, null, new Answers(static _ => Task.FromResult(""), (HttpStatusCode)status, body));
@@ -123,7 +123,7 @@ public sealed class NodeRpcTests
     [InlineData("\"base\"", "0x01", NodeStatusCode.ChainMismatch)]
     [InlineData("10", "GENESIS", NodeStatusCode.ChainMismatch)]
     [InlineData("{}", "\\ud800", NodeStatusCode.ChainMismatch)]   // a lone surrogate
-    public async Task Chain_of_an_op_node_is_identified_by_its_id_or_its_genesis_block(
+    internal async Task Chain_of_an_op_node_is_identified_by_its_id_or_its_genesis_block(
         string id, string hash, NodeStatusCode? expected)
     {
         string first = hash.Replace("GENESIS", TestChain.Right.Spec.Genesis.Hash.ToString(), StringComparison.Ordinal);
@@ -156,7 +156,7 @@ public sealed class NodeRpcTests
     [InlineData(NodeKind.OpNode, -32000, "historical state is not available", NodeStatusCode.Pruned)]
     [InlineData(NodeKind.OpNode, -32005, "rate limit exceeded", NodeStatusCode.Failed)]
     [InlineData(NodeKind.OpNode, -32601, "Method not found", NodeStatusCode.NoMethod)]
-    public async Task Block_lookup_is_Lacking_only_for_a_null_result_or_op_nodes_not_found_error(
+    internal async Task Block_lookup_is_Lacking_only_for_a_null_result_or_op_nodes_not_found_error(
         NodeKind kind, int? code, string words, NodeStatusCode expected)
     {
         string answer = code is null ? "\"result\":null" : $"\"error\":{{\"code\":{code},\"message\":\"{words}\"}}";

@@ -47,7 +47,7 @@ public sealed class HeaderTests
     [InlineData(PeerBehavior.Honest, 1)]
     [InlineData(PeerBehavior.Fork, 1_024)]
     [InlineData(PeerBehavior.Silent, 1_024)]
-    public void Peer_that_serves_few_wrong_or_no_headers_gets_at_most_10_requests_in_10_s_and_is_replaced(
+    internal void Peer_that_serves_few_wrong_or_no_headers_gets_at_most_10_requests_in_10_s_and_is_replaced(
         PeerBehavior manner, int most)
     {
         GrainWorld world = Start(Headers with { Name = "poor", Manner = manner, HeadersMax = most });

@@ -4,7 +4,7 @@ using OpSync.Modules.Fleet.Driving;
 namespace OpSync.SimulationKit.Fleet;
 
 /// <summary>An execution client implementation.</summary>
-public enum ClientKind
+internal enum ClientKind
 {
     Geth,
     Reth,
@@ -18,7 +18,7 @@ public enum ClientKind
 /// of Nethermind. Its forkchoice updates follow <c>ForkchoiceUpdatedHandler</c>; its payloads and restarts are unverified.
 /// </remarks>
 /// <param name="random">Draws <see cref="Chance"/>; null for a client whose races always end the same way.</param>
-public sealed class ClientModel(BlockId genesis, ClientKind kind = ClientKind.Geth, Random? random = null)
+internal sealed class ClientModel(BlockId genesis, ClientKind kind = ClientKind.Geth, Random? random = null)
 {
     /// <summary>Distance from its head within which op-geth has state: <c>TriesInMemory</c>.</summary>
     public const ulong StatesMax = 128;

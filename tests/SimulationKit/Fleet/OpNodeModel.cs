@@ -3,7 +3,7 @@ using OpSync.Codec.Primitives;
 namespace OpSync.SimulationKit.Fleet;
 
 /// <summary>A consensus client implementation.</summary>
-public enum OpNodeKind
+internal enum OpNodeKind
 {
     /// <summary>op-node: reports its execution client's head, and accepts only blocks that extend it.</summary>
     OpNode,
@@ -31,7 +31,7 @@ public enum OpNodeKind
 /// <see cref="OpNodeKind.NewBase"/>, and kona-node        Unverified
 /// </code>
 /// </remarks>
-public sealed class OpNodeModel
+internal sealed class OpNodeModel
 {
     private readonly OpNodeKind _kind;
     private readonly Dictionary<Hash32, (BlockId Id, Hash32 Parent)> _blocks = [];

@@ -7,7 +7,7 @@ namespace OpSync.SimulationKit.Fleet;
 /// restarts, and responses are lost. An operator periodically repairs broken clients and reruns the command. The seed determines
 /// the whole run.
 /// </summary>
-public sealed class RollingRestartWorld
+internal sealed class RollingRestartWorld
 {
     private static readonly TimeSpan Length = TimeSpan.FromDays(3), s_step = TimeSpan.FromSeconds(2);
 

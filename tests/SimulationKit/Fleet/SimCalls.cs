@@ -6,7 +6,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.SimulationKit.Fleet;
 
 /// <summary>The calls of a simulated node, without JSON and HTTP.</summary>
-public abstract class SimCalls : INodeCalls
+internal abstract class SimCalls : INodeCalls
 {
     private static readonly NodeRpcResponse Unreachable = new(NodeStatusCode.Unreachable);
 
@@ -65,7 +65,7 @@ public abstract class SimCalls : INodeCalls
 }
 
 /// <summary>The Engine API of a <see cref="ClientModel"/>.</summary>
-public sealed class SimEngineCalls(ClientModel model) : SimCalls
+internal sealed class SimEngineCalls(ClientModel model) : SimCalls
 {
     /// <summary>Extra execution time for a side-chain block. Unverified.</summary>
     private static readonly TimeSpan SideBlock = TimeSpan.FromMilliseconds(300);
@@ -118,7 +118,7 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
 
 /// <summary>The RPC of an <see cref="OpNodeModel"/>.</summary>
 /// <param name="reset">Resets the node and returns the time that it then spends reading L1.</param>
-public sealed class SimOpNodeCalls(OpNodeModel model, Func<TimeSpan> reset) : SimCalls
+internal sealed class SimOpNodeCalls(OpNodeModel model, Func<TimeSpan> reset) : SimCalls
 {
     /// <summary>True if the node does not report its execution client's blocks. op-node still reports the latest one.</summary>
     public bool IsSilent { get; init; }

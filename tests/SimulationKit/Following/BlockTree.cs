@@ -5,7 +5,7 @@ namespace OpSync.SimulationKit.Following;
 
 /// <summary>All blocks ever produced on one chain, on any branch.</summary>
 /// <param name="chain">The chain's rules.</param>
-public sealed class BlockTree(ChainSpec chain)
+internal sealed class BlockTree(ChainSpec chain)
 {
     private readonly SimChain _hashes = new(chain.ChainId, static _ => 0);
     private readonly Dictionary<Hash32, L2BlockRef> _blocks = [];

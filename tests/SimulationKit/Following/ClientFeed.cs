@@ -7,7 +7,7 @@ using OpSync.Sync.Peers;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>Runs the production driver and <see cref="NodeStepExecutor"/> for one client in virtual time.</summary>
-public sealed class ClientFeed(GossipWorld world, FollowNode node, FollowClient client) : INodeRunnerHost
+internal sealed class ClientFeed(GossipWorld world, FollowNode node, FollowClient client) : INodeRunnerHost
 {
     private readonly NodeStepExecutor _steps = new(client);
     private readonly TimeSpan _latency = world.Short();

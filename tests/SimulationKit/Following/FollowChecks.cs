@@ -7,7 +7,7 @@ using OpSync.Sync.Chains;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>Invariants for one service, checked at every step and independent of the fork choice logic.</summary>
-public sealed class FollowChecks(GossipWorld world, FollowNode node)
+internal sealed class FollowChecks(GossipWorld world, FollowNode node)
 {
     private readonly HashSet<Hash32> _trusted = [];
     private readonly List<(Address Signer, DateTimeOffset At)> _signers = [];

@@ -10,7 +10,7 @@ namespace OpSync.SimulationKit.Following;
 /// An execution client driven by a service. It receives the heads published by the reconcile pass, and its executed and rejected
 /// blocks become fork choice inputs. It crashes occasionally and may not support the simulation's hardfork.
 /// </summary>
-public sealed class FollowClient : INodeStore
+internal sealed class FollowClient : INodeStore
 {
     private readonly GossipWorld _world;
     private readonly FollowNode _node;

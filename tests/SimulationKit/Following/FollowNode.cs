@@ -11,7 +11,7 @@ namespace OpSync.SimulationKit.Following;
 /// One service that follows the chain: a <see cref="HeadReconciler"/> with small fakes for gossip, the store and ranges. Store
 /// outages, crashes and concurrent writes can occur before any call in a reconcile pass.
 /// </summary>
-public sealed class FollowNode
+internal sealed class FollowNode
 {
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(30);
 

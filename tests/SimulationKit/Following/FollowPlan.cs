@@ -1,7 +1,7 @@
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>Parameters of a simulation in which several services follow a chain, all derived from the seed.</summary>
-public sealed record FollowPlan
+internal sealed record FollowPlan
 {
     public required int Seed { get; init; }
 
@@ -110,7 +110,7 @@ public sealed record FollowPlan
 /// <param name="SafeLag">Distance from the source's latest block to its safe block.</param>
 /// <param name="Sources">Number of trusted sources, if it has any.</param>
 /// <param name="Clients">Number of execution clients that it drives.</param>
-public sealed record FollowerPlan(ulong Depth, int? SourceLag, int SafeLag, int Sources, int Clients)
+internal sealed record FollowerPlan(ulong Depth, int? SourceLag, int SafeLag, int Sources, int Clients)
 {
     public static FollowerPlan Next(Random random) => new(
         random.Next(4) switch { 0 => ulong.MaxValue, 1 => (ulong)random.Next(1, 200), _ => 0 },

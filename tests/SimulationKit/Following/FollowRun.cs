@@ -1,7 +1,7 @@
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>Runs follower simulations by seed and reports failures with instructions to reproduce them.</summary>
-public static class FollowRun
+internal static class FollowRun
 {
     /// <summary>Runs the simulation for a seed.</summary>
     /// <returns>Null on success.</returns>

@@ -10,7 +10,7 @@ namespace OpSync.SimulationKit.Following;
 /// Hosts the production <see cref="HeadReconciler"/> for all simulations, with an in-memory store, backfill and persisted state.
 /// Calls complete synchronously, and throw <see cref="IOException"/> while <see cref="Store"/> is unavailable.
 /// </summary>
-public sealed class Follower
+internal sealed class Follower
 {
     private readonly ChainSpec _chain;
     private GossipLinkRule _links = new();

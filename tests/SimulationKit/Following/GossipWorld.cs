@@ -7,13 +7,13 @@ using OpSync.Sync.Chains;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>A gossiped block and its signer.</summary>
-public sealed record SignedBlock(L2BlockRef Block, Address Signer);
+internal sealed record SignedBlock(L2BlockRef Block, Address Signer);
 
 /// <summary>
 /// Simulates a sequencer, an optional successor, malicious peers, and services that follow the chain over an unreliable network.
 /// The seed determines the whole run.
 /// </summary>
-public sealed class GossipWorld
+internal sealed class GossipWorld
 {
     /// <summary>
     /// Number of blocks produced after faults stop. A service needs at least one of them to detect what it is missing.

@@ -7,7 +7,7 @@ namespace OpSync.SimulationKit.Following;
 /// Simulates the other writers to a service's store: the previous process, operators who import files or set anchors, and
 /// pruning.
 /// </summary>
-public sealed class OtherWriters(GossipWorld world)
+internal sealed class OtherWriters(GossipWorld world)
 {
     /// <summary>Longest run that is written at a time.</summary>
     private const int RunMax = 60;

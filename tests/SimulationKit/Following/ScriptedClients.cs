@@ -3,7 +3,7 @@ using OpSync.Modules.Heads.ForkChoice;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>Reports scripted client statuses as a node's runner does: repeatedly, because fork choice lets them expire.</summary>
-public sealed class ScriptedClients(Follower follower)
+internal sealed class ScriptedClients(Follower follower)
 {
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromSeconds(30);
 

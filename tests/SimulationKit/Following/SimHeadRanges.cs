@@ -8,7 +8,7 @@ namespace OpSync.SimulationKit.Following;
 /// <summary>The ranges of a simulated service. They survive restarts and fetch available blocks from the top down.</summary>
 /// <param name="fetch">Returns a block if any peer serves it.</param>
 /// <param name="call">Runs before each call, and throws during an outage.</param>
-public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fetch, Action call) : IBackfillRanges
+internal sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fetch, Action call) : IBackfillRanges
 {
     private readonly Dictionary<string, Open> _open = [];
     private int _posted;

@@ -5,7 +5,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>The production <see cref="HeadStore"/> over a simulated store that can fail before any call.</summary>
-public sealed class SimHeadStore : HeadStore, IHeadStore
+internal sealed class SimHeadStore : HeadStore, IHeadStore
 {
     private readonly StoredChain _rows;
     private readonly BlockTree _tree;

@@ -5,7 +5,7 @@ namespace OpSync.SimulationKit.Following;
 
 /// <summary>A trusted source of one service, which can fail in any way until faults stop.</summary>
 /// <param name="plan">The service's settings.</param>
-public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
+internal sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
 {
     private enum Mood
     {

@@ -4,7 +4,7 @@ using OpSync.Modules.Heads.SourceReports;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>Reports heads for tests with one trusted source.</summary>
-public static class SingleSource
+internal static class SingleSource
 {
     public static void Report(this HeadReconciler reconciler, SourceHeads heads, Instant now)
     {

@@ -9,7 +9,7 @@ namespace OpSync.SimulationKit.Following;
 /// after each change that adjacent canonical blocks link.
 /// </summary>
 /// <param name="pointed">Called whenever a block becomes canonical.</param>
-public sealed class StoredChain(Action<BlockId>? pointed = null)
+internal sealed class StoredChain(Action<BlockId>? pointed = null)
 {
     private readonly RowTable _rows = new();
     private readonly Dictionary<Hash32, Hash32> _parents = [];   // of every stored block

@@ -30,7 +30,7 @@ public sealed class ClientModelConformanceTests
     [InlineData("op-geth", ClientKind.Geth, null, 41)]
     [InlineData("op-reth", ClientKind.Reth, null, 41)]
     [InlineData("op-reth-pruned", ClientKind.Reth, 64UL, 21)]
-    public void Model_returns_the_recorded_responses_and_heads(string file, ClientKind kind, ulong? states, int sequences)
+    internal void Model_returns_the_recorded_responses_and_heads(string file, ClientKind kind, ulong? states, int sequences)
     {
         JsonElement[][] recorded = [.. Read(file).GroupBy(static s => s.Member("sequence").Text()).Select(Enumerable.ToArray)];
         Assert.Equal(sequences, recorded.Length);

@@ -11,7 +11,7 @@ public sealed class ClientProblemTests
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Client_that_returns_INVALID_is_reported_as_stopped_until_the_block_is_reorged_out(ClientKind kind)
+    internal void Client_that_returns_INVALID_is_reported_as_stopped_until_the_block_is_reorged_out(ClientKind kind)
     {
         EngineWorld world = new(kind: kind) { Top = 200 };
         world.Engine.Bad.Add(world.Chain[200].Hash);

@@ -135,7 +135,7 @@ public sealed class ClientRecoveryTests
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Client_that_missed_a_hardfork_is_reported_and_resumes_once_upgraded(ClientKind kind)
+    internal void Client_that_missed_a_hardfork_is_reported_and_resumes_once_upgraded(ClientKind kind)
     {
         EngineWorld world = new(kind: kind) { Top = 300 };
         world.Engine.OutdatedFrom = 250;

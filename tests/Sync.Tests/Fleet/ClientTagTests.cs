@@ -92,7 +92,7 @@ public sealed class ClientTagTests
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Canonical_finalized_block_is_never_lowered(ClientKind kind)
+    internal void Canonical_finalized_block_is_never_lowered(ClientKind kind)
     {
         EngineWorld world = new(kind: kind) { Top = 300 };
         world.RunUntilTip();

@@ -93,7 +93,7 @@ public sealed class EngineDriverTests
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Client_whose_blocks_were_reorged_out_is_not_ahead(ClientKind kind)
+    internal void Client_whose_blocks_were_reorged_out_is_not_ahead(ClientKind kind)
     {
         EngineWorld world = new(kind: kind);
         world.RunUntilTip();
@@ -113,7 +113,8 @@ public sealed class EngineDriverTests
     [InlineData(NodeStatusCode.HardforkMismatch, NodeState.Refusing, "fork times")]
     [InlineData(NodeStatusCode.Failed, NodeState.Refusing, "disk")]
     [InlineData(NodeStatusCode.Syncing, NodeState.Refusing, "--syncmode=full")]
-    public void Client_that_fails_every_call_gets_a_diagnosis_and_is_retried(NodeStatusCode status, NodeState state, string word)
+    internal void Client_that_fails_every_call_gets_a_diagnosis_and_is_retried(
+        NodeStatusCode status, NodeState state, string word)
     {
         EngineWorld world = new() { Fault = () => status };
         int steps = world.RunFor(TimeSpan.FromMinutes(10));
@@ -128,7 +129,7 @@ public sealed class EngineDriverTests
     [Theory]
     [InlineData(NodeStatusCode.Unreachable, "unreachable")]
     [InlineData(NodeStatusCode.Timeout, "timed out")]
-    public void Unreachable_client_is_retried_every_second(NodeStatusCode status, string word)
+    internal void Unreachable_client_is_retried_every_second(NodeStatusCode status, string word)
     {
         EngineWorld world = new() { Fault = () => status };
         Assert.InRange(world.RunFor(TimeSpan.FromMinutes(10)), 550, 601);

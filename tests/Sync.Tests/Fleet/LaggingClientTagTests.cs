@@ -14,7 +14,7 @@ public sealed class LaggingClientTagTests
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
     [InlineData(ClientKind.Nethermind)]
-    public void Each_batch_carries_the_safe_and_finalized_heads_up_to_its_own_head(ClientKind kind)
+    internal void Each_batch_carries_the_safe_and_finalized_heads_up_to_its_own_head(ClientKind kind)
     {
         EngineWorld world = new(kind: kind) { SafeLag = 100, RankAt = Ranks(finalized: 260, safe: 360) };
         for (ulong head = 32; head < world.Top; head += 32)
@@ -87,7 +87,7 @@ public sealed class LaggingClientTagTests
     [Theory]
     [InlineData(ClientKind.Reth)]
     [InlineData(ClientKind.Nethermind)]
-    public void Client_that_stays_three_blocks_behind_gets_both_heads_within_30_seconds(ClientKind kind)
+    internal void Client_that_stays_three_blocks_behind_gets_both_heads_within_30_seconds(ClientKind kind)
     {
         TipBuffer tip = new();
         EngineWorld world = new(new EngineDriverOptions { Tip = tip, IsSoleDriver = true }, kind) { Top = 300 };

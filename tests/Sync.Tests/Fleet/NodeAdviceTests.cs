@@ -9,7 +9,7 @@ public sealed class NodeAdviceTests
     [Theory]
     [InlineData(NodeStatusCode.Failed)]
     [InlineData(NodeStatusCode.Invalid)]
-    public void Reth_with_insufficient_changesets_needs_a_snapshot(NodeStatusCode status)
+    internal void Reth_with_insufficient_changesets_needs_a_snapshot(NodeStatusCode status)
     {
         const string cause = "failed to apply blockhash contract call: database error: Database error: "
             + "insufficient changesets to revert to block #250. Available changeset range: 286..=350";
@@ -22,7 +22,7 @@ public sealed class NodeAdviceTests
     [Theory]
     [InlineData(NodeStatusCode.Failed, "HTTP 502")]
     [InlineData(NodeStatusCode.Timeout, "")]
-    public void Only_an_execution_client_gets_the_advice_to_check_its_disk(NodeStatusCode status, string text)
+    internal void Only_an_execution_client_gets_the_advice_to_check_its_disk(NodeStatusCode status, string text)
     {
         NodeRpcResponse response = new(status, text);
 

@@ -89,7 +89,7 @@ public sealed class NodeStepExecutorTests
     [InlineData(31, 25, HeadRelation.Left)]   // no canonical block at its height
     [InlineData(36, 25, HeadRelation.Unknown)]
     [InlineData(0, 0, HeadRelation.Unknown)]   // a different genesis is not a reorg
-    public void Node_head_is_classified_against_the_stored_chain(int head, int left, HeadRelation place)
+    internal void Node_head_is_classified_against_the_stored_chain(int head, int left, HeadRelation place)
     {
         (_store.Lowest, SimEngineCalls node) = (1, new SimEngineCalls(new ClientModel(_store.Chain[head])));
         _store.Reorganise(left);

@@ -13,7 +13,7 @@ public sealed class OpNodeDriverTests
     [Theory]
     [InlineData(HeadRelation.Replaced)]
     [InlineData(HeadRelation.Left)]
-    public void Node_on_a_reorged_branch_is_not_at_the_tip(HeadRelation place)
+    internal void Node_on_a_reorged_branch_is_not_at_the_tip(HeadRelation place)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
         OpNodeDriver driver = new(Start);
@@ -84,7 +84,7 @@ public sealed class OpNodeDriverTests
     [Theory]
     [InlineData(NodeStatusCode.NoMethod, "--rpc.enable-admin")]
     [InlineData(NodeStatusCode.TooLarge, "5 MiB")]
-    public void Refused_payload_is_explained_in_the_status(NodeStatusCode status, string words)
+    internal void Refused_payload_is_explained_in_the_status(NodeStatusCode status, string words)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
         OpNodeDriver driver = new(Start);

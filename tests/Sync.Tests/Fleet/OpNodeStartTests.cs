@@ -19,7 +19,7 @@ public sealed class OpNodeStartTests
     [InlineData(OpNodeKind.Base, 300, 370, true, 6)]    // lost blocks when it was killed
     [InlineData(OpNodeKind.Base, 460, 460, true, 3)]
     [InlineData(OpNodeKind.Base, 0, null, true, 12)]    // a new node
-    public void Node_without_heads_is_brought_to_the_tip(OpNodeKind kind, int has, int? seen, bool isSilent, int seconds)
+    internal void Node_without_heads_is_brought_to_the_tip(OpNodeKind kind, int has, int? seen, bool isSilent, int seconds)
     {
         OpNodeWorld world = new(kind, has, (ulong?)seen, isSilent);
         Assert.InRange(world.RunUntilTip(), TimeSpan.Zero, TimeSpan.FromSeconds(seconds));
@@ -60,7 +60,7 @@ public sealed class OpNodeStartTests
     [InlineData(OpNodeKind.OpNode, false, 1)]
     [InlineData(OpNodeKind.OpNode, true, 1)]
     [InlineData(OpNodeKind.Base, false, 0)]
-    public void Node_on_a_replaced_block_is_at_the_tip_within_25_s(OpNodeKind kind, bool isSilent, int resets)
+    internal void Node_on_a_replaced_block_is_at_the_tip_within_25_s(OpNodeKind kind, bool isSilent, int resets)
     {
         OpNodeWorld world = new(kind, has: 440, isSilent: isSilent) { Top = 445 };
         world.RunUntilTip();

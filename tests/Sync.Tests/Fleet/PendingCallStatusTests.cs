@@ -11,7 +11,7 @@ public sealed class PendingCallStatusTests
     private static readonly Instant Asked = (Instant)Start;
     private static readonly BlockId Block = DevnetBlocks.Ids[460];
 
-    public static TheoryData<NodeStep, NodeState, string> Steps => new()
+    public static TheoryData<object, NodeState, string> Steps => new()
     {
         { new NodeStep.Push(459, 460, null), NodeState.Syncing, "blocks 459 to 460 for 12 s" },
         { new NodeStep.Push(459, 460, null), NodeState.Syncing, "or OpSync is waiting for its store or for memory" },
@@ -23,11 +23,11 @@ public sealed class PendingCallStatusTests
     /// <summary>A frozen client must not keep being shown as at the tip.</summary>
     [Theory]
     [MemberData(nameof(Steps))]
-    public void Node_with_a_call_pending_for_12_s_is_shown_as_syncing_or_unreachable(NodeStep step, NodeState state, string words)
+    public void Node_with_a_call_pending_for_12_s_is_shown_as_syncing_or_unreachable(object step, NodeState state, string words)
     {
         NodeStatus before = new(NodeState.AtTip, "", Asked);
-        Assert.Equal(before, PendingCallStatus.During(before, step, Asked, Asked + TimeSpan.FromSeconds(4)));
-        NodeStatus now = PendingCallStatus.During(before, step, Asked, Asked + TimeSpan.FromSeconds(12));
+        Assert.Equal(before, PendingCallStatus.During(before, (NodeStep)step, Asked, Asked + TimeSpan.FromSeconds(4)));
+        NodeStatus now = PendingCallStatus.During(before, (NodeStep)step, Asked, Asked + TimeSpan.FromSeconds(12));
         Assert.Equal(state, now.State);
         Assert.Contains(words, now.Text, StringComparison.Ordinal);
     }

@@ -22,7 +22,7 @@ public sealed class PrunedClientReorgTests
     [InlineData(ClientKind.Reth, 0)]
     [InlineData(ClientKind.Reth, 300)]
     [InlineData(ClientKind.Nethermind, 0)]
-    public void Client_whose_fork_point_is_unknown_gets_only_the_advice_to_restore_a_snapshot(ClientKind kind, int lowest)
+    internal void Client_whose_fork_point_is_unknown_gets_only_the_advice_to_restore_a_snapshot(ClientKind kind, int lowest)
     {
         EngineWorld world = Reorged(kind, isOldBranchStored: false);
         world.Lowest = (ulong)lowest;

@@ -207,7 +207,7 @@ public sealed class RollingRestartControllerTests
     [Theory]
     [InlineData(RecoveryObstacle.RpcPort)]
     [InlineData(RecoveryObstacle.Driver)]
-    public void Node_must_regain_its_RPC_port_and_driver_even_if_a_failed_attempt_broke_them(RecoveryObstacle obstacle)
+    internal void Node_must_regain_its_RPC_port_and_driver_even_if_a_failed_attempt_broke_them(RecoveryObstacle obstacle)
     {
         Fill("a", "b");
         FleetNode intact = AtTip("a") with { IsRpcResponding = true, HasOwnDriver = true };

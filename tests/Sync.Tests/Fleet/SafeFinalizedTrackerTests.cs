@@ -70,7 +70,7 @@ public sealed class SafeFinalizedTrackerTests
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Client_that_finalized_a_non_canonical_block_recovers(ClientKind kind)
+    internal void Client_that_finalized_a_non_canonical_block_recovers(ClientKind kind)
     {
         EngineWorld world = new(kind: kind);
         world.GiveFork(from: 300, to: 350, finalized: 320);

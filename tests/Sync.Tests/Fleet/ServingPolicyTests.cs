@@ -70,7 +70,7 @@ public sealed class ServingPolicyTests
     [InlineData(NodeStatusCode.Failed, true)]
     [InlineData(NodeStatusCode.Timeout, true)]
     [InlineData(NodeStatusCode.Forbidden, false)]
-    public void Port_is_failing_after_lasting_errors_until_it_responds(NodeStatusCode error, bool expected)
+    internal void Port_is_failing_after_lasting_errors_until_it_responds(NodeStatusCode error, bool expected)
     {
         RpcPortTracker port = new(RpcPortHistory.Responded);
 
@@ -106,7 +106,7 @@ public sealed class ServingPolicyTests
     [InlineData(RpcPortHistory.Responded, NodeStatusCode.Timeout, false, RpcPortStatus.Unknown)]
     [InlineData(RpcPortHistory.Responded, NodeStatusCode.Forbidden, false, RpcPortStatus.Unknown)]
     [InlineData(RpcPortHistory.Contradicted, NodeStatusCode.Unreachable, true, RpcPortStatus.Mismatch)]
-    public void Only_a_refused_connection_closes_a_port_and_only_after_it_has_responded(
+    internal void Only_a_refused_connection_closes_a_port_and_only_after_it_has_responded(
         RpcPortHistory history, NodeStatusCode error, bool isRefused, RpcPortStatus expected)
     {
         RpcPortTracker port = new(history);

@@ -12,7 +12,7 @@ public sealed class TakeoverSafeHeadTests
     [InlineData(ClientKind.Reth, true)]
     [InlineData(ClientKind.Reth, false)]
     [InlineData(ClientKind.Nethermind, true)]
-    public void Higher_safe_head_is_kept_until_the_source_has_passed_it_while_the_other_heads_advance(
+    internal void Higher_safe_head_is_kept_until_the_source_has_passed_it_while_the_other_heads_advance(
         ClientKind kind, bool isHandover)
     {
         EngineWorld world = new(new EngineDriverOptions { WasActive = isHandover }, kind) { Top = 405, SafeLag = 25 };

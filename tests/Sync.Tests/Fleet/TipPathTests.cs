@@ -17,7 +17,7 @@ public sealed class TipPathTests
     [Theory]
     [InlineData(ClientKind.Reth)]
     [InlineData(ClientKind.Nethermind)]
-    public void Signed_child_becomes_the_head_in_two_calls_that_keep_the_tags_and_need_no_store(ClientKind kind)
+    internal void Signed_child_becomes_the_head_in_two_calls_that_keep_the_tags_and_need_no_store(ClientKind kind)
     {
         EngineWorld world = Start(kind);
         Gossip(world, 301, 301);
@@ -154,7 +154,7 @@ public sealed class TipPathTests
     [Theory]
     [InlineData(9_000, 1 << 20, TipBuffer.BytesMax >> 20, TipRelation.Linked)]   // 30 minutes of 200 ms blocks
     [InlineData(20_000, 100, TipBuffer.BlocksMax, TipRelation.Unlinked)]
-    public void Buffer_stays_bounded_during_a_long_outage(int count, int size, int kept, TipRelation relation)
+    internal void Buffer_stays_bounded_during_a_long_outage(int count, int size, int kept, TipRelation relation)
     {
         byte[] wire = new byte[size];
         Select(Id(0), Id(0));

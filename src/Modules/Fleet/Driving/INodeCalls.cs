@@ -4,7 +4,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>The calls that <see cref="NodeStepExecutor"/> makes to one node.</summary>
-public interface INodeCalls
+internal interface INodeCalls
 {
     /// <summary>Returns the node's heads. Returns neither heads nor an error if it has none until it receives a block.</summary>
     Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync();
@@ -26,7 +26,7 @@ public interface INodeCalls
 
 /// <summary>Read access to the stored chain for <see cref="NodeStepExecutor"/>. The chain may change between two reads.</summary>
 /// <remarks>A read that fails or takes too long throws <see cref="IOException"/>.</remarks>
-public interface INodeStore
+internal interface INodeStore
 {
     /// <summary>The genesis block. It is never stored and is always canonical.</summary>
     BlockId Genesis { get; }

@@ -7,7 +7,7 @@ namespace OpSync.Modules.Fleet.Driving;
 /// <summary>
 /// State machine that brings one node to the tip and keeps it there. It returns a step and receives the result.
 /// </summary>
-public abstract class NodeDriver(Instant now)
+internal abstract class NodeDriver(Instant now)
 {
     /// <summary>
     /// Maximum backoff after a failure. A repaired client must get its safe and finalized heads within 30 s, and a pair can need

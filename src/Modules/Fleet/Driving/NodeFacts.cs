@@ -9,7 +9,7 @@ namespace OpSync.Modules.Fleet.Driving;
 /// <param name="Executed">The latest block that it has executed, which may decrease.</param>
 /// <param name="Refused">The block that it rejects, until it executes that block or the chain replaces it.</param>
 /// <param name="Unavailable">Information that the node does not provide.</param>
-public sealed record NodeFacts(NodeFact? Reported, NodeFact? Executed, NodeFact? Refused, NodeFact? Unavailable)
+internal sealed record NodeFacts(NodeFact? Reported, NodeFact? Executed, NodeFact? Refused, NodeFact? Unavailable)
 {
     public static readonly NodeFacts None = new(null, null, null, null);
 
@@ -32,4 +32,4 @@ public sealed record NodeFacts(NodeFact? Reported, NodeFact? Executed, NodeFact?
 
 /// <summary>One observation about a node, and when it was first made.</summary>
 /// <param name="Text">The node's message or a description; may be empty.</param>
-public readonly record struct NodeFact(BlockId? Block, Instant Since, string Text = "");
+internal readonly record struct NodeFact(BlockId? Block, Instant Since, string Text = "");

@@ -3,7 +3,7 @@ namespace OpSync.Modules.Fleet.Driving;
 /// <summary>A node's response.</summary>
 /// <param name="Text">The node's message, or OpSync's if it gave none.</param>
 /// <param name="ExecutionTime">How long a client took to execute a block.</param>
-public sealed record NodeRpcResponse(NodeStatusCode Status, string Text = "", TimeSpan ExecutionTime = default)
+internal sealed record NodeRpcResponse(NodeStatusCode Status, string Text = "", TimeSpan ExecutionTime = default)
 {
     /// <summary>True if the host is reachable, but nothing listens on the port.</summary>
     public bool IsConnectionRefused { get; init; }

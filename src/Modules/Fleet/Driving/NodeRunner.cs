@@ -9,7 +9,7 @@ namespace OpSync.Modules.Fleet.Driving;
 /// </summary>
 /// <param name="name">Of the node.</param>
 /// <param name="persisted">The last persisted state.</param>
-public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeState persisted, INodeRunnerHost host)
+internal sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeState persisted, INodeRunnerHost host)
 {
     private static readonly TimeSpan PersistInterval = TimeSpan.FromMinutes(1);
 
@@ -111,13 +111,13 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
 /// <param name="OpenFailover">The latest failover, until its failback.</param>
 /// <param name="IsStandby">True if another driver advanced it.</param>
 /// <param name="IsOpNodeIdentified">True if an HA pair has established that this driver was its op-node.</param>
-public readonly record struct PersistedNodeState(
+internal readonly record struct PersistedNodeState(
     BlockId? Head, BlockId? Refused, bool IsSoleDriver, int Reconnects, Failover? OpenFailover = null, bool IsStandby = false,
     bool IsOpNodeIdentified = false);
 
 /// <summary>The environment of a <see cref="NodeRunner"/>, implemented by the node grain and by simulations.</summary>
 /// <remarks>No member may wait long for the store or a grain, or fail with them: the tip path runs in the same loop.</remarks>
-public interface INodeRunnerHost
+internal interface INodeRunnerHost
 {
     Instant Now { get; }
 

@@ -1,7 +1,7 @@
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>Classification of a node's response.</summary>
-public enum NodeStatusCode
+internal enum NodeStatusCode
 {
     /// <summary>The block is valid.</summary>
     Valid,

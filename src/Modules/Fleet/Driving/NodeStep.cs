@@ -5,7 +5,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>The next action for a node. Steps run one at a time.</summary>
-public abstract record NodeStep
+internal abstract record NodeStep
 {
     private NodeStep()
     {

@@ -5,7 +5,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>Executes a step for a node, and checks what is sent and received against the stored chain.</summary>
-public sealed class NodeStepExecutor(INodeStore store)
+internal sealed class NodeStepExecutor(INodeStore store)
 {
     /// <summary>Maximum number of non-canonical blocks that one comparison reads from the store.</summary>
     private const int BranchReadsMax = 2_048;

@@ -3,7 +3,7 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>The result of a <see cref="NodeStep"/>.</summary>
-public abstract record NodeStepResult
+internal abstract record NodeStepResult
 {
     private NodeStepResult()
     {
@@ -84,7 +84,7 @@ public abstract record NodeStepResult
 }
 
 /// <summary>Why sending stopped.</summary>
-public enum PushStopReason
+internal enum PushStopReason
 {
     /// <summary>The batch is complete, or has reached its limit in size or execution time.</summary>
     Done,

@@ -8,7 +8,7 @@ namespace OpSync.Modules.Fleet.Driving;
 /// <param name="Top">The highest stored block of the chain.</param>
 /// <param name="Safe">The safe head of the trusted source, if it is stored with that rank; else null.</param>
 /// <param name="Finalized">The finalized head, likewise.</param>
-public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, BlockId? Finalized = null)
+internal readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, BlockId? Finalized = null)
 {
     /// <summary>The chain's head if it is stored above a gap that follows <see cref="Top"/>; otherwise null.</summary>
     public BlockId? AboveGap { get; init; }
@@ -81,7 +81,7 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
 /// <param name="Client">The client implementation, or an empty string.</param>
 /// <param name="Server">The resolved address, or null.</param>
 /// <param name="Software">The reported software, or null.</param>
-public sealed record NodeHeads(
+internal sealed record NodeHeads(
     BlockId Unsafe, BlockId? Safe = null, BlockId? Finalized = null, string? Progress = null, string Client = "",
     ResolvedNodeEndpoint? Server = null, NodeSoftwareInfo? Software = null)
 {
@@ -96,7 +96,7 @@ public sealed record NodeHeads(
 }
 
 /// <summary>Relation of a node's head to the stored chain.</summary>
-public enum HeadRelation
+internal enum HeadRelation
 {
     /// <summary>The block is not stored.</summary>
     Unknown,

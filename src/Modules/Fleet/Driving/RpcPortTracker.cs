@@ -3,7 +3,7 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>The stored conclusion about a client's configured RPC URL.</summary>
-public enum RpcPortHistory
+internal enum RpcPortHistory
 {
     /// <summary>The port has never responded. It may be closed to OpSync only, so a refusal proves nothing.</summary>
     None = 0,
@@ -15,7 +15,7 @@ public enum RpcPortHistory
 }
 
 /// <summary>Derives the status of a client's RPC port from its polls.</summary>
-public sealed class RpcPortTracker(RpcPortHistory history)
+internal sealed class RpcPortTracker(RpcPortHistory history)
 {
     /// <summary>Fewer consecutive contradictions may be caused by a reorg between the calls.</summary>
     private const int ContradictionsMin = 3;

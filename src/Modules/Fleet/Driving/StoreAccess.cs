@@ -1,7 +1,7 @@
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>How long a step may wait for the block store.</summary>
-public enum StoreAccess
+internal enum StoreAccess
 {
     /// <summary>The node cannot advance without the store, so a slow read is awaited.</summary>
     Normal,

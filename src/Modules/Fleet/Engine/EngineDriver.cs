@@ -9,7 +9,7 @@ namespace OpSync.Modules.Fleet.Engine;
 /// unknown, and nothing but polls is sent while <see cref="DriverFailover"/> suspects another driver. The other fields are the
 /// memory that outlives a state, such as the client's tags, a rejected block, and the escalation of a recovery.
 /// </remarks>
-public sealed class EngineDriver : NodeDriver
+internal sealed class EngineDriver : NodeDriver
 {
     /// <summary>Retry interval while the client refuses connections, which is cheap to detect.</summary>
     private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);

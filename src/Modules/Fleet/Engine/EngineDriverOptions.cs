@@ -6,7 +6,7 @@ using OpSync.Modules.Heads.Tip;
 namespace OpSync.Modules.Fleet.Engine;
 
 /// <summary>Options for driving an execution client.</summary>
-public sealed record EngineDriverOptions
+internal sealed record EngineDriverOptions
 {
     /// <summary>Whether OpSync or the client itself fetches missing blocks.</summary>
     public NodeSyncMode Mode { get; init; }

@@ -1,7 +1,7 @@
 namespace OpSync.Modules.Fleet.Nodes;
 
 /// <summary>Runs work outside grain turns, on the thread pool. The simulation runs it on its own thread instead.</summary>
-public class BackgroundScheduler
+internal class BackgroundScheduler
 {
     /// <summary>Starts work that outlives the calling grain turn, without that turn's request context.</summary>
     public virtual void Start(Func<Task> work)

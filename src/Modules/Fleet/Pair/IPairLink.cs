@@ -3,7 +3,7 @@ using OpSync.Contracts.Nodes;
 namespace OpSync.Modules.Fleet.Pair;
 
 /// <summary>Connection to the other instance of the HA pair.</summary>
-public interface IPairLink
+internal interface IPairLink
 {
     /// <summary>Scheme, host and port of the other instance; null if none is configured.</summary>
     string? Address { get; }
@@ -25,4 +25,4 @@ public interface IPairLink
 /// <param name="Response">Null if the request failed.</param>
 /// <param name="IsRefused">True if the other instance's host refused the connection.</param>
 /// <param name="IsUnsupported">True if that instance responded that it cannot take this heartbeat.</param>
-public readonly record struct HeartbeatResult(PairHeartbeat? Response, bool IsRefused = false, bool IsUnsupported = false);
+internal readonly record struct HeartbeatResult(PairHeartbeat? Response, bool IsRefused = false, bool IsUnsupported = false);

@@ -4,7 +4,7 @@ namespace OpSync.Modules.Fleet.PairRules;
 
 /// <summary>One instance's state for one client, which it sends to the other instance of the HA pair.</summary>
 /// <remarks>The default value is that of an instance that has released the client, or does not know it.</remarks>
-public readonly record struct OwnershipState
+internal readonly record struct OwnershipState
 {
     /// <summary>The highest term that the instance has claimed or accepted. It is 0 until the instances have met.</summary>
     public long Term { get; init; }
@@ -33,7 +33,7 @@ public readonly record struct OwnershipState
 
 /// <summary>The current knowledge about the other instance, for one client. The default value is a silent instance.</summary>
 /// <param name="State">Null if no recent message has arrived.</param>
-public readonly record struct OtherInstance(OwnershipState? State)
+internal readonly record struct OtherInstance(OwnershipState? State)
 {
     /// <summary>True if its message proves that it has received a recent heartbeat.</summary>
     public bool ReceivesHeartbeats { get; init; }

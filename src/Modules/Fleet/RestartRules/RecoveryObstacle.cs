@@ -1,7 +1,7 @@
 namespace OpSync.Modules.Fleet.RestartRules;
 
 /// <summary>Why a restarted node has not recovered.</summary>
-public enum RecoveryObstacle
+internal enum RecoveryObstacle
 {
     /// <summary>The node only needs to reach the tip and stay there.</summary>
     None = 0,

@@ -12,7 +12,7 @@ namespace OpSync.Modules.Heads.ForkChoice;
 /// </code>
 /// The reconciler resolves the recorded queries from the store and repeats the computation.
 /// </remarks>
-public sealed class AncestryIndex
+internal sealed class AncestryIndex
 {
     /// <summary>Maximum number of blocks, and of shortcuts: hours of the fastest chain.</summary>
     private const int Max = 1 << 16;
@@ -145,7 +145,7 @@ public sealed class AncestryIndex
 }
 
 /// <summary>How two blocks are related.</summary>
-public enum Ancestry
+internal enum Ancestry
 {
     /// <summary>Blocks between them are missing.</summary>
     Unknown,
@@ -158,7 +158,7 @@ public enum Ancestry
 }
 
 /// <summary>The transactions of a block, as far as they matter for an interop replacement.</summary>
-public enum BlockContent
+internal enum BlockContent
 {
     /// <summary>The block is not known to be stored.</summary>
     Unknown,
@@ -174,7 +174,7 @@ public enum BlockContent
 }
 
 /// <summary>The immutable facts about a block.</summary>
-public readonly record struct KnownBlock(L2BlockRef Block, BlockContent Content = BlockContent.Unknown)
+internal readonly record struct KnownBlock(L2BlockRef Block, BlockContent Content = BlockContent.Unknown)
 {
     public bool IsStored => Content != BlockContent.Unknown;
 

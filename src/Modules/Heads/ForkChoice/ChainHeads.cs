@@ -4,7 +4,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Modules.Heads.ForkChoice;
 
 /// <summary>The published heads of a chain, all from the same reconcile pass.</summary>
-public sealed record ChainHeads
+internal sealed record ChainHeads
 {
     /// <summary>The fork choice result behind them; null before the first reconcile pass.</summary>
     public ForkChoiceResult? ForkChoice { get; init; }

@@ -11,6 +11,6 @@ namespace OpSync.Modules.Heads.ForkChoice;
 /// <param name="Run">Changes when the client is upgraded, restarted or resumed, which retracts its INVALID votes.</param>
 /// <param name="IsKept">True if the status is reported only once and never expires.</param>
 /// <param name="IsWitness">True if it is not sent the latest blocks or cannot reject them, so its vote is never awaited.</param>
-public sealed record ClientHeadStatus(
+internal sealed record ClientHeadStatus(
     string Node, string Client, string Machine, BlockId? Executed, BlockId? Refused, string Run = "", bool IsKept = false,
     bool IsWitness = false);

@@ -1,7 +1,7 @@
 namespace OpSync.Modules.Heads.ForkChoice;
 
 /// <summary>The missing condition for which the finalized head waits.</summary>
-public enum FinalityWait
+internal enum FinalityWait
 {
     /// <summary>The finalized head has reached that of the sources.</summary>
     None,

@@ -5,7 +5,7 @@ using OpSync.Sync.Chains;
 namespace OpSync.Modules.Heads.ForkChoice;
 
 /// <summary>Everything that one fork choice computation reads.</summary>
-public sealed record ForkChoiceContext(
+internal sealed record ForkChoiceContext(
     ForkChoiceStore Inputs, SourceBallots Sources, AncestryIndex Ancestry, ChainSpec Chain, FollowOptions Options, Instant Now)
 {
     /// <summary>The previous result, for its timers. Losing it only restarts them.</summary>

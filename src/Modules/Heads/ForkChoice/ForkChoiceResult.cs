@@ -12,7 +12,7 @@ namespace OpSync.Modules.Heads.ForkChoice;
 ///                    \==R==|====|====|====|
 /// </code>
 /// </remarks>
-public sealed record ForkChoiceResult
+internal sealed record ForkChoiceResult
 {
     /// <summary>The unsafe head; null if no block is known.</summary>
     public BlockId? Head { get; private init; }

@@ -6,7 +6,7 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Modules.Heads.ForkChoice;
 
 /// <summary>The immutable inputs of fork choice: signed blocks, client results and previous decisions.</summary>
-public sealed record ForkChoiceStore
+internal sealed record ForkChoiceStore
 {
     private const int SignedMax = 32;
     private const int ReplacedMax = 64;
@@ -198,7 +198,7 @@ public sealed record ForkChoiceStore
 
 /// <summary>A branch that the sequencer signed.</summary>
 /// <param name="Tip">Its newest block.</param>
-public sealed record SignedBranch(L2BlockRef Tip, [property: JsonPropertyName("HeardAt")] Instant ReceivedAt);
+internal sealed record SignedBranch(L2BlockRef Tip, [property: JsonPropertyName("HeardAt")] Instant ReceivedAt);
 
 /// <summary>The last status of an execution client.</summary>
 /// <param name="Invalid">Blocks for which it returned INVALID.</param>
@@ -206,7 +206,7 @@ public sealed record SignedBranch(L2BlockRef Tip, [property: JsonPropertyName("H
 /// <param name="Retracted">
 /// Blocks that it rejected before a restart, an upgrade or a pause. They hold finality until it executes them.
 /// </param>
-public sealed record ClientObservation(
+internal sealed record ClientObservation(
     [property: JsonPropertyName("Said")] ClientHeadStatus Status, ImmutableList<InvalidBlockVote> Invalid, Instant At,
     [property: JsonPropertyName("Waits")] ClientPendingBlock? Pending = null, ImmutableList<BlockId>? Retracted = null)
 {
@@ -216,7 +216,7 @@ public sealed record ClientObservation(
 }
 
 /// <summary>The block at which a client is waiting for the next block, and when the wait began.</summary>
-public readonly record struct ClientPendingBlock(BlockId On, Instant Since);
+internal readonly record struct ClientPendingBlock(BlockId On, Instant Since);
 
 /// <summary>A block for which a client returned INVALID, and when it first did.</summary>
-public readonly record struct InvalidBlockVote(BlockId Block, Instant Since);
+internal readonly record struct InvalidBlockVote(BlockId Block, Instant Since);

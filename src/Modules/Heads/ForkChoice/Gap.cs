@@ -7,7 +7,7 @@ namespace OpSync.Modules.Heads.ForkChoice;
 /// <param name="Below">The stored block to which the lowest one must attach, or null.</param>
 /// <param name="IsClaim">True if the blocks are untrusted and are fetched only to resolve ancestry.</param>
 /// <param name="Purpose">Why the blocks are needed.</param>
-public readonly record struct Gap(
+internal readonly record struct Gap(
     BlockRange Range, Hash32 Last, BlockId? Below = null, bool IsClaim = false, GapPurpose Purpose = GapPurpose.Chain)
 {
     /// <summary>The highest block.</summary>
@@ -18,7 +18,7 @@ public readonly record struct Gap(
 }
 
 /// <summary>Why the blocks of a gap are needed.</summary>
-public enum GapPurpose : byte
+internal enum GapPurpose : byte
 {
     /// <summary>No longer needed.</summary>
     None = 0,

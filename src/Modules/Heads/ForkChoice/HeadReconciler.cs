@@ -18,7 +18,7 @@ namespace OpSync.Modules.Heads.ForkChoice;
 /// they take effect. Ranks in the store are output; only the finalized rank is binding.
 /// </remarks>
 /// <param name="write">Persists the state.</param>
-public sealed class HeadReconciler(
+internal sealed class HeadReconciler(
     ChainSpec chain, FollowOptions following, IHeadStore store, IBackfillRanges ranges, Func<PersistedHeadState, ValueTask> write,
     PersistedHeadState record, Instant now)
 {

@@ -9,7 +9,7 @@ namespace OpSync.Modules.Heads.ForkChoice;
 /// <summary>
 /// The blocks of one chain, for a <see cref="HeadReconciler"/>. Subclasses route rank changes to the owner of the anchors.
 /// </summary>
-public abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
+internal abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
 {
     /// <summary>Maximum number of blocks per commit.</summary>
     private const int PageLength = 65_536;

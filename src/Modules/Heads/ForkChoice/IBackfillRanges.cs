@@ -1,7 +1,7 @@
 namespace OpSync.Modules.Heads.ForkChoice;
 
 /// <summary>The ranges that backfill blocks for a <see cref="HeadReconciler"/>. They survive a restart.</summary>
-public interface IBackfillRanges
+internal interface IBackfillRanges
 {
     /// <summary>
     /// Posts a range, or returns the open one for the same blocks. It replaces the previous range with the same purpose.
@@ -20,4 +20,4 @@ public interface IBackfillRanges
 /// <param name="IsOver">True if it has ended or is unknown.</param>
 /// <param name="Stored">Blocks that it has stored.</param>
 /// <param name="IsStuck">True if no peer serves its next block.</param>
-public readonly record struct BackfillProgress(bool IsOver, ulong Stored, bool IsStuck);
+internal readonly record struct BackfillProgress(bool IsOver, ulong Stored, bool IsStuck);

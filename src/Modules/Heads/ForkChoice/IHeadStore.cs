@@ -8,7 +8,7 @@ namespace OpSync.Modules.Heads.ForkChoice;
 /// Each read is one query, because other components write concurrently, and costs the same for a run of any length. All methods
 /// throw while the store is unavailable, which ends the reconcile pass.
 /// </remarks>
-public interface IHeadStore
+internal interface IHeadStore
 {
     /// <summary>Returns the reorgs after a given one, whichever component made them.</summary>
     /// <param name="after">Sequence of the last change that is known; 0 for all that are kept.</param>

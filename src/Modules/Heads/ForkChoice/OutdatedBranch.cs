@@ -14,7 +14,7 @@ namespace OpSync.Modules.Heads.ForkChoice;
 /// </param>
 /// <param name="Source">The <see cref="SourceBallot.Id"/> of the source.</param>
 /// <param name="Schedule">OpSync's hardfork times when it was recorded; null if an earlier release recorded it.</param>
-public sealed record OutdatedBranch(ulong Height, BlockId? Block, string? Source, string? Schedule = null)
+internal sealed record OutdatedBranch(ulong Height, BlockId? Block, string? Source, string? Schedule = null)
 {
     /// <summary>Returns the branch to persist. It ends when its block is below the finalized head, or our times change.</summary>
     internal static OutdatedBranch? Track(ForkChoiceContext context, SourceBallots responding, SelectedChain chain)

@@ -6,7 +6,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Modules.Heads.ForkChoice;
 
 /// <summary>The immutable persisted state of a followed chain.</summary>
-public sealed record PersistedHeadState
+internal sealed record PersistedHeadState
 {
     private const int ReorgsMax = 16;
 

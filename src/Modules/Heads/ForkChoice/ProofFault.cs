@@ -3,7 +3,7 @@ using OpSync.Modules.Heads.SourceReports;
 namespace OpSync.Modules.Heads.ForkChoice;
 
 /// <summary>The reason why fork choice does not use a source's <see cref="SafeHeadRecord"/>.</summary>
-public enum ProofFault
+internal enum ProofFault
 {
     /// <summary>The record's block, or one between it and the head, is not stored.</summary>
     Unlinked,

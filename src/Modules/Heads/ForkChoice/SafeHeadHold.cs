@@ -10,7 +10,7 @@ namespace OpSync.Modules.Heads.ForkChoice;
 /// </remarks>
 /// <param name="L1Time">Unix time at which the safe head was first seen, or was last derived again.</param>
 /// <param name="Since">Since when the sources report only lower safe heads; null while one reports this head.</param>
-public sealed record SafeHeadHold(ulong L1Time, Instant? Since = null)
+internal sealed record SafeHeadHold(ulong L1Time, Instant? Since = null)
 {
     /// <summary>True if a majority of the sources will not derive the held head.</summary>
     /// <param name="height">The height of the held head.</param>

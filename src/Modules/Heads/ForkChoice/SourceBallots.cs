@@ -7,7 +7,7 @@ namespace OpSync.Modules.Heads.ForkChoice;
 
 /// <summary>The recent reports of one trusted source, oldest first.</summary>
 /// <param name="Group">Sources of the same group share one vote.</param>
-public sealed record SourceBallot(string Name, string Group, SourceHeads[] Reports)
+internal sealed record SourceBallot(string Name, string Group, SourceHeads[] Reports)
 {
     /// <summary>Identifies the source in stored documents. Its name is a URL, which may contain a secret.</summary>
     public string Id => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Name)), 0, 16);
@@ -32,7 +32,7 @@ public sealed record SourceBallot(string Name, string Group, SourceHeads[] Repor
 }
 
 /// <summary>An immutable set of sources that vote, and the majority arithmetic.</summary>
-public sealed class SourceBallots(SourceBallot[] all)
+internal sealed class SourceBallots(SourceBallot[] all)
 {
     /// <summary>Parts of a vote. Up to 16 duplicates can share it evenly.</summary>
     private const int Vote = 720_720;

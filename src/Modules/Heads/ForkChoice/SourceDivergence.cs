@@ -4,7 +4,7 @@ using OpSync.Modules.Heads.SourceReports;
 namespace OpSync.Modules.Heads.ForkChoice;
 
 /// <summary>Describes how the sources' recent reports disagree with the selected chain. No head depends on it.</summary>
-public sealed record SourceDivergence
+internal sealed record SourceDivergence
 {
     /// <summary>Since when the latest reports of a majority are on other branches; null if they are not.</summary>
     public Instant? Since { get; private init; }

@@ -9,7 +9,7 @@ namespace OpSync.Modules.Heads.SourceReports;
 /// A result of <c>optimism_safeHeadAtL1Block</c>: the last entry of a node's safe head database at or below an L1 height.
 /// </summary>
 /// <param name="L1Block">The L1 block up to which the node had read when it derived the safe head.</param>
-public readonly record struct SafeHeadRecord(BlockId L1Block, BlockId SafeHead)
+internal readonly record struct SafeHeadRecord(BlockId L1Block, BlockId SafeHead)
 {
     /// <summary>Returns the L1 height at which a record proves finality; null if the source cannot have such a record.</summary>
     public static ulong? FindL1Height(SyncStatus status, ChainSpec chain)

@@ -5,7 +5,7 @@ namespace OpSync.Modules.Heads.SourceReports;
 
 /// <summary>One response of a trusted source. A head that it does not know is null.</summary>
 /// <param name="L1">Its L1 height; 0 if not reported.</param>
-public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRef? Finalized, ulong L1 = 0)
+internal sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRef? Finalized, ulong L1 = 0)
 {
     /// <summary>A real node's L1 head is at most a few L1 blocks older than any of its L2 blocks.</summary>
     private const ulong L1HeadAgeSeconds = 60;
@@ -193,7 +193,7 @@ internal readonly record struct FinalityCheck(BlockId? Claimed)
 }
 
 /// <summary>The status of a trusted source.</summary>
-public enum SourceHealth : byte
+internal enum SourceHealth : byte
 {
     /// <summary>It responds, and its reports count.</summary>
     Healthy = 0,
@@ -216,4 +216,4 @@ public enum SourceHealth : byte
 
 /// <summary>A height at which trusted sources have different blocks and neither side has a majority.</summary>
 /// <param name="Sides">The sources of each side.</param>
-public sealed record SourceSplit(ulong Number, IReadOnlyList<IReadOnlyList<string>> Sides);
+internal sealed record SourceSplit(ulong Number, IReadOnlyList<IReadOnlyList<string>> Sides);

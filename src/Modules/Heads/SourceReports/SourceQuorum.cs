@@ -5,7 +5,7 @@ using OpSync.Sync.Chains;
 namespace OpSync.Modules.Heads.SourceReports;
 
 /// <summary>Collects the reports of a chain's trusted sources for fork choice, and tracks their health. Not persisted.</summary>
-public sealed class SourceQuorum(ChainSpec chain, Instant start, FinalityMode? finality = null)
+internal sealed class SourceQuorum(ChainSpec chain, Instant start, FinalityMode? finality = null)
 {
     private readonly OrderedDictionary<string, SourceHistory> _sources = new(StringComparer.Ordinal);
     private readonly Instant _start = start;

@@ -7,7 +7,7 @@ namespace OpSync.Modules.Heads.Tip;
 /// <param name="HeadParent">Its parent hash; zero if unknown.</param>
 /// <param name="Stored">The top of the contiguous stored chain, or null.</param>
 /// <param name="Excluded">Blocks that are not canonical. Their descendants are excluded too.</param>
-public sealed record ForkChoiceView(BlockId Head, Hash32 HeadParent, BlockId? Stored, IReadOnlyList<BlockId> Excluded)
+internal sealed record ForkChoiceView(BlockId Head, Hash32 HeadParent, BlockId? Stored, IReadOnlyList<BlockId> Excluded)
 {
     /// <summary>False until fork choice has selected a head since its start. Any higher block may then be excluded.</summary>
     public bool AreExclusionsKnown { get; init; } = true;

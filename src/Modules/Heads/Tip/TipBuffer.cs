@@ -7,7 +7,7 @@ namespace OpSync.Modules.Heads.Tip;
 /// The recent signed blocks of one chain, in memory. The clients of a silo are extended from it without the store or a grain.
 /// </summary>
 /// <remarks>Thread-safe. The oldest blocks are evicted first.</remarks>
-public sealed class TipBuffer
+internal sealed class TipBuffer
 {
     /// <summary>Maximum number of blocks: over 3 minutes of 200 ms blocks, which covers the restart of a client.</summary>
     public const int BlocksMax = 1_024;

@@ -1,7 +1,7 @@
 namespace OpSync.Modules.Heads.Tip;
 
 /// <summary>Relation of a block to a <see cref="ForkChoiceView"/>.</summary>
-public enum TipRelation
+internal enum TipRelation
 {
     /// <summary>The block is or may be on a branch that fork choice did not select. The tip path does not use it.</summary>
     Barred,

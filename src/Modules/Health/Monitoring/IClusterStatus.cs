@@ -3,7 +3,7 @@ using OpSync.Contracts.Monitoring;
 namespace OpSync.Modules.Health.Monitoring;
 
 /// <summary>Provides this silo's view of the database and of all silos. Absent in a deployment without PostgreSQL.</summary>
-public interface IClusterStatus
+internal interface IClusterStatus
 {
     /// <summary>Returns the current view from memory.</summary>
     ClusterSnapshot GetSnapshot();
@@ -12,7 +12,7 @@ public interface IClusterStatus
 /// <summary>One silo's view of the database and of all silos.</summary>
 /// <param name="IsDatabaseDown">True if no silo is known to reach the database.</param>
 /// <param name="Silos">The silos, by name; null for a single instance.</param>
-public sealed record ClusterSnapshot(bool IsDatabaseDown = false, SiloReport[]? Silos = null)
+internal sealed record ClusterSnapshot(bool IsDatabaseDown = false, SiloReport[]? Silos = null)
 {
     /// <summary>True if some grain calls are expected to hang.</summary>
     public bool IsImpaired =>

@@ -92,7 +92,7 @@ public sealed class DerivationTests
     [Theory]
     [InlineData(false, FinalityWait.ParentCheck)]
     [InlineData(true, FinalityWait.Growth)]
-    public void Dead_branch_that_only_a_kona_node_extends_is_not_finalized_without_gossip(bool hasOpNode, FinalityWait wait)
+    internal void Dead_branch_that_only_a_kona_node_extends_is_not_finalized_without_gossip(bool hasOpNode, FinalityWait wait)
     {
         DerivationWorld world = new(new RollupPlan(Hardfork, BatchInterval: 1, HasSpans: false), new Random(1));
         DerivingNode kona = new(world.Rollup) { RejectedHeight = Hardfork, SkipsParentCheck = true };

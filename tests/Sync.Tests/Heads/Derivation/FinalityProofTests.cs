@@ -67,7 +67,7 @@ public sealed class FinalityProofTests
     [InlineData(null, null, FinalityWait.RecentBatch)]
     [InlineData(FinalityMode.Source, 100UL, FinalityWait.None)]
     [InlineData(FinalityMode.Proven, null, FinalityWait.RecentBatch)]
-    public void Static_chain_is_finalized_only_in_the_source_mode(FinalityMode? mode, ulong? height, FinalityWait wait)
+    internal void Static_chain_is_finalized_only_in_the_source_mode(FinalityMode? mode, ulong? height, FinalityWait wait)
     {
         _now = 1_000_000;
         Start(hasGossip: false, mode);
@@ -204,7 +204,7 @@ public sealed class FinalityProofTests
     [InlineData(7, true, 100UL, FinalityWait.None)]
     [InlineData(30, true, 100UL, FinalityWait.None)]
     [InlineData(7, false, null, FinalityWait.RecentBatch)]
-    public void Source_that_is_hours_behind_is_finalized_only_while_the_sequencer_signs(
+    internal void Source_that_is_hours_behind_is_finalized_only_while_the_sequencer_signs(
         int hours, bool hasGossip, ulong? height, FinalityWait wait)
     {
         _now += hours * Hour;
