@@ -14,9 +14,12 @@ namespace OpSync.Grains.Peers;
 /// <summary>The grain of one peer or other data source. The silo owns the sockets (<see cref="IPeerLinks"/>).</summary>
 /// <remarks>
 /// <code>
-/// dialed   PeerConnection   if it has an address and no ban, once this activation has stored its epoch; each tick retries
-/// asked    PeerDispatcher   while it is connected, the epoch is held, and PeerPolicy grants the request
-/// banned   PeerPolicy       for reported outcomes and misbehavior, or by an operator; a tick detects the expiry
+/// dialed   PeerConnection   if it has an address and no ban, once this activation has stored its epoch or found the
+///                           store full; each tick retries
+/// asked    PeerDispatcher   while it is connected, the epoch is held, and PeerPolicy grants a request for blocks
+///                           or for a range; other requests need no grant
+/// banned   PeerPolicy       by an operator, or for reported outcomes and proven misbehavior unless it is static or
+///                           protected; a tick detects the expiry
 /// stored   FlushAsync       immediately after a setup, a ban or an operator's action; a changed score within 5 s
 /// </code>
 /// </remarks>
@@ -63,7 +66,7 @@ internal sealed class PeerGrain(
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
-    /// <summary>True for a configured data source or a node of the fleet. Neither is banned or removed by a command.</summary>
+    /// <summary>True for a configured data source or a node of the fleet. Only an operator bans such a peer.</summary>
     private bool IsStatic => Document.Configured || NodeSourceKey.Is(Key.Value);
 
     private bool HasAddress => Document.Addresses.Count > 0;
@@ -236,6 +239,7 @@ internal sealed class PeerGrain(
 
     public Task<PeerReport> GetReport() => Task.FromResult(BuildReport());
 
+    /// <summary>Removes the peer, and deletes a discovered one's state unless it records a ban, a lie or protection.</summary>
     public async Task<bool> Forget()
     {
         if (IsStatic && !links.IsGone(Key)) return false;

@@ -5,8 +5,9 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Ends a range whose core has returned a result, or that was canceled.</summary>
+/// <summary>The steps that end a range, once it has a <see cref="RangeResult"/> or was canceled.</summary>
 /// <remarks>
+/// A range ends when it is complete, contradicts its anchor, does not attach to the stored chain, or passes its deadline.
 /// A complete range first updates the store. Then the end is recorded in the document and written, and only then reported.
 /// After a crash before that write, the next poke starts the range again. It finds its blocks in the store and ends.
 /// </remarks>
@@ -26,7 +27,7 @@ internal sealed class RangeEnding(TimeProvider time)
     /// <summary>Returns the state to report. An end must be persisted first, because the chain then removes the range.</summary>
     public RangeState GetWrittenState(RangeDocument document) => Written.IsCompletedSuccessfully ? document.State : _beforeEnd;
 
-    /// <summary>Makes the blocks of a complete range canonical, and gives them its anchor's rank.</summary>
+    /// <summary>Makes a complete range's blocks canonical with its anchor's rank, unless a conflict prevents it.</summary>
     /// <returns>The text for <see cref="RangeDocument.EndText"/>.</returns>
     public async Task<string> UpdateStoreAsync(IBlockStore store, RangeDocument document, RangeStatus? end)
     {
