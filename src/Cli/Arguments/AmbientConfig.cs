@@ -72,10 +72,10 @@ internal static class AmbientConfig
     public static string Identity()
     {
         SettingValues values = Read();
-        if (values.Has(Settings.ClusterSecret) && !values.Has(Settings.P2pKeyDir)) return Settings.ClusterSecret.Path;
-        return Path.GetFullPath(
+        string path = Path.GetFullPath(
             values.Get(Settings.P2pKeyDir) ?? values.Get(Settings.P2pKey)
                 ?? Path.Combine(values.DataDir, IdentityFile.DefaultName));
+        return values.Has(Settings.ClusterSecret) && !Path.Exists(path) ? Settings.ClusterSecret.Path : path;
     }
 
     private static bool IsSame(string one, string other) =>

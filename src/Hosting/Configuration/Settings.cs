@@ -446,7 +446,8 @@ internal static class Settings
         "cluster.fastFailover", false,
         "Declare an unresponsive silo dead after 4 s instead of 7. Must match on all members, so stop the cluster to change it");
     public static readonly Setting<string?> ClusterSecret = Text(
-        "cluster.secret", "Long random string, the same for all silos, that encrypts stored secrets. Not needed with p2p.keyDir")
+        "cluster.secret",
+        "Long random string, the same for all silos, that encrypts stored secrets and derives missing identities")
         with
     {
         Secrecy = Secrecy.Value,
