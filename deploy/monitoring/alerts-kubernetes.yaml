@@ -3,14 +3,17 @@ groups:
   - name: opsync-kubernetes
     rules:
       - alert: OpSyncNotReady
-        expr: kube_pod_status_ready{pod=~"opsync-([0-9]+|silo-.*|gateway-.*)", condition="true"} == 0
+        # An unschedulable pod, such as an added silo for which no node has room, has no Ready condition.
+        expr: >-
+          kube_pod_status_ready{pod=~"opsync-([0-9]+|silo-.*|gateway-.*)", condition="true"} == 0
+          or kube_pod_status_unschedulable{pod=~"opsync-([0-9]+|silo-.*|gateway-.*)"} == 1
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.pod }} is not ready."
           description: "GET /readyz/reads shows the failing check: the silos, a store or cluster membership. If all pods of a cluster are unready, check PostgreSQL. A restart does not help while /healthz succeeds."
           runbook_url: docs/runbooks/opsync-down.md
-      # A pod that is unscheduled or cannot be created has no Ready condition.
+      # A pod that cannot be created has no metrics at all.
       - alert: OpSyncPodMissing
         expr: kube_statefulset_status_replicas_ready{statefulset=~"opsync(-silo)?"} == 0
         for: 5m

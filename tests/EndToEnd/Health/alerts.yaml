@@ -137,10 +137,12 @@ tests:
       - { series: 'kube_pod_status_ready{pod="opsync-silo-2", condition="true"}', values: '0x10' }
       - { series: 'kube_pod_status_ready{pod="opsync-gateway-6d4b-x7k2p", condition="true"}', values: '0x10' }
       - { series: 'kube_pod_status_ready{pod="opsync-migrate-x7k2p", condition="true"}', values: '0x10' }
+      - { series: 'kube_pod_status_unschedulable{pod="opsync-silo-3"}', values: '1x10' }
     promql_expr_test:
       - expr: count by (pod) (ALERTS{alertname="OpSyncNotReady", alertstate="firing"})
         eval_time: 6m
         exp_samples:
           - { labels: '{pod="opsync-0"}', value: 1 }
           - { labels: '{pod="opsync-silo-2"}', value: 1 }
+          - { labels: '{pod="opsync-silo-3"}', value: 1 }
           - { labels: '{pod="opsync-gateway-6d4b-x7k2p"}', value: 1 }
