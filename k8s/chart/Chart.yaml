@@ -1,6 +1,6 @@
 apiVersion: v2
 name: opsync
-description: Keeps a fleet of OP Stack nodes at the chain tip, as one instance or an HA pair.
+description: Keeps a fleet of OP Stack nodes at the chain tip, as one instance, an HA pair or a cluster of silos and gateways.
 type: application
 version: 0.6.0
 appVersion: 0.6.0

@@ -6,8 +6,8 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The content of opsync.json: see docs/reference/configuration.md. The chart adds the entries that fleet, tokens and pair describe,
-# and changes nothing else.
+# The content of opsync.json: see docs/reference/configuration.md. The chart adds the entries that fleet, tokens, pair and cluster
+# describe, and changes nothing else.
 config:
   chains: []
   dataDir: /var/lib/opsync
@@ -66,7 +66,37 @@ pair:
   secretName: ""
   key: token
 
-# One volume per instance. Use block storage: SQLite is not safe on a network file system. Limit the stored blocks with
+# A cluster of silos and gateways on PostgreSQL, instead of one instance or a pair. A release cannot switch to it or from it.
+cluster:
+  enabled: false
+  # Default for each: 2 at first, and then the live number, so that an upgrade does not undo "kubectl scale". Set both with a tool
+  # that only renders the chart, such as Argo CD.
+  # silos: 2
+  # gateways: 2
+
+  # A long random string, from which the silos derive their peer IDs and the key for stored secrets. Back it up, and do not change it.
+  secretName: ""
+  key: cluster-secret
+  postgres:
+    # The connection string. Default: cluster.secretName.
+    secretName: ""
+    key: postgres
+    # Starts one PostgreSQL pod instead. Not for production: it has no standby and no backups.
+    trial:
+      enabled: false
+      image: postgres:17.6-bookworm
+      # The key of its password in cluster.secretName.
+      passwordKey: postgres-password
+  # Your own certificate for mTLS between members: a Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it.
+  tls:
+    secretName: ""
+  # "resources" applies to the silos. Give those no CPU limit, because a throttled silo is declared dead.
+  gatewayResources:
+    requests: { cpu: 250m, memory: 768Mi, ephemeral-storage: 64Mi }
+    limits: { memory: 768Mi, ephemeral-storage: 256Mi }
+
+# One volume per instance, or for a cluster's trial database.
+# Use block storage: SQLite is not safe on a network file system. Limit the stored blocks with
 # config.chains[].keep. Kubernetes does not allow these values to change after the installation.
 persistence:
   size: 100Gi
@@ -96,9 +126,9 @@ monitoring:
     enabled: false
     labels: { grafana_dashboard: "1" }
 
-# Allows HTTP only from inside the cluster, and denies access to cloud metadata services.
-networkPolicy:
-  enabled: false
+# Allows HTTP only from inside the cluster, and denies access to cloud metadata services. In a cluster of silos, only members
+# can reach the Orleans ports and the trial database. Default for "enabled": true for a cluster, otherwise false.
+networkPolicy: {}
 
 # Default: the release's name, with the prefix "opsync-" unless it starts with "opsync".
 fullnameOverride: ""
@@ -107,7 +137,7 @@ podAnnotations: {}
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
-# Replaces the default, which keeps the instances of a pair on different Kubernetes nodes.
+# Replaces the default, which keeps the instances of a pair on different Kubernetes nodes, and silos too if possible.
 affinity: {}
 
 # Variables for ${NAME} in config, such as an API key from a Secret. OPSYNC_ variables are rejected, because they override config.

@@ -3,7 +3,8 @@ image: { repository: registry.example/opsync }
 config:
   chains:
     - network: op-mainnet
-      source: http://source-op-node:9545
+      # From Lagoon on, OP Mainnet needs an op-supernode as its source: see docs/reference/hardforks.md.
+      source: http://op-supernode:8545/10
       # The source's execution client. Without an endpoint, a block that gossip misses can stall every replica that OpSync drives.
       endpoints: ["http://source-op-reth:8545"]
       keep: 50GB

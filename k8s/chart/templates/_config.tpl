@@ -32,7 +32,7 @@
 {{- toJson $node -}}
 {{- end -}}
 
-{{/* opsync.json: config, followed by the entries for the fleet, the tokens and the pair. */}}
+{{/* opsync.json: config, followed by the entries for the fleet, the tokens, the pair and the cluster. */}}
 {{- define "opsync.config" -}}
 {{- $config := deepCopy .Values.config -}}
 {{- if .Values.fleet.service -}}
@@ -45,6 +45,13 @@
 {{- end -}}
 {{- if .Values.pair.enabled -}}
   {{- $_ := set $config "pair" (dict "url" "http://${POD_NAME}-pair:8645" "token" "/etc/opsync-secrets/pair.token") -}}
+{{- end -}}
+{{- if include "opsync.isCluster" . -}}
+  {{- $_ := set $config "health" (dict "listen" "0.0.0.0:8646") -}}
+{{- end -}}
+{{- if include "opsync.tlsSecret" . -}}
+  {{- $tls := dict "certificate" "/etc/opsync-tls/tls.crt" "key" "/etc/opsync-tls/tls.key" "ca" "/etc/opsync-tls/ca.crt" -}}
+  {{- $_ := set $config "cluster" (set (default dict $config.cluster) "tls" $tls) -}}
 {{- end -}}
 {{- toPrettyJson $config -}}
 {{- end -}}

@@ -1,13 +1,24 @@
-{{/* At most 52 characters, because a StatefulSet appends a hash to its name in a label. */}}
+{{/* At most 52 characters, because a StatefulSet appends a hash to its name in a label. A cluster also appends "-postgres". */}}
 {{- define "opsync.fullname" -}}
 {{- $name := ternary .Release.Name (print "opsync-" .Release.Name) (hasPrefix "opsync" .Release.Name) -}}
-{{- default $name .Values.fullnameOverride | trunc 52 | trimSuffix "-" -}}
+{{- default $name .Values.fullnameOverride | trunc (ternary 52 43 (empty (include "opsync.isCluster" .))) | trimSuffix "-" -}}
 {{- end -}}
 
-{{- define "opsync.selectorLabels" -}}
+{{/* Empty unless the release is a cluster. With --reuse-values, the values of an earlier chart have no such section. */}}
+{{- define "opsync.isCluster" -}}
+{{- if (.Values.cluster).enabled }}true{{ end -}}
+{{- end -}}
+
+{{/* Selects the pods of one kind. Takes a list: the root context and the component. */}}
+{{- define "opsync.componentLabels" -}}
 app.kubernetes.io/name: opsync
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
-app.kubernetes.io/component: standalone
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
+{{- end -}}
+
+{{/* Selects the pods that serve the API. */}}
+{{- define "opsync.selectorLabels" -}}
+{{- include "opsync.componentLabels" (list . (ternary "standalone" "gateway" (empty (include "opsync.isCluster" .)))) -}}
 {{- end -}}
 
 {{- define "opsync.labels" -}}
@@ -57,14 +68,18 @@ securityContext:
 {{- end -}}
 
 {{/*
-The service and its configuration check get the same variables and files. Takes a list: the root context, and the value or valueFrom
-of POD_NAME.
+The service and its configuration check get the same variables and files. Takes a list: the root context, the role (up, silo or
+gateway), and the value or valueFrom of POD_NAME.
 */}}
 {{- define "opsync.serviceContainer" -}}
 {{- $root := first . -}}
+{{- $role := index . 1 -}}
 {{ include "opsync.container" $root }}
 env:
   - {{ merge (dict "name" "POD_NAME") (last .) | toJson }}
+  {{- if ne $role "up" }}
+  {{- include "opsync.memberEnv" (list $root $role) | nindent 2 }}
+  {{- end }}
   {{- range $root.Values.extraEnv }}
   - {{ toJson . }}
   {{- end }}
@@ -73,12 +88,15 @@ volumeMounts:
   - { name: config, mountPath: /etc/opsync, readOnly: true }
   - { name: secrets, mountPath: /etc/opsync-secrets, readOnly: true }
   - { name: tmp, mountPath: /tmp }
+  {{- if include "opsync.tlsSecret" $root }}
+  - { name: cluster-tls, mountPath: /etc/opsync-tls, readOnly: true }
+  {{- end }}
   {{- range $root.Values.extraVolumeMounts }}
   - {{ toJson . }}
   {{- end }}
 {{- end -}}
 
-{{/* The volumes for those mounts, except "data". Takes a list: the root context and the name of the ConfigMap. */}}
+{{/* The volumes for those mounts, except "data". Takes a list: the root context, the role and the ConfigMap's name. */}}
 {{- define "opsync.volumes" -}}
 {{- $root := first . -}}
 - name: config
@@ -93,14 +111,37 @@ volumeMounts:
           name: {{ quote $token.secretName }}
           items: [{ key: {{ quote $token.key }}, path: {{ $tokenName }}.token }]
       {{- end }}
-      {{- with $root.Values.fleet.jwt.secretName }}
+      {{- with and (ne (index . 1) "gateway") $root.Values.fleet.jwt.secretName }}
       - secret:
           name: {{ quote . }}
           items: [{ key: {{ quote $root.Values.fleet.jwt.key }}, path: jwt.hex }]
       {{- end }}
 - name: tmp
   emptyDir: { sizeLimit: 64Mi }
+{{- with include "opsync.tlsSecret" $root }}
+- name: cluster-tls
+  secret: { secretName: {{ quote . }}, defaultMode: 0440 }
+{{- end }}
 {{- range $root.Values.extraVolumes }}
 - {{ toJson . }}
 {{- end }}
+{{- end -}}
+
+{{/* The egress rules of a NetworkPolicy. */}}
+{{- define "opsync.egress" -}}
+# Peers can listen on any address and port. Only cloud metadata services are excluded.
+- to:
+    - ipBlock:
+        cidr: 0.0.0.0/0
+        except: [169.254.0.0/16]
+    - ipBlock:
+        cidr: "::/0"
+        except: ["fe80::/10", "fd00:ec2::254/128"]
+# Some network plugins do not apply address rules to pods.
+- to: [{ namespaceSelector: {} }]
+# NodeLocal DNSCache, if installed.
+- to: [{ ipBlock: { cidr: 169.254.20.10/32 } }]
+  ports:
+    - { protocol: UDP, port: 53 }
+    - { protocol: TCP, port: 53 }
 {{- end -}}

@@ -2,6 +2,13 @@
 {{- define "opsync.validate" -}}
 {{- include "opsync.validateFleet" . -}}
 {{- include "opsync.validateTokens" . -}}
+{{- include "opsync.validateMode" . -}}
+{{- if include "opsync.isCluster" . -}}
+  {{- include "opsync.validateCluster" . -}}
+  {{- include "opsync.validateMemberSettings" . -}}
+{{- else if or (.Values.cluster).secretName ((.Values.cluster).postgres).secretName ((.Values.cluster).tls).secretName -}}
+  {{- fail "The values in cluster have no effect without cluster.enabled. Set it, or remove them." -}}
+{{- end -}}
 {{- with .Values.monitoring -}}
   {{- if and .serviceMonitor.enabled (not (include "opsync.tokens" $ | fromJson).reader) (not $.Values.config.http.openRead) -}}
     {{- fail "Prometheus needs a token for monitoring.serviceMonitor. Set tokens.reader.secretName, or config.http.openRead." -}}
@@ -57,6 +64,63 @@
 {{- range .Values.config.http.tokens -}}
   {{- if hasKey $tokens (toString .name) -}}
     {{- fail (printf "The token '%s' is in both tokens and config.http.tokens. Rename one." .name) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Helm would delete the running pods, and start the others without their data. */}}
+{{- define "opsync.validateMode" -}}
+{{- if .Release.IsUpgrade -}}
+  {{- $other := ternary "silo" "standalone" (empty (include "opsync.isCluster" .)) -}}
+  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
+    {{- if deepEqual .spec.selector.matchLabels (include "opsync.componentLabels" (list $ $other) | fromYaml) -}}
+      {{- $fix := "Pass its values with -f or --reuse-values, or install a second release" -}}
+      {{- fail (printf "cluster.enabled cannot change, because the release has the StatefulSet %s. %s." .metadata.name $fix) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "opsync.validateCluster" -}}
+{{- if .Values.pair.enabled -}}
+  {{- fail "A release is either a pair or a cluster. Remove pair.enabled, because silos replace each other." -}}
+{{- end -}}
+{{- if not .Values.cluster.secretName -}}
+  {{- fail "The silos need a shared secret for their identities and for encryption. Set cluster.secretName." -}}
+{{- end -}}
+{{- $cluster := default dict .Values.config.cluster -}}
+{{- range $name := list "secret" "siloName" "address" "siloPort" "gatewayPort" -}}
+  {{- if hasKey $cluster $name -}}
+    {{- fail (printf "cluster.enabled sets config.cluster.%s. Remove it." $name) -}}
+  {{- end -}}
+{{- end -}}
+{{- if .Values.config.postgres -}}
+  {{- fail "config.postgres is for one instance. Remove it, and put the connection string in the Secret of cluster.postgres." -}}
+{{- end -}}
+{{- if .Values.config.health -}}
+  {{- fail "cluster.enabled sets config.health. Remove it." -}}
+{{- end -}}
+{{- if (.Values.config.p2p).key -}}
+  {{- fail "config.p2p.key would give all silos one identity. Remove it, or use config.p2p.keyDir." -}}
+{{- end -}}
+{{- if and $cluster.tls .Values.cluster.tls.secretName -}}
+  {{- fail "cluster.tls.secretName sets config.cluster.tls. Remove one of them." -}}
+{{- end -}}
+{{- if and .Values.cluster.postgres.trial.enabled .Values.cluster.postgres.secretName -}}
+  {{- fail "cluster.postgres has both a trial database and secretName. Remove one of them." -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Members refuse others with different settings for TLS or failover, so a rolling update cannot change these. */}}
+{{- define "opsync.validateMemberSettings" -}}
+{{- $name := include "opsync.fullname" . -}}
+{{- $live := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-config")).data -}}
+{{- if and $live ((lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-silo")).status).replicas -}}
+  {{- $old := (get $live "opsync.json" | fromJson).cluster -}}
+  {{- $new := (include "opsync.config" . | fromJson).cluster -}}
+  {{- if or (ne (empty ($old).tls) (empty ($new).tls)) (ne (empty ($old).fastFailover) (empty ($new).fastFailover)) -}}
+    {{- $scale := printf "kubectl -n %s scale statefulset/%s-silo deployment/%[2]s-gateway --replicas 0" .Release.Namespace $name -}}
+    {{- fail (printf "A running cluster cannot switch TLS or fastFailover. Run '%s', upgrade, and scale up again." $scale) -}}
   {{- end -}}
 {{- end -}}
 {{- end -}}

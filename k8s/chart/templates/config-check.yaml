@@ -36,16 +36,19 @@ spec:
                 labelSelector:
                   matchLabels: {{ include "opsync.selectorLabels" . | fromYaml | toJson }}
       containers:
-        - name: config-check
-          args: [config, check, --config, /etc/opsync/opsync.json]
-          {{- include "opsync.serviceContainer" (list . (dict "value" (print $name "-0"))) | nindent 10 }}
+        {{- range $role := ternary (list "up") (list "silo" "gateway") (empty (include "opsync.isCluster" .)) }}
+        {{- $suffix := ternary "" (print "-" $role) (eq $role "up") }}
+        - name: config-check{{ $suffix }}
+          args: [config, check, --config, /etc/opsync/opsync.json{{ if $suffix }}, --role, {{ $role }}{{ end }}]
+          {{- include "opsync.serviceContainer" (list $ $role (dict "value" (print $name $suffix "-0"))) | nindent 10 }}
           resources:
             requests: { cpu: 50m, memory: 100Mi }
             limits: { memory: 256Mi }
+        {{- end }}
       volumes:
         - name: data
           emptyDir: { sizeLimit: 64Mi }
-        {{- include "opsync.volumes" (list . (print $name "-check")) | nindent 8 }}
+        {{- include "opsync.volumes" (list . "up" (print $name "-check")) | nindent 8 }}
 ---
 apiVersion: v1
 kind: ConfigMap

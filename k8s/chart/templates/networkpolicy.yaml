@@ -1,4 +1,4 @@
-{{- if .Values.networkPolicy.enabled }}
+{{- if and .Values.networkPolicy.enabled (not (include "opsync.isCluster" .)) }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -17,19 +17,5 @@ spec:
     - from: [{ namespaceSelector: {} }]
       ports: [{ protocol: TCP, port: http }]
   egress:
-    # Peers can listen on any address and port. Only cloud metadata services are excluded.
-    - to:
-        - ipBlock:
-            cidr: 0.0.0.0/0
-            except: [169.254.0.0/16]
-        - ipBlock:
-            cidr: "::/0"
-            except: ["fe80::/10", "fd00:ec2::254/128"]
-    # Some network plugins do not apply address rules to pods.
-    - to: [{ namespaceSelector: {} }]
-    # NodeLocal DNSCache, if installed.
-    - to: [{ ipBlock: { cidr: 169.254.20.10/32 } }]
-      ports:
-        - { protocol: UDP, port: 53 }
-        - { protocol: TCP, port: 53 }
+    {{- include "opsync.egress" . | nindent 4 }}
 {{- end }}

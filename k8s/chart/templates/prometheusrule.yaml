@@ -10,7 +10,8 @@ hide the absence of this one's. Takes a list: the root context and the expressio
 {{- $expression = regexReplaceAll `\b(opsync_\w+)\{` $expression (printf `${1}{%s, ` $target) -}}
 {{- $expression = regexReplaceAll `\b(opsync_\w+)([^{\w]|$)` $expression (printf `${1}{%s}${2}` $target) -}}
 {{- $expression = include "opsync.withUsersService" (list (first .) $expression) -}}
-{{- regexReplaceAll `\b(pod|statefulset)=~"opsync[^"]*"` $expression (printf `%s, ${1}=~"%s(-[0-9]+)?"` $namespace $name) -}}
+{{- $suffix := ternary "(-[0-9]+)?" "-(silo(-[0-9]+)?|gateway-.+)" (empty (include "opsync.isCluster" (first .))) -}}
+{{- regexReplaceAll `\b(pod|statefulset)=~"opsync[^"]*"` $expression (printf `%s, ${1}=~"%s%s"` $namespace $name $suffix) -}}
 {{- end -}}
 
 {{- /* Replaces the users' Service of k8s/replicas with that of this fleet. Takes the same list. */ -}}

@@ -1,5 +1,7 @@
 {{- with .Values.monitoring.serviceMonitor }}
 {{- if .enabled }}
+{{- $isCluster := include "opsync.isCluster" $ }}
+{{- $job := list (dict "action" "replace" "targetLabel" "job" "replacement" (include "opsync.fullname" $)) }}
 # The label "job" is the Service's name.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -7,9 +9,21 @@ metadata:
   {{- include "opsync.metadata" (list $ "" .labels) | nindent 2 }}
 spec:
   selector:
+    {{- if $isCluster }}
+    matchLabels: {{ omit (include "opsync.selectorLabels" $ | fromYaml) "app.kubernetes.io/component" | toJson }}
+    matchExpressions: [{ key: app.kubernetes.io/component, operator: In, values: [silo, gateway] }]
+    {{- else }}
     matchLabels:
       {{- include "opsync.selectorLabels" $ | nindent 6 }}
+    {{- end }}
   endpoints:
+    {{- if $isCluster }}
+    # The silos get the gateways' job, which the alert rules select.
+    - port: health
+      path: /metrics
+      interval: {{ .interval }}
+      relabelings: {{ toJson $job }}
+    {{- end }}
     - port: http
       path: /metrics
       interval: {{ .interval }}

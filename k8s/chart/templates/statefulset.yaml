@@ -1,3 +1,4 @@
+{{- if not (include "opsync.isCluster" .) -}}
 {{- $name := include "opsync.fullname" . -}}
 {{- $selector := include "opsync.selectorLabels" . | fromYaml -}}
 {{- $podName := dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.name")) -}}
@@ -38,7 +39,7 @@ spec:
       containers:
         - name: opsync
           args: [up, --config, /etc/opsync/opsync.json]
-          {{- include "opsync.serviceContainer" (list . $podName) | nindent 10 }}
+          {{- include "opsync.serviceContainer" (list . "up" $podName) | nindent 10 }}
           resources: {{ toJson .Values.resources }}
           ports:
             - { name: http, containerPort: 8645 }
@@ -65,7 +66,7 @@ spec:
             # Requests keep arriving until the pod is removed from all endpoints.
             preStop: { sleep: { seconds: 5 } }
       volumes:
-        {{- include "opsync.volumes" (list . (print $name "-config")) | nindent 8 }}
+        {{- include "opsync.volumes" (list . "up" (print $name "-config")) | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -76,3 +77,4 @@ spec:
         {{- end }}
         resources:
           requests: { storage: {{ quote .Values.persistence.size }} }
+{{- end }}

@@ -29,6 +29,8 @@ spec:
             - --l2=http://op-reth-$(POD_INDEX).op-reth-headless:8551
             - --l2.enginekind=reth
             - --l2.jwt-secret=/etc/jwt/jwt.hex
+            # From Lagoon on, only an op-supernode derives OP Mainnet. Use OpSync's trusted source.
+            - --l2.follow.source=http://op-supernode:8545/10
           env:
             - name: POD_INDEX
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }

@@ -30,6 +30,27 @@ public sealed class ChartMonitoringTests
                   - { labels: '{alertname="OpSyncPodMissing", namespace="rpc"}', value: 1 }
         """;
 
+    /// <summary>Of four silos, one crash-loops and one is unschedulable.</summary>
+    private const string ClusterRuleTest = """
+        rule_files: [rules.json]
+        tests:
+          - interval: 1m
+            input_series:
+              - { series: 'up{job="opsync", namespace="rpc", pod="opsync-silo-0"}', values: 1x20 }
+              - { series: 'up{job="opsync", namespace="rpc", pod="opsync-silo-2"}', values: 0x20 }
+              - { series: 'kube_pod_status_ready{namespace="rpc", pod="opsync-silo-0", condition="true"}', values: 1x20 }
+              - { series: 'kube_pod_status_ready{namespace="rpc", pod="opsync-silo-2", condition="true"}', values: 0x20 }
+              - { series: 'kube_pod_status_ready{namespace="rpc", pod="opsync-test", condition="true"}', values: 0x20 }
+              - { series: 'kube_pod_status_unschedulable{namespace="rpc", pod="opsync-silo-3"}', values: 1x20 }
+            promql_expr_test:
+              - expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
+                eval_time: 15m
+                exp_samples:
+                  - { labels: '{alertname="OpSyncDown", pod="opsync-silo-2"}', value: 1 }
+                  - { labels: '{alertname="OpSyncNotReady", pod="opsync-silo-2"}', value: 1 }
+                  - { labels: '{alertname="OpSyncNotReady", pod="opsync-silo-3"}', value: 1 }
+        """;
+
     [Fact]
     public void Every_shipped_alert_is_rendered_with_the_runbook_under_the_base_URL()
     {
@@ -44,13 +65,19 @@ public sealed class ChartMonitoringTests
     }
 
     [Fact]
-    public async Task Rules_report_the_missing_pod_of_their_release_and_ignore_other_releases()
+    public Task Rules_report_the_missing_pod_of_their_release_and_ignore_other_releases() =>
+        TestRulesAsync("monitoring", RuleTest);
+
+    [Fact]
+    public Task Rules_report_a_silo_that_cannot_start() => TestRulesAsync("cluster monitoring", ClusterRuleTest);
+
+    private static async Task TestRulesAsync(string values, string test)
     {
         Skip.UnlessTool("promtool");
         using TempDirectory temp = new();
-        JsonNode spec = Chart.Render("monitoring").Single(static o => o.Kind == "PrometheusRule").Node["spec"]!;
+        JsonNode spec = Chart.Render(values).Single(static o => o.Kind == "PrometheusRule").Node["spec"]!;
         await File.WriteAllTextAsync(temp["rules.json"], spec.ToJsonString());
-        await File.WriteAllTextAsync(temp["test.yaml"], RuleTest);
+        await File.WriteAllTextAsync(temp["test.yaml"], test);
 
         using Process promtool = Process.Start(
             new ProcessStartInfo("promtool", ["test", "rules", temp["test.yaml"]]) { RedirectStandardError = true })!;

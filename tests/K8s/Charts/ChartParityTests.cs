@@ -46,6 +46,25 @@ public sealed class ChartParityTests
         });
     }
 
+    [Theory]
+    [InlineData("StatefulSet opsync-silo", "PodDisruptionBudget opsync-silo")]
+    [InlineData("Deployment opsync-gateway", "PodDisruptionBudget opsync-gateway")]
+    public void Cluster_has_the_probes_ports_and_budgets_of_the_overlay(string workload, string budget)
+    {
+        IReadOnlyList<Manifest> overlay = Overlay.Render("prod"), chart = Chart.Render("cluster");
+        Manifest expected = Find(overlay, workload), actual = Find(chart, workload);
+
+        AssertEqual(expected.Node["spec"], actual.Node["spec"], "minReadySeconds");
+        AssertEqual(expected.Pod, actual.Pod, "automountServiceAccountToken", "terminationGracePeriodSeconds");
+        AssertEqual(
+            expected.Containers.Single(), actual.Containers.Single(),
+            "image", "args", "ports", "livenessProbe", "readinessProbe", "lifecycle", "securityContext");
+        AssertEqual(
+            Find(overlay, budget).Node["spec"], Find(chart, budget).Node["spec"], "maxUnavailable", "unhealthyPodEvictionPolicy");
+
+        static Manifest Find(IReadOnlyList<Manifest> objects, string name) => objects.Single(o => o.ToString() == name);
+    }
+
     [Fact]
     public void Sidecar_example_has_the_probe_and_security_settings_of_the_component()
     {

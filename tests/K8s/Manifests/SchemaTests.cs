@@ -14,9 +14,11 @@ public sealed class SchemaTests
         Assert.Empty(await FaultsAsync(
             new[] { "dev", Overlay.Monitored, "standalone-ha", Overlay.Replicas, "../replicas" }.SelectMany(Overlay.Render)));
 
-    [Fact]
-    public async Task Objects_of_the_chart_conform_to_the_schemas() =>
-        Assert.Empty(await FaultsAsync(Chart.Render("canary pair monitoring")));
+    [Theory]
+    [InlineData("canary pair monitoring")]
+    [InlineData("cluster canary monitoring cluster.postgres.trial.enabled=true cluster.tls.secretName=\"tls\"")]
+    public async Task Objects_of_the_chart_conform_to_the_schemas(string values) =>
+        Assert.Empty(await FaultsAsync(Chart.Render(values)));
 
     [Fact]
     public async Task Schema_violations_are_detected()

@@ -111,7 +111,7 @@ public sealed partial class SettingsTests
     private static string[] Arguments(JsonNode? args) => [.. args!.AsArray().Select(a => a!.ToString())];
 
     /// <summary>Returns the environment of the first pod.</summary>
-    private static Dictionary<string, string> Variables(JsonObject container)
+    internal static Dictionary<string, string> Variables(JsonObject container)
     {
         Dictionary<string, string> variables = [];
         foreach (JsonObject variable in Manifest.Items(container["env"]))

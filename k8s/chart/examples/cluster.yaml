@@ -1,0 +1,5 @@
+# Two silos and two gateways on your PostgreSQL: see docs/guide/cluster.md. Add an image and a chain, as in observe.yaml.
+# The Secret has the keys token, cluster-secret and postgres (a connection string).
+cluster: { enabled: true, secretName: opsync }
+tokens:
+  operator: { secretName: opsync }
