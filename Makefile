@@ -11,7 +11,7 @@ long:
 	OPSYNC_LONG=1 dotnet test -c Release OpSync.Orleans.sln
 kubernetes:
 	dotnet build -c Release tests/StubHost
-	tests/K8s/Pods/run.sh outage upgrade pair guide chart-pair
+	tests/K8s/Pods/run.sh outage upgrade pair guide chart-pair cluster-changes cluster-fleet
 # Line and branch coverage of src/COVERED by the default tests of TESTS, as Cobertura files in artifacts/coverage.
 COVERED ?= Sync
 TESTS ?= Sync.Tests Simulation
