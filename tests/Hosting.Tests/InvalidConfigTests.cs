@@ -33,6 +33,7 @@ public sealed class InvalidConfigTests
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"p2p":{"key":"x.json"}}""", "x.json' cannot be used")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"pair":{"url":"10.0.0.6:8645"}}""", "is not an http or https URL")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"pair":{"token":"x.json"}}""", "is for pair.url, which is missing")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"pair":{"url":"http://a"}}""", "is required with pair.url")]
     [InlineData(
         """{"chains":[{"network":"op-mainnet"}],"nodes":[{"engine":"http://a","driver":"op-node"}]}""",
         "'op-node' is not op-supernode, opsync, observe or any")]

@@ -35,7 +35,7 @@ public sealed class LiveSettingTests : IDisposable
                 { "chain": "10", "opNode": "http://127.0.0.1:5", "eachAddress": true },
                 { "name": "pods", "chain": "10", "engine": "http://127.0.0.1:8", "eachAddress": true, "podNames": true,
                   "canary": { "pods": [ "pods-0" ], "driver": "opsync" } } ],
-              "alerts": { "webhook": "http://127.0.0.1:6" }, "pair": { "url": "http://127.0.0.1:7" },
+              "alerts": { "webhook": "http://127.0.0.1:6" }, "pair": { "url": "http://127.0.0.1:7", "token": "hash" },
               "http": { "tokens": [
                 { "name": "a", "hash": "{{new string('1', 64)}}", "scopes": [ "read" ] },
                 { "name": "b", "hashFile": "hash", "scopes": [ "read" ] },

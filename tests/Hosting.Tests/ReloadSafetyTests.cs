@@ -195,6 +195,21 @@ public sealed class ReloadSafetyTests : IDisposable
     }
 
     [Fact]
+    public async Task First_recorded_retention_policy_defers_the_pruning_of_existing_blocks()
+    {
+        Files files = new([], [Operator]);
+        await using (RunningService first = await StartAsync(files)) await FillAsync(first);
+
+        // Blocks without the service's state, as after an import.
+        foreach (string file in Directory.GetFiles(_temp["data"], "state.db*")) File.Delete(file);
+        await using RunningService second = await StartAsync(files with { Keep = "30" });
+
+        JsonNode store = await UntilDecidedAsync(second);
+        Assert.Equal(Blocks, (int)store["blocks"]!);
+        Assert.Contains("blocks 1 to 1999", $"{store["pendingPruning"]}", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Revoked_token_loses_its_WebSocket_and_event_stream_and_other_tokens_keep_theirs()
     {
         Files files = new([], [Operator, "x"]);

@@ -44,6 +44,9 @@ public sealed class ScriptedOpNode : IAsyncDisposable
     /// <summary>True if a proxy blocks queries for individual blocks.</summary>
     public bool IsBehindProxy { get; init; }
 
+    /// <summary>Its response to <c>admin_sequencerActive</c>; null if it does not serve that method.</summary>
+    public bool? IsSequencing { get; set; }
+
     /// <summary>Its execution client has pruned the blocks below this height.</summary>
     public ulong Lowest { get; init; }
 
@@ -92,6 +95,7 @@ public sealed class ScriptedOpNode : IAsyncDisposable
             "optimism_syncStatus" => Status(),
             "optimism_outputAtBlock" when !IsBehindProxy => Output(parameters[0].GetString()!),
             "base_upgradeReadiness" when UpgradeReadiness is not null => $"\"result\":{UpgradeReadiness}",
+            "admin_sequencerActive" when IsSequencing is { } isActive => isActive ? "\"result\":true" : "\"result\":false",
             "admin_postUnsafePayload" when hasNone => Error(-32602, "missing value for required argument 0"),
             "admin_postUnsafePayload" => Take(parameters[0]),
             "admin_resetDerivationPipeline" when Model.Reset() => "\"result\":null",

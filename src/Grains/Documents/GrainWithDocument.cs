@@ -93,6 +93,14 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     void ILifecycleParticipant<IGrainLifecycle>.Participate(IGrainLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(Document), GrainLifecycleStage.Activate, ReadAsync, EndAsync);
 
+    /// <summary>Returns a document with only what must survive a wrong key, or null. It is stored unencrypted.</summary>
+    protected virtual T? GetPublicPart() => null;
+
+    /// <summary>Applies the latest <see cref="GetPublicPart"/>. The document may be empty or older, after a key change.</summary>
+    protected virtual void RestorePublicPart(T part)
+    {
+    }
+
     /// <summary>Writes the document after all earlier writes have completed, with its content at that time.</summary>
     /// <exception cref="OrleansException">The write failed. If another activation has written, this one deactivates.</exception>
     /// <exception cref="NoSecretKeyException">See <see cref="ThrowIfSecretsLackKey"/>.</exception>
@@ -112,7 +120,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
             // An unencrypted document keeps its version number, so that older versions can read it.
             StateBlob next = Box is { HasKeys: true } box
-                ? new StateBlob { Version = T.CurrentVersion + 1, Json = box.Encrypt(Name, json) }
+                ? new StateBlob { Version = T.CurrentVersion + 1, Json = box.Encrypt(Name, json, SerializePublicPart()) }
                 : new StateBlob { Version = T.CurrentVersion, Json = json };
             next.Json = _unread.AddTo(next.Json);
             try
@@ -207,6 +215,8 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     /// <summary>Removes a reminder that a failed write may have left behind.</summary>
     protected Task OnReminderAsync() => !IsLocked && Reminder is { IsNeeded: false } ? WriteAsync() : Task.CompletedTask;
 
+    private byte[]? SerializePublicPart() => GetPublicPart() is { } part ? JsonSerializer.SerializeToUtf8Bytes(part, Json) : null;
+
     private async Task StoreAsync(StateBlob next, bool followsFailure)
     {
         state.State = next;
@@ -251,10 +261,13 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
         byte[]? json = Box is { } box ? _unread.Read(box, Name, state.State.Json) : state.State.Json;
         IsLocked = json is null;
-        if (json is null) return Task.CompletedTask;
-        Document = JsonSerializer.Deserialize(json, Json) ?? throw new JsonException($"The stored {typeof(T).Name} is null.");
+        if (json is not null) Document = Parse(json);
         if (state.State.Version <= T.CurrentVersion) _unencryptedSecrets = [.. Document.GetSecrets()];
+        if (Box is not null && SecretBox.FindPublicPart(state.State.Json) is { } part) RestorePublicPart(Parse(part));
         return Task.CompletedTask;
+
+        static T Parse(byte[] json) =>
+            JsonSerializer.Deserialize(json, Json) ?? throw new JsonException($"The stored {typeof(T).Name} is null.");
     }
 
     /// <summary>Waits for the last write. Background work may outlive the activation, but can no longer write.</summary>

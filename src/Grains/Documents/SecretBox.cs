@@ -27,18 +27,24 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
     public bool HasKeys => keys.Count > 0;
 
     /// <summary>Returns the document in its encrypted form.</summary>
+    /// <param name="publicPart">Stored unencrypted beside the document; or null.</param>
     /// <exception cref="NoSecretKeyException">There are no keys.</exception>
-    public byte[] Encrypt(string name, byte[] json)
+    public byte[] Encrypt(string name, byte[] json, byte[]? publicPart = null)
     {
         if (!HasKeys) throw new NoSecretKeyException();
         byte[] dataKey = RandomNumberGenerator.GetBytes(KeySize);
         return JsonSerializer.SerializeToUtf8Bytes(
-            new SealedDocument([.. keys.Select(k => Encrypt(k, name, dataKey))], Encrypt(dataKey, name, json)),
+            new SealedDocument(
+                [.. keys.Select(k => Encrypt(k, name, dataKey))], Encrypt(dataKey, name, json), PublicPart: publicPart),
             CoreDocumentJson.Default.SealedDocument);
     }
 
+    /// <summary>Returns the part of a stored document that needs no key, or null if it has none.</summary>
+    public static byte[]? FindPublicPart(byte[] stored) =>
+        JsonSerializer.Deserialize(stored, CoreDocumentJson.Default.SealedDocument)?.PublicPart;
+
     /// <summary>
-    /// Decrypts the output of <see cref="Encrypt(string, byte[])"/>, or passes an unencrypted document through.
+    /// Decrypts the output of <see cref="Encrypt(string, byte[], byte[])"/>, or passes an unencrypted document through.
     /// </summary>
     /// <returns>False if none of the keys decrypts it.</returns>
     public bool TryDecrypt(string name, byte[] stored, [NotNullWhen(true)] out byte[]? json)
@@ -88,4 +94,5 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
 
 /// <summary>A document encrypted by <see cref="SecretBox"/>. An unencrypted document has no keys and no text.</summary>
 /// <param name="Unread">See <see cref="UnreadVersions"/>.</param>
-internal sealed record SealedDocument(byte[][]? Keys, byte[]? Text, byte[][]? Unread = null);
+/// <param name="PublicPart">An unencrypted copy of the state that must also apply with a wrong key.</param>
+internal sealed record SealedDocument(byte[][]? Keys, byte[]? Text, byte[][]? Unread = null, byte[]? PublicPart = null);

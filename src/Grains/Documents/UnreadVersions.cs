@@ -25,7 +25,7 @@ internal sealed class UnreadVersions
         List<byte[]> encrypted = [.. document?.Unread ?? []];
         if (isEncrypted)
         {
-            SealedDocument current = document! with { Unread = null };
+            SealedDocument current = document! with { Unread = null, PublicPart = null };
             encrypted.Add(JsonSerializer.SerializeToUtf8Bytes(current, CoreDocumentJson.Default.SealedDocument));
         }
 

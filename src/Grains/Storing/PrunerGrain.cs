@@ -114,7 +114,9 @@ internal sealed class PrunerGrain(
     /// <summary>Persists the policies, so that a start delays one that has changed, or whose delay had not ended.</summary>
     private async Task ObservePoliciesAsync(RetentionPolicy? blocks, RetentionPolicy? receipts, StoreUsage usage)
     {
-        _blockDelay.Observe(blocks, IsChanged(blocks, Document.AppliedKeep, Document.DelayedKeep), Now);
+        // Blocks without a recorded policy are from an earlier release, a sync or an import, so the policy may be new to them.
+        bool mayBeNew = Document.AppliedKeep is null && usage.Blocks > (long)RetentionChangeDelay.ImmediateBlocksMax;
+        _blockDelay.Observe(blocks, mayBeNew || IsChanged(blocks, Document.AppliedKeep, Document.DelayedKeep), Now);
         _receiptDelay.Observe(receipts, IsChanged(receipts, Document.AppliedReceipts, Document.DelayedReceipts), Now);
         PrunerDocument next = Document with
         {
@@ -285,7 +287,7 @@ internal sealed class PrunerGrain(
     private string? DescribePending(
         RetentionChangeDelay delay, string setting, string value, string what, ulong first, ulong end) =>
         end > first && delay.Remaining(end - first, Now) is { } left
-            ? $"'{setting}' was changed to {value}, so {what} {first} to {end - 1} will be deleted in "
+            ? $"'{setting}' is set to {value}, so {what} {first} to {end - 1} will be deleted in "
                 + $"{Math.Ceiling(left.TotalMinutes)} min."
             : null;
 

@@ -19,9 +19,21 @@ internal sealed class PairConfigParser(SettingValues values)
             return null;
         }
 
-        if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https")
-            return new PairSettings(url, token);
-        values.AddError(Settings.PairUrl, "This is not an http or https URL.");
-        return null;
+        if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? url) || url.Scheme is not ("http" or "https"))
+        {
+            values.AddError(Settings.PairUrl, "This is not an http or https URL.");
+            return null;
+        }
+
+        // The instances would reject each other's calls, so both could drive a client, and a pause would reach only one.
+        if (file is null && !values.IsUnresolved(Settings.PairToken) && !values.Get(Settings.HttpOpenAdmin))
+        {
+            values.AddError(
+                Settings.PairToken,
+                "is required with pair.url. Create it with 'opsync token new --scope read --scope admin', and add the same "
+                    + "token to http.tokens on the other instance.");
+        }
+
+        return new PairSettings(url, token);
     }
 }

@@ -36,6 +36,9 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
     /// <summary>True if invalid entries were removed from <c>chains</c>, so that nodes may refer to a missing chain.</summary>
     public bool HasSkippedChains { get; init; }
 
+    /// <summary>The table of mounted file systems.</summary>
+    public MountCheck Mounts { get; init; } = new();
+
     public ServiceConfig? Parse()
     {
         Secret[] secrets = [.. values.FindSecrets()];
@@ -58,7 +61,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         GatewaySettings? gateway = role == Role.Silo ? null : Gateway(chains, otlp);
         IPEndPoint? health = role == Role.Silo ? _cluster.HealthListen() : null;
         PostgresOptions? postgres = Postgres();
-        if (role == Role.Up && postgres is null) WarnOfNetworkDisk(dataDir, chains);
+        if (role == Role.Up && postgres is null) CheckNetworkDisk(dataDir, chains);
 
         if (role == Role.Silo && nodeParser.HasSecrets) RequireSecretKey();
 
@@ -142,13 +145,19 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         };
     }
 
-    private void WarnOfNetworkDisk(string dataDir, IEnumerable<ChainConfig> chains)
+    private void CheckNetworkDisk(string dataDir, IEnumerable<ChainConfig> chains)
     {
         // Do not access a chain's disk, because it may hang.
         string? warning = NetworkDisk.Warning(dataDir) ?? chains
-            .Select(static c => NetworkDisk.Warning(c.DataDir, new MountCheck().FormatOf(c.DataDir)))
+            .Select(c => NetworkDisk.Warning(c.DataDir, Mounts.FormatOf(c.DataDir)))
             .FirstOrDefault(static w => w is not null);
-        if (warning is not null) values.Warnings.Add(new ConfigProblem(Settings.DataDir.Path, "", warning));
+        if (warning is null) return;
+
+        // A service that already has data only gets a warning, because stopping it would not make that data safer.
+        if (values.Get(Settings.AllowNetworkDisk) || StateDirectory.Exists(dataDir) || DataDirectory.HasBlocks(dataDir))
+            values.Warnings.Add(new ConfigProblem(Settings.DataDir.Path, "", warning));
+        else
+            values.AddError(Settings.DataDir, $"{warning} To accept the risk, set {Settings.AllowNetworkDisk.Path}.");
     }
 
     private string KeyFile(string dataDir, SiloCluster? cluster)

@@ -14,7 +14,7 @@ public sealed class RetentionChangeDelay
     private TimeSpan? _since;
 
     /// <summary>Records the current policy. A different policy restarts the delay.</summary>
-    /// <param name="isChanged">False for a policy that is not delayed: the first one, or one that already applied.</param>
+    /// <param name="isChanged">False for a policy that is not delayed: that of a new store, or one that already applied.</param>
     /// <param name="now">Monotonic time.</param>
     public void Observe(RetentionPolicy? policy, bool isChanged, TimeSpan now)
     {

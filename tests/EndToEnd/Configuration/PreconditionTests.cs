@@ -219,7 +219,8 @@ public sealed class PreconditionTests : IDisposable
     [Fact]
     public async Task Pair_whose_other_instance_returns_no_fingerprints_is_unknown()
     {
-        Write(settings: $$""", "pair": { "url": "http://127.0.0.1:{{FreePort.Find()}}" }""");
+        await File.WriteAllTextAsync(_temp["pair.token"], "token-of-the-other-instance", Token);
+        Write(settings: $$""", "pair": { "url": "http://127.0.0.1:{{FreePort.Find()}}", "token": "pair.token" }""");
 
         Assert.Contains(await CheckInServiceAsync(Parse()), static c => c is { About: "HA pair", IsUnknown: true });
     }

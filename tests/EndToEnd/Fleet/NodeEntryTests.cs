@@ -67,7 +67,7 @@ public sealed class NodeEntryTests : IDisposable
 
         // The other instance of an HA pair would miss a change to this file.
         string paired = template.Replace("\"http\":", $$"""
-            "pair": { "url": "{{_url}}" }, "http":
+            "pair": { "url": "{{_url}}", "token": "jwt.hex" }, "http":
             """, StringComparison.Ordinal);
         await File.WriteAllTextAsync(Config, paired, Token);
         Assert.Contains("HA pair", (await RunAsync(Config, change)).ExpectExit(1).Error, StringComparison.Ordinal);

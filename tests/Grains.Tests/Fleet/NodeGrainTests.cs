@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Silo.Chains;
@@ -186,6 +187,27 @@ public sealed class NodeGrainTests
         time.SkipWall(TimeSpan.FromHours(-hours));
 
         await SiloWorld.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
+    }
+
+    [Fact]
+    public async Task Op_node_is_sent_no_block_while_it_is_an_active_sequencer()
+    {
+        await using SiloWorld world = await StartAsync(300);
+        await using ScriptedOpNode opNode = new(TestChain.Right.Spec) { IsSequencing = true };
+        BlockId? head = opNode.Do(static m => m.Head);
+        await ReportHeadsAsync(world, 300, 200, 100);
+        INodeGrain node = world.Grains.GetNode("replica");
+
+        await node.Configure(new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
+
+        await SiloWorld.UntilAsync(
+            async () => (await node.GetReport())!.Text.Contains("active sequencer", StringComparison.Ordinal),
+            "The sequencer was not reported.");
+        Assert.Equal(head, opNode.Do(static m => m.Head));
+
+        opNode.Do(_ => opNode.IsSequencing = false);
+        await SiloWorld.UntilAsync(
+            () => Task.FromResult(opNode.Do(static m => m.Head) == TestChain.Right.IdAt(300)), "The node was not driven.");
     }
 
     /// <summary>OpSync is the node's only driver. After each start, the node has no heads until it receives a block.</summary>

@@ -114,9 +114,9 @@ public sealed class PrunerGrainTests
         await FillAsync(world.Store, last: 7_000);
 
         Change(world, new RetentionPolicy(RetentionUnit.Blocks, 30));
-        await UntilPendingAsync("'keep' was changed to 30, so blocks 1 to 1999 will be deleted in 10 min.");
+        await UntilPendingAsync("'keep' is set to 30, so blocks 1 to 1999 will be deleted in 10 min.");
         time.Advance(TimeSpan.FromMinutes(9));
-        await UntilPendingAsync("'keep' was changed to 30, so blocks 1 to 1999 will be deleted in 1 min.");
+        await UntilPendingAsync("'keep' is set to 30, so blocks 1 to 1999 will be deleted in 1 min.");
         Assert.Equal(7_000, (await Keeper(world).Reconcile()).Blocks);
         time.Advance(TimeSpan.FromMinutes(1));
 
@@ -128,10 +128,11 @@ public sealed class PrunerGrainTests
     }
 
     [Fact]
-    public async Task First_policy_of_a_chain_deletes_many_blocks_immediately()
+    public async Task First_policy_of_an_empty_store_deletes_many_blocks_immediately()
     {
         await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 30) });
+        await Keeper(world).Reconcile();
         await FillAsync(world.Store, last: 7_000);
 
         await SiloWorld.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_001, "Nothing was pruned.");

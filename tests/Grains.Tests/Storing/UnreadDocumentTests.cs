@@ -36,16 +36,39 @@ public sealed class UnreadDocumentTests
         Assert.True(restored?.IsPaused);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task Node_that_the_configuration_sets_up_with_a_wrong_key_is_paused_only_if_it_was(bool isPaused) =>
+        RunWithWrongKeyAsync(
+            async node => Assert.Equal(
+                isPaused, (await node.Configure(_setup with { IsConfigured = true })).State == NodeState.Paused),
+            isPaused);
+
+    [Fact]
+    public async Task Node_that_is_paused_with_a_wrong_key_stays_paused_with_the_right_key()
+    {
+        NodeOverrides? restored = await RunWithWrongKeyAsync(
+            async node =>
+            {
+                await node.Configure(_setup with { IsConfigured = true });
+                await node.Pause(true);
+            },
+            isPaused: false);
+
+        Assert.True(restored?.IsPaused);
+    }
+
     [Fact]
     public async Task Node_that_is_removed_with_a_wrong_key_does_not_return() =>
         Assert.Null(await RunWithWrongKeyAsync(static node => node.Remove()));
 
-    private async Task<NodeOverrides?> RunWithWrongKeyAsync(Func<INodeGrain, Task> action)
+    private async Task<NodeOverrides?> RunWithWrongKeyAsync(Func<INodeGrain, Task> action, bool isPaused = true)
     {
         await using SiloWorld world = await SiloWorld.StartAsync();
         INodeGrain node = world.Grains.GetNode("replica");
         await node.Configure(_setup);
-        await node.Pause(true);
+        await node.Pause(isPaused);
         await world.Silos.DeactivateAsync(node);
 
         WorldOptions wrongKey = new() { SecretKey = [.. Enumerable.Repeat((byte)7, 32)] };

@@ -69,6 +69,14 @@ internal sealed class NodeLinks(
         NodeAddress node, NodeStep step, OwnWaitTimer ownWaits, CancellationToken cancellationToken)
     {
         ownWaits.Stop();
+        if (node.Kind == NodeKind.OpNode && step is NodeStep.Push or NodeStep.Reset)
+        {
+            // A separate client, so that a proxy's rejection of this optional method does not count as a failed call.
+            NodeRpc query = new(client, node, time, cancellationToken);
+            if (await OpNodeCalls.CheckIsNotSequencingAsync(query).ConfigureAwait(false) is { } refusal)
+                return new NodeStepResult.Failed(refusal) { FailedCalls = query.FailedCalls };
+        }
+
         ServedChain chain = chains.Get(node.ChainId);
         NodeRpc rpc = new(client, node, time, cancellationToken);
         NodeCalls calls = node.Kind == NodeKind.Engine

@@ -60,6 +60,21 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
         return (heads with { Reported = head ?? latest, ReportsExecuted = executed is not null }, null);
     }
 
+    /// <summary>
+    /// Returns why the node must not be sent a block or a reset now, or null. A node or proxy that rejects the query cannot be
+    /// checked. The result is not cached, because op-conductor can make a node the sequencer at any time.
+    /// </summary>
+    public static async Task<NodeRpcResponse?> CheckIsNotSequencingAsync(NodeRpc rpc)
+    {
+        (JsonElement isActive, NodeRpcResponse? failure) = await rpc.CallAsync(
+            "admin_sequencerActive", "[]", JsonValueKind.True).ConfigureAwait(false);
+        if (failure is { IsTransient: true }) return failure;
+        return isActive.ValueKind != JsonValueKind.True ? null : new NodeRpcResponse(
+            NodeStatusCode.ChainMismatch,
+            "The op-node is an active sequencer, so OpSync sends it nothing. Remove it and its execution client from nodes, or "
+                + "set their driver to \"observe\".");
+    }
+
     public override PayloadForm FormatFor(BlockId block) =>
         preEnvelope.ContainsKey(url) && !HasEnvelope(block) ? PayloadForm.BareOpNode : PayloadForm.OpNode;
 

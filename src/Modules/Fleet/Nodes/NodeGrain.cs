@@ -183,7 +183,7 @@ internal sealed class NodeGrain
 
     public async Task ResumeWithFleet()
     {
-        if ((_isInDoubt && !IsLocked) || Document.Pause.Fleet is not null)
+        if (!IsLocked && (_isInDoubt || Document.Pause.Fleet is not null))
             await ChangePauseAsync(Document.Pause.ResumeWithFleet());
     }
 
@@ -231,6 +231,12 @@ internal sealed class NodeGrain
         if (_session.Settings.Exists) return GetLatestReport();
         return IsLocked ? _reports.BuildLocked() : null;
     }
+
+    /// <summary>With a wrong key, the file defines its nodes again, and must not resume those that are paused.</summary>
+    protected override NodeDocument? GetPublicPart() =>
+        Document.Pause.IsPaused ? new NodeDocument { Pause = Document.Pause } : null;
+
+    protected override void RestorePublicPart(NodeDocument part) => Document = Document with { Pause = part.Pause };
 
     /// <summary>Returns the previous activation's last report until the node has been polled.</summary>
     private NodeReport GetLatestReport() =>
