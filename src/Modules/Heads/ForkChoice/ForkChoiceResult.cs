@@ -79,6 +79,9 @@ internal sealed record ForkChoiceResult
     /// <summary>The faults of the sources' latest proofs, by source; null without a head.</summary>
     internal IReadOnlyDictionary<string, ProofFault>? ProofFaults { get; private init; }
 
+    /// <summary>True while <see cref="Safe"/> follows the backfill of a reorg down to its fork point.</summary>
+    internal bool IsSafeProvisional { get; private init; }
+
     internal SafeHeadHold? SafeHold { get; private init; }
 
     internal Instant? OpposedSince { get; private init; }
@@ -138,6 +141,7 @@ internal sealed record ForkChoiceResult
             Safe = safe is null || safe.Value.Number <= finality.Finalized?.Number ? finality.Finalized : safe,
             HasSafeMajority = hasMajority,
             IsSafeHeld = isHeld,
+            IsSafeProvisional = safeRule.IsProvisional(safe),
             SafeHold = safeRule.TrackHold(voters, safe),
             SourceProgress = safeRule.MeasureProgress(),
             HighestReportedSafe = safeRule.FindHighestVote(voters),

@@ -242,7 +242,10 @@ internal sealed class HeadReconciler(
     {
         if (branch.Missing is { } missing && missing.Number <= Record.ContiguousHead?.Number)
             await _stored.RevokeSafeRankAsync(missing);
-        await _stored.RankAsync(choice.Safe, choice.Finalized, head);
+
+        // A block of the safe rank is an anchor, which would stop the backfill of the branch that may replace it.
+        BlockId? safe = choice.IsSafeProvisional ? choice.Finalized ?? chain.Genesis : choice.Safe;
+        await _stored.RankAsync(safe, choice.Finalized, head);
     }
 
     private void EndPass(ForkChoiceResult choice, BlockId head, Instant now)

@@ -48,6 +48,10 @@ internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chai
         return isHeld ? (kept, false, true) : (voted, true, false);
     }
 
+    /// <summary>S1: true if a reorg has lowered the safe head, and its fork point may be lower still.</summary>
+    public bool IsProvisional(BlockId? safe) => safe?.Number > context.FinalizedHeight && safe == RetainPrevious()
+        && (safe != _previous || context.Previous.IsSafeProvisional) && !chain.Contains(safe);
+
     /// <summary>S4: returns the hold of the selected safe head, for the next computation.</summary>
     public SafeHeadHold? TrackHold(SourceBallots voters, BlockId? safe)
     {
@@ -103,8 +107,6 @@ internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chai
     private BlockId? RetainPrevious()
     {
         if (_previous is not { } previous) return null;
-        return previous.Number <= chain.Head.Number && !chain.Excludes(previous)
-            ? previous
-            : _ancestry.FindCommonAncestor(previous, chain.Head, context.FinalizedHeight);
+        return previous.Number <= chain.Head.Number && !chain.Excludes(previous) ? previous : chain.FindForkPointBound(previous);
     }
 }

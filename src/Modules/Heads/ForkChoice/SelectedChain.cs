@@ -38,6 +38,21 @@ internal sealed class SelectedChain(ForkChoiceContext context, BlockId head, Blo
         var relation => relation == Ancestry.Diverged,
     };
 
+    /// <summary>
+    /// Returns the common ancestor of a block and this chain. While this chain is not stored that far down, returns the block's
+    /// highest ancestor that can still be the common one. Null if that is unknown, or below the finalized head.
+    /// </summary>
+    public BlockId? FindForkPointBound(BlockId block)
+    {
+        bool usesStandIn = _ancestry.Relate(head, block) == Ancestry.Unknown && _ancestry.Diverge(_standIn, block);
+        BlockId tip = usesStandIn ? _standIn!.Value : head;
+        if (_ancestry.FindCommonAncestor(block, tip, context.FinalizedHeight) is { } common) return common;
+        BlockId lowest = _ancestry.AncestorAt(tip, context.FinalizedHeight);
+        if (lowest.Number <= context.FinalizedHeight || !_ancestry.Diverge(block, lowest)) return null;
+        BlockId bound = _ancestry.AncestorAt(block, lowest.Number - 1);
+        return bound.Number < lowest.Number ? bound : null;
+    }
+
     /// <summary>True if parent hashes link a block to this chain.</summary>
     public bool Contains(BlockId? block) => FindLinkedTip(block) is not null;
 
