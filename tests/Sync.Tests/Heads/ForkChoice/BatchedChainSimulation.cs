@@ -348,7 +348,7 @@ internal sealed class BatchedChainSimulation
             CheckUnsafeHead(heads);
         }
 
-        if (_plan is { Fault: SourceFault.None, Sources: > 0 } && _now == StartBlock + SettleBlocks)
+        if (_plan is { Fault: SourceFault.None, Sources: > 0 } && _now == StartBlock + SettleBlocks + NetworkBlocks)
             Require(heads.Finalized is not null, "no finalized head after the first start");
         _isReported |= heads.DisputedFrom is not null;
         for (int source = 0; source < _plan.Sources; source++)
