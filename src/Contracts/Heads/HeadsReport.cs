@@ -67,6 +67,9 @@ public sealed record HeadsReport
     /// <summary>Combined status of the trusted sources; null if none is configured.</summary>
     [Id(14)] public SourceReport? Source { get; init; }
 
+    /// <summary>True if the unsafe head is unknown, and a trusted source or the signer may still report it.</summary>
+    public bool AwaitsUnsafeHead => Unsafe is null && State != FollowState.Off;
+
     /// <summary>Number of gossip mesh peers that forward new blocks to this instance.</summary>
     [Id(15)] public int MeshPeers { get; init; }
 

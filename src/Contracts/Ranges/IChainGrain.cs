@@ -145,6 +145,9 @@ public sealed record RangePostResult(
 {
     /// <summary>True if it was rejected because neither the request nor the chain has an anchor. False up to 0.5.0.</summary>
     [Id(3)] public bool LacksAnchor { get; init; }
+
+    /// <summary>True if it was rejected for a cause that ends by itself. False up to 0.6.0.</summary>
+    [Id(10)] public bool IsTemporary { get; init; }
 }
 
 /// <summary>Result of posting an anchor.</summary>

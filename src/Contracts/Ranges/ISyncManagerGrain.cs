@@ -51,7 +51,11 @@ public sealed record TargetPost(
 /// <param name="Report">The target; null if it was rejected.</param>
 /// <param name="Refusal">Human-readable reason for the rejection.</param>
 [GenerateSerializer, Immutable, Alias("opsync.target-posted")]
-public sealed record TargetPostResult([property: Id(0)] TargetReport? Report, [property: Id(1)] string? Refusal = null);
+public sealed record TargetPostResult([property: Id(0)] TargetReport? Report, [property: Id(1)] string? Refusal = null)
+{
+    /// <summary>True if it was rejected for a cause that ends by itself. False up to 0.6.0.</summary>
+    [Id(2)] public bool IsTemporary { get; init; }
+}
 
 /// <summary>Status of a sync target, for display and for the API.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.target-report")]

@@ -55,4 +55,8 @@ public static class StateSyncGrainKey
 /// <param name="Report">The state's status; null if the request was rejected.</param>
 /// <param name="Refusal">Human-readable reason for the rejection.</param>
 [GenerateSerializer, Immutable, Alias("opsync.state-posted")]
-public sealed record StateSyncPostResult([property: Id(0)] StateReport? Report, [property: Id(1)] string? Refusal = null);
+public sealed record StateSyncPostResult([property: Id(0)] StateReport? Report, [property: Id(1)] string? Refusal = null)
+{
+    /// <summary>True if it was rejected for a cause that ends by itself. False up to 0.6.0.</summary>
+    [Id(2)] public bool IsTemporary { get; init; }
+}

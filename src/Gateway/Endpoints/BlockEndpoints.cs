@@ -28,7 +28,7 @@ internal static class BlockEndpoints
             .Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406, 409, 503)
             .WithName("showBlock")
             .WithSummary("Returns a block by height or hash, in the format selected by Accept or 'format'.")
-            .WithDescription("With range=ID, reads from that range: 409 until it is complete, and 404 once the block is pruned.");
+            .WithDescription("With range=ID, reads from that range: 503 while it is running, and 404 once the block is pruned.");
         group.MapGet("", StreamAsync).RequireAuthorization(Policies.Read).WithMetadata(new DisableRequestTimeoutAttribute())
             .Produces(200, contentType: BlockFormats.SszStream, additionalContentTypes: StreamTypes)
             .WithProblems(400, 404, 406, 409, 410, 503)
@@ -39,7 +39,7 @@ internal static class BlockEndpoints
                     + "aborted connection. "
                     + "To read a posted range, poll it until its state is complete, and pass range=ID before its readableUntil. "
                     + "404: a requested block is not stored. "
-                    + "409: the range is not complete, or conflicts with stored blocks. "
+                    + "409: the range is paused, has failed, or conflicts with stored blocks. "
                     + "410: its blocks were pruned or reorged out, so post it again. 503: retry. "
                     + "An aborted stream is incomplete: resume with 'from' after the last complete block. "
                     + "With format=json or format=header, each block is one line of JSON. "
@@ -81,7 +81,7 @@ internal static class BlockEndpoints
                     return RangeEndpoints.NoRange(range);
                 if (number < owner.First || number > owner.Last)
                     return Problem.Bad("bad-block", $"The range is from {owner.First} to {owner.Last}.");
-                if (!IsReadable(owner)) return NotProven();
+                if (!IsReadable(owner)) return NotProven(owner);
                 query = query.Within(owner);
             }
 
@@ -171,7 +171,7 @@ internal static class BlockEndpoints
     {
         if (from < range.First) return Problem.Bad("bad-range", $"The range begins at {range.First}.");
         if (from > range.Last + 1) return Problem.Bad("bad-range", $"The range ends at {range.Last}.");
-        if (!IsReadable(range)) return NotProven();
+        if (!IsReadable(range)) return NotProven(range);
         if (from > range.Last) return null;   // a caller resumes after the last block, and nothing is missing
 
         // The status may be seconds old, and pruning may have left the range's upper part.
@@ -206,7 +206,9 @@ internal static class BlockEndpoints
                 + $"for streams: {BlockFormats.SszStream}, {string.Join(", ", StreamTypes)}.")
         : Problem.Bad("bad-format", $"format must be {BlockFormats.Names}.");
 
-    private static IResult NotProven() => Problem.Conflict(
-        "range-not-complete",
-        "Only a complete range without hash conflicts is readable. Check its state, and post it again if it was canceled.");
+    private static IResult NotProven(RangeReport range) => range.State == RangeState.Running
+        ? Problem.Deferred("range-not-complete", "The range is still running. Its blocks are readable once it is complete.")
+        : Problem.Conflict(
+            "range-not-complete",
+            "Only a complete range without hash conflicts is readable. Check its state, and post it again if it was canceled.");
 }

@@ -25,14 +25,14 @@ internal static class NodeEndpoints
         group.MapGet("/{node}", ShowAsync).RequireAuthorization(Policies.Read).Produces<NodeReport>().WithProblems(404)
             .WithName("showNode").WithSummary("Returns one node.");
         group.MapPost("", AddAsync).RequireAuthorization(Policies.Admin).AddEndpointFilter<IdempotencyFilter>()
-            .Produces<NodeReport>(StatusCodes.Status201Created).WithProblems(400, 404, 409)
+            .Produces<NodeReport>(StatusCodes.Status201Created).WithProblems(400, 404, 409, 503)
             .WithName("addNode").WithSummary("Adds a node, or replaces all of its settings.");
         group.MapPatch("/{node}", EditAsync).RequireAuthorization(Policies.Admin).Produces<NodeReport>()
-            .WithProblems(400, 404, 409).WithName("editNode").WithSummary("Changes only the given settings of a node.");
+            .WithProblems(400, 404, 409, 503).WithName("editNode").WithSummary("Changes only the given settings of a node.");
         group.MapGet("/{node}/settings", ShowSettingsAsync).RequireAuthorization(Policies.Read).Produces<NodeSettingsJson>()
             .WithProblems(404).WithName("showNodeSettings").WithSummary("Returns a node's settings, without secrets and URLs.");
         group.MapDelete("/{node}", RemoveAsync).RequireAuthorization(Policies.Admin).Produces(StatusCodes.Status204NoContent)
-            .WithProblems(404, 409).WithName("removeNode").WithSummary("Removes a node. Its data is not affected.");
+            .WithProblems(404, 409, 503).WithName("removeNode").WithSummary("Removes a node. Its data is not affected.");
         group.MapPost("/{node}/pause", PauseAsync).RequireAuthorization(Policies.Admin).Produces<NodeReport>()
             .WithProblems(400, 404)
             .WithName("pauseNode").WithSummary("Stops sending blocks to a node, until it is resumed or for some seconds.");
@@ -119,7 +119,7 @@ internal static class NodeEndpoints
         }
         catch (DBConcurrencyException)
         {
-            return Problem.Conflict(
+            return Problem.Deferred(
                 "node-busy", "Failed to change the node, because other requests keep changing it. Retry later.");
         }
     }

@@ -16,9 +16,6 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>Routes for submitting block ranges and tracking their progress.</summary>
 internal static class RangeEndpoints
 {
-    /// <summary>Time for a few polls of the trusted sources.</summary>
-    private const string AnchorRetrySeconds = "5";
-
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder group = routes.MapGroup("/ranges").WithTags("ranges");
@@ -104,37 +101,39 @@ internal static class RangeEndpoints
         {
             Caller = Caller.NameOf(context),
         };
-        return await OpenAsync(chain.ChainId, post, context, grains);
+        return await OpenAsync(chain.ChainId, post, grains);
     }
 
     /// <summary>Posts a range, with an anchor from a trusted source if it has no other.</summary>
     /// <remarks>The chain grain cannot request that anchor, because the head grain, which has the sources, awaits it.</remarks>
-    private static async Task<IResult> OpenAsync(ulong chainId, RangePost post, HttpContext context, IGrainFactory grains)
+    private static async Task<IResult> OpenAsync(ulong chainId, RangePost post, IGrainFactory grains)
     {
         RangePostResult posted = await grains.GetChain(chainId).PostRange(post);
         if (posted.LacksAnchor)
         {
             SourceAnchorResult found = await grains.GetSourceAnchors(chainId).FindAnchor(post.Last);
-            if (found.Block is not { } anchor) return NoAnchor(context, post.Last, posted, found);
+            if (found.Block is not { } anchor) return NoAnchor(post.Last, posted, found);
 
             // The response of one source must not reach clients or penalize peers, even if an administrator posted the range.
             posted = await grains.GetChain(chainId).PostRange(post with { Anchor = anchor, AnchorRank = TrustRank.Caller });
         }
 
-        if (posted.RangeId is not { } id) return Problem.Refused("range-refused", posted.Refusal ?? "The range was refused.");
+        if (posted.RangeId is not { } id)
+        {
+            bool lacksHead = post.Last == RangePost.ToHead && (await grains.GetHeads(chainId).GetReport()).AwaitsUnsafeHead;
+            return Problem.Refused("range-refused", posted.Refusal ?? "The range was refused.", posted.IsTemporary || lacksHead);
+        }
+
         RangeReport report = await grains.GetRange(chainId, id).GetReport();
         return TypedResults.Accepted($"/v1/ranges/{RangeName.Format(chainId, id)}", report);
     }
 
-    private static IResult NoAnchor(HttpContext context, ulong last, RangePostResult posted, SourceAnchorResult found)
+    private static IResult NoAnchor(ulong last, RangePostResult posted, SourceAnchorResult found)
     {
         string hash = $"the hash of block {last} from a node that you trust: "
             + $"\"anchor\": {{\"number\": {last}, \"hash\": \"0x...\"}}, or --anchor {last}:HASH.";
         if (!found.IsTemporary) return Problem.Refused("range-refused", $"{posted.Refusal} {found.Problem} Pass {hash}");
-        context.Response.Headers.RetryAfter = AnchorRetrySeconds;
-        return Problem.Of(
-            StatusCodes.Status503ServiceUnavailable, "no-anchor-yet",
-            $"The range has no anchor. {found.Problem} Try again later, or pass {hash}");
+        return Problem.Deferred("no-anchor-yet", $"The range has no anchor. {found.Problem} Try again later, or pass {hash}");
     }
 
     private static async Task<IResult> ListAsync(

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.StateSync;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
@@ -18,7 +19,7 @@ internal static class StateEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/chains/{chain}/states").WithTags("states");
         group.MapPost("", PostAsync).RequireAuthorization(Policies.Sync).AddEndpointFilter<IdempotencyFilter>()
-            .Produces<StateReport>(StatusCodes.Status202Accepted).WithProblems(400, 404, 422)
+            .Produces<StateReport>(StatusCodes.Status202Accepted).WithProblems(400, 404, 422, 503)
             .WithName("postState").WithSummary(
                 "Fetches the world state (accounts, storage, code) after a block. Replaces a running fetch of an older state.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<StateReport>>().WithProblems(404)
@@ -49,9 +50,10 @@ internal static class StateEndpoints
 
         StateSyncPostResult posted = await grains.GetStateSync(found.ChainId).Post(block);
         views.Invalidate(found.ChainId);
-        return posted.Report is { } report
-            ? TypedResults.Accepted($"/v1/chains/{found.ChainId}/states/{report.Block.Hash}", report)
-            : Problem.Refused("state-refused", posted.Refusal ?? "The state was refused.");
+        if (posted.Report is { } report)
+            return TypedResults.Accepted($"/v1/chains/{found.ChainId}/states/{report.Block.Hash}", report);
+        bool lacksHead = block is null && await grains.GetHeads(found.ChainId).GetReport() is { Safe: null, Source: not null };
+        return Problem.Refused("state-refused", posted.Refusal ?? "The state was refused.", posted.IsTemporary || lacksHead);
     }
 
     private static async Task<IResult> ListAsync(string chain, GatewayChains chains, IGrainFactory grains)

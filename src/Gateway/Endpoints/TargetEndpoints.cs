@@ -17,7 +17,7 @@ internal static class TargetEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/chains/{chain}/targets").WithTags("targets");
         group.MapPost("", PostAsync).RequireAuthorization(Policies.Sync).AddEndpointFilter<IdempotencyFilter>()
-            .Produces<TargetJson>(StatusCodes.Status202Accepted).WithProblems(400, 403, 404, 422)
+            .Produces<TargetJson>(StatusCodes.Status202Accepted).WithProblems(400, 403, 404, 422, 503)
             .WithName("postTarget").WithSummary(
                 "Syncs the chain up to a block: one of its heads, or a hash that an administrator trusts.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<TargetJson>>().WithProblems(404)
@@ -56,7 +56,8 @@ internal static class TargetEndpoints
             return Problem.Refused(
                 "no-head",
                 ($"The chain has no {body.To} head yet: "
-                    + $"neither a trusted source nor the signer has reported one. {heads.Text}").TrimEnd());
+                    + $"neither a trusted source nor the signer has reported one. {heads.Text}").TrimEnd(),
+                isTemporary: rank == TrustRank.Signed ? heads.AwaitsUnsafeHead : heads.Source is not null);
         }
         else if (!Hash32.TryParse(body.To, out hash))
         {
@@ -74,7 +75,7 @@ internal static class TargetEndpoints
         return posted.Report is { } report
             ? TypedResults.Accepted(
                 $"/v1/chains/{found.ChainId}/targets/{report.Hash}", Json.JsonMapper.Target(found.ChainId, report))
-            : Problem.Refused("target-refused", posted.Refusal ?? "The target was refused.");
+            : Problem.Refused("target-refused", posted.Refusal ?? "The target was refused.", posted.IsTemporary);
     }
 
     private static async Task<IResult> ListAsync(string chain, GatewayChains chains, IGrainFactory grains)

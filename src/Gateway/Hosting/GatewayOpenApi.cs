@@ -18,6 +18,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 using OpSync.Gateway.Json;
+using OpSync.Gateway.Problems;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 
@@ -71,6 +72,7 @@ internal static class GatewayOpenApi
             document.Info.Description =
                 "Backfills missing blocks for OP Stack nodes. Blocks are verified by hash chain to an anchor, stored and served.";
             document.Servers = [];
+            ProblemOpenApi.Describe(document);
             document.Components ??= new OpenApiComponents();
             document.Components.SecuritySchemes ??= new Dictionary<string, IOpenApiSecurityScheme>();
             document.Components.SecuritySchemes[SchemeId] = new OpenApiSecurityScheme

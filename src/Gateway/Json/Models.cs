@@ -18,6 +18,9 @@ internal sealed record ProblemJson
 
     /// <summary>Human-readable description of the error and its fix.</summary>
     public required string Detail { get; init; }
+
+    /// <summary>True if the same request can succeed later. Absent up to 0.6.0.</summary>
+    public bool Retry { get; init; }
 }
 
 /// <summary>A block by height and hash.</summary>

@@ -7,6 +7,7 @@ using OpSync.Gateway.Json;
 namespace OpSync.Gateway.Problems;
 
 /// <summary>Errors as RFC 9457 problem documents: a stable code, a title and a human-readable detail.</summary>
+/// <remarks>Every pair of a status and a code must be in <see cref="ProblemKinds"/>, which decides <c>retry</c>.</remarks>
 internal static class Problem
 {
     public const string ContentType = "application/problem+json";
@@ -14,6 +15,9 @@ internal static class Problem
     /// <summary>Ends the error message of a command that failed after it was sent.</summary>
     public const string OutcomeUnknown =
         "The outcome is unknown: the change may still take effect. Repeat or reverse the command until it succeeds.";
+
+    /// <summary>Time for a few polls of the trusted sources.</summary>
+    private const string RetrySeconds = "5";
 
     /// <summary>
     /// Leaves quotes unescaped for readability in a terminal. This is safe because browsers do not render the content type as
@@ -34,7 +38,26 @@ internal static class Problem
     /// <summary>422: the request is well formed but rejected.</summary>
     public static IResult Refused(string code, string detail) => Of(StatusCodes.Status422UnprocessableEntity, code, detail);
 
+    /// <summary>503 if the cause of a refusal is temporary, and otherwise 422.</summary>
+    public static IResult Refused(string code, string detail, bool isTemporary) =>
+        isTemporary ? Deferred(code, detail) : Refused(code, detail);
+
+    /// <summary>503 with Retry-After: the request is rejected for a cause that ends by itself.</summary>
+    public static IResult Deferred(string code, string detail) =>
+        new ProblemResult(StatusCodes.Status503ServiceUnavailable, code, detail, RetrySeconds);
+
     public static IResult Of(int status, string code, string detail) => new ProblemResult(status, code, detail);
+
+    /// <summary>Returns the document of a problem, without secrets.</summary>
+    public static ProblemJson ToJson(int status, string code, string detail) => new()
+    {
+        Type = $"urn:opsync:problem:{code}",
+        Title = TitleOf(status),
+        Status = status,
+        Code = code,
+        Detail = Redactor.Redact(detail),
+        Retry = ProblemKinds.Find(status, code)?.Retry ?? status == StatusCodes.Status503ServiceUnavailable,
+    };
 
     /// <summary>Writes a problem; does nothing once the response has begun.</summary>
     public static Task WriteAsync(HttpContext context, int status, string code, string detail)
@@ -44,10 +67,7 @@ internal static class Problem
         response.StatusCode = status;
         response.ContentType = ContentType;
         response.Headers.ContentEncoding = default;   // may be left over from a response that failed before starting
-        detail = Redactor.Redact(detail);
-        ProblemJson body =
-            new() { Type = $"urn:opsync:problem:{code}", Title = TitleOf(status), Status = status, Code = code, Detail = detail };
-        byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(body, Readable.ProblemJson);
+        byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(ToJson(status, code, detail), Readable.ProblemJson);
         response.ContentLength = bytes.Length;
         return HttpMethods.IsHead(context.Request.Method)
             ? Task.CompletedTask
@@ -90,8 +110,12 @@ internal static class Problem
         _ => "Internal error",
     };
 
-    private sealed class ProblemResult(int status, string code, string detail) : IResult
+    private sealed class ProblemResult(int status, string code, string detail, string? retryAfter = null) : IResult
     {
-        public Task ExecuteAsync(HttpContext httpContext) => WriteAsync(httpContext, status, code, detail);
+        public Task ExecuteAsync(HttpContext httpContext)
+        {
+            if (retryAfter is not null && !httpContext.Response.HasStarted) httpContext.Response.Headers.RetryAfter = retryAfter;
+            return WriteAsync(httpContext, status, code, detail);
+        }
     }
 }

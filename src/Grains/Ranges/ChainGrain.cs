@@ -89,7 +89,7 @@ internal sealed class ChainGrain(
 
         if (post.Purpose is { } purpose && Document.Ranges.Find(r => r.Purpose == purpose) is { } previous)
             await CancelRange(previous.Id);
-        if (RangePostRules.CheckCapacity(post, Document.Ranges) is { } full) return Refuse(full);
+        if (RangePostRules.CheckCapacity(post, Document.Ranges) is { } full) return Refuse(full) with { IsTemporary = true };
 
         ChainDocument.OpenRange range = new()
         {

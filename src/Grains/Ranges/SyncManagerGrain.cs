@@ -83,7 +83,11 @@ internal sealed class SyncManagerGrain(
         if (Document.Targets.Find(t => t.Hash == post.Hash && t.State == TargetState.Running) is { } same)
             return new TargetPostResult(ReportOf(same));
         if (Open.Count() >= OpenMax)
-            return new TargetPostResult(null, $"{OpenMax} targets of this chain are already open: wait until one has ended.");
+        {
+            string refusal = $"{OpenMax} targets of this chain are already open: wait until one has ended.";
+            return new TargetPostResult(null, refusal) { IsTemporary = true };
+        }
+
         TargetsDocument.TargetEntry target = new()
         {
             Hash = post.Hash,

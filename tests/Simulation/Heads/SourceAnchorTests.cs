@@ -29,7 +29,8 @@ public sealed class SourceAnchorTests
         Assert.Equal(new SourceAnchorResult(Id(200), null), Find(200));
         Assert.Equal(Id(9_080), Find(9_080).Block);
         AssertRefused(9_081, "not finalized", isTemporary: true);
-        AssertRefused(9_101, "above the head", isTemporary: false);
+        AssertRefused(9_101, "not finalized", isTemporary: true);
+        AssertRefused(19_000, "above the head", isTemporary: false);
     }
 
     [Fact]

@@ -33,6 +33,7 @@ public sealed class PostTests
         RangePostResult posted = world.Offer(post);
 
         Assert.Null(posted.RangeId);
+        Assert.False(posted.IsTemporary);
         Assert.StartsWith(reason, posted.Refusal, StringComparison.Ordinal);
         world.Restart();
         Assert.Empty(world.ChainReport.RangeIds);
@@ -155,8 +156,8 @@ public sealed class PostTests
         GrainWorld world = Start();
         string[] open = [.. Enumerable.Range(1, 256).Select(n => world.Post(NewRangePost((ulong)n, (ulong)n)))];
 
-        Assert.Equal(
-            "256 ranges of this chain are already open; cancel one or wait.", world.Offer(NewRangePost(300, 300)).Refusal);
+        RangePostResult full = world.Offer(NewRangePost(300, 300));
+        Assert.Equal(("256 ranges of this chain are already open; cancel one or wait.", true), (full.Refusal, full.IsTemporary));
         world.Post(NewRangePost(300, 300, Signed) with { Purpose = "head/Chain" });   // internal ranges have a separate limit
         world.Wait(world.ChainGrain.CancelRange(open[^1]));
         world.Post(NewRangePost(300, 300));

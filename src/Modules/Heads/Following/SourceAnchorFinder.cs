@@ -17,6 +17,9 @@ namespace OpSync.Modules.Heads.Following;
 /// </remarks>
 internal sealed class SourceAnchorFinder(HeadsReport heads, IBlockStore store, IHeadSourcePoller poller)
 {
+    /// <summary>A height that is further above the head is probably a typo, so its caller should not retry.</summary>
+    private const ulong AheadMax = 8_192;
+
     public static SourceAnchorResult NoSource { get; } = Reject("There is no trusted source of this chain to request one from.");
 
     /// <param name="sources">All sources of the chain, each with its recent reports.</param>
@@ -37,11 +40,11 @@ internal sealed class SourceAnchorFinder(HeadsReport heads, IBlockStore store, I
             [.. linked.Where(s => s.Reports.All(r => r.Finalized?.Id.Number >= number)).Select(static s => s.Source)];
         if (usable is [])
         {
-            bool mayExist = linked.Count < sources.Length || heads.Unsafe?.Id.Number >= number
-                || linked.Exists(s => s.Reports.Any(r => r.Tip?.Number >= number));
+            bool mayExist = linked.Count < sources.Length || heads.Unsafe?.Id.Number + AheadMax >= number
+                || linked.Exists(s => s.Reports.Any(r => r.Tip?.Number + AheadMax >= number));
             return mayExist
                 ? Defer($"A trusted source supplies one only for finalized blocks, and block {number} is not finalized yet.")
-                : Reject($"Block {number} is above the head of the chain.");
+                : Reject($"Block {number} is far above the head of the chain.");
         }
 
         SourceBlockResult found = await poller.FindBlockAsync(heads.ChainId, usable, number);

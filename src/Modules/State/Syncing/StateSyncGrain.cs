@@ -110,9 +110,9 @@ internal sealed class StateSyncGrain(
         if (_queue.Requested is { } same && same.Hash == block.Value.Hash) return new StateSyncPostResult(ReportOf(same));
         if (_queue.Requested is { } newer && newer.Number > block.Value.Number)
         {
-            return new StateSyncPostResult(
-                null, $"The state of the newer block {newer.Number} is being fetched. Wait for it, or cancel it with "
-                    + $"DELETE /v1/chains/{ChainId}/states/{newer.Hash}.");
+            string refusal = $"The state of the newer block {newer.Number} is being fetched. Wait for it, or cancel it with "
+                + $"DELETE /v1/chains/{ChainId}/states/{newer.Hash}.";
+            return new StateSyncPostResult(null, refusal) { IsTemporary = true };
         }
 
         StatesDocument.StateEntry entry = new()
