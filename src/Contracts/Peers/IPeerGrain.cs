@@ -127,7 +127,7 @@ public sealed record PeerSetup(
 /// <param name="Range">The range that receives the outcomes.</param>
 /// <param name="Items">Most urgent first, at most 64.</param>
 /// <param name="Priority">
-/// Priority of the range; higher is more urgent. Determines each range's share when demand exceeds the peer's capacity.
+/// Priority of the range between silos of which one runs 0.6.0. Otherwise <see cref="Claim"/> has it.
 /// </param>
 /// <param name="Rank">
 /// Rank of the range's anchor. If an item specifies its block hash, the block is stored with this rank.
@@ -135,7 +135,17 @@ public sealed record PeerSetup(
 [GenerateSerializer, Immutable, Alias("opsync.fetch-order")]
 public sealed record FetchBatch(
     [property: Id(0)] RangeKey Range, [property: Id(1)] BlockRequest[] Items,
-    [property: Id(2)] int Priority = 0, [property: Id(3)] TrustRank Rank = TrustRank.None);
+    [property: Id(2)] int Priority = 0, [property: Id(3)] TrustRank Rank = TrustRank.None)
+{
+    /// <summary>Determines the range's share when demand exceeds the peer's capacity. Null up to 0.6.0.</summary>
+    [Id(4)] public FetchClaim? Claim { get; init; }
+}
+
+/// <summary>A range's claim to a share of a peer's requests.</summary>
+/// <param name="Caller">The caller whose share the range uses.</param>
+/// <param name="Priority">Higher is more urgent; see <see cref="RangePriority"/>.</param>
+[GenerateSerializer, Immutable, Alias("opsync.fetch-claim")]
+public sealed record FetchClaim([property: Id(0)] string Caller, [property: Id(1)] int Priority);
 
 /// <summary>How many leading items of a <see cref="FetchBatch"/> were accepted.</summary>
 /// <param name="Accepted">Number of items now in flight; the rest were rejected.</param>

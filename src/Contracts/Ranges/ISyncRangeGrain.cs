@@ -124,6 +124,9 @@ public sealed record RangeContext(
 
     /// <summary>True if the range must not start yet, because its heights are about to be pruned.</summary>
     [Id(8)] public bool AwaitsPruning { get; init; }
+
+    /// <summary>The caller whose share of each peer the range uses. Null up to 0.6.0.</summary>
+    [Id(20)] public string? Caller { get; init; }
 }
 
 /// <summary>Outcomes of requests of one range.</summary>

@@ -7,7 +7,7 @@ namespace OpSync.Gateway.Json;
 internal sealed record RangePostJson
 {
     /// <summary>Maximum priority. The minimum is its negative.</summary>
-    public const int PriorityMax = 100;
+    public const int PriorityMax = RangePriority.CallerMax;
 
     /// <summary>Chain id or name.</summary>
     public required string Chain { get; init; }

@@ -20,7 +20,8 @@ internal sealed class PeerDispatcher(PeerKey peer, IPeerLinks links, IPeerReques
     public FetchBatchResult Fetch(FetchBatch fetch, LinkState link, PeerPolicy policy, TimeSpan now)
     {
         bool ready = link.Connected && PeerStatus.Serves(link, fetch.Range.ChainId);
-        RequestGrant grant = Admit(policy, ready ? fetch.Items.Length : 0, new(NameOf(fetch.Range), fetch.Priority), now);
+        PeerRequester requester = new(NameOf(fetch.Range), fetch.Claim?.Priority ?? fetch.Priority, fetch.Claim?.Caller ?? "");
+        RequestGrant grant = Admit(policy, ready ? fetch.Items.Length : 0, requester, now);
         if (!ready && grant.Reason != RefusalReason.Banned)
             return link.Connected ? new(0, PeerStatusPublisher.Interval, RefusalReason.Unsupported) : NotConnected;
 
@@ -28,7 +29,7 @@ internal sealed class PeerDispatcher(PeerKey peer, IPeerLinks links, IPeerReques
         {
             BlockRequest[] items = new BlockRequest[grant.Granted];
             for (int i = 0; i < items.Length; i++)
-                items[i] = fetch.Items[i] with { Priority = fetch.Priority, Rank = fetch.Rank };
+                items[i] = fetch.Items[i] with { Priority = requester.Priority, Rank = fetch.Rank };
 
             Work.Add(fetch.Range.ChainId, fetch.Range.RangeId, now);
             links.Fetch(peer, fetch.Range, items, policy.Timeout, epoch.Value);

@@ -509,6 +509,7 @@ internal sealed class ChainGrain(
         {
             ReadLimit = _holds.LimitOf(range.Target),
             AwaitsPruning = range.AwaitsPruning,
+            Caller = RangeOwners.FindMostUrgent(range),
         };
     }
 

@@ -27,6 +27,10 @@ internal static class RangeOwners
     /// <summary>Returns true if the caller has posted the range, and has not withdrawn.</summary>
     public static bool IsOwner(ChainDocument.OpenRange range, string caller) => Find(range, caller) is { HasWithdrawn: false };
 
+    /// <summary>Returns the owner with the highest priority, whose share of each peer the range uses.</summary>
+    public static string FindMostUrgent(ChainDocument.OpenRange range) =>
+        range.Owners?.Where(static o => !o.HasWithdrawn).MaxBy(static o => o.Priority)?.Name ?? Service;
+
     /// <summary>Returns true if all owners have withdrawn, so the range must be canceled.</summary>
     public static bool IsAbandoned(ChainDocument.OpenRange range) =>
         range.Owners?.TrueForAll(static o => o.HasWithdrawn) == true;

@@ -60,6 +60,7 @@ internal sealed class SyncRangeGrain(
     private long _contextSequence = -1;
     private TimeSpan _contextAt;
     private bool _awaitsPruning;
+    private string _caller = "";
     private long _stateChanges;
 
     public TimeSpan Now => time.GetElapsedTime(_start);
@@ -123,6 +124,7 @@ internal sealed class SyncRangeGrain(
         _contextSequence = context.Sequence;
         _contextAt = Now;
         _ending.ReadLimit = context.ReadLimit;
+        _caller = context.Caller ?? "";
         _runner?.Priority = context.Priority;
         _headers?.SetSources(context.Peers);
         Step(new RangeEvent.Withheld(context.Withheld));
@@ -204,8 +206,11 @@ internal sealed class SyncRangeGrain(
             : Task.FromResult(report);
     }
 
-    void IRangeRunnerHost.RequestBlocks(PeerKey peer, BlockRequest[] items, int priority) =>
-        _ = FetchAsync(peer, new FetchBatch(_key, items, priority, Document.AnchorRank));
+    void IRangeRunnerHost.RequestBlocks(PeerKey peer, BlockRequest[] items, int priority)
+    {
+        FetchBatch batch = new(_key, items, PeerRequester.ToPreviousRelease(priority), Document.AnchorRank);
+        _ = FetchAsync(peer, batch with { Claim = new FetchClaim(_caller, priority) });
+    }
 
     void IRangeRunnerHost.Promote(BlockId[] blocks) => _ = PromoteAsync(blocks);
 

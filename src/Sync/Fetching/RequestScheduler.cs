@@ -124,8 +124,10 @@ internal sealed class RequestScheduler
     public int PriorityOf(int priority) => _emptyStreak < EmptyStreakMin ? priority : PeerRequester.LowestPriority;
 
     /// <summary>Returns the effective priority at one peer. Syncs that receive blocks from that peer go first.</summary>
+    /// <remarks>A gap of the fleet is often only a few blocks long, so it need not receive one before it goes first.</remarks>
     public int PriorityAt(PeerKey peer, int priority) =>
-        Peers.TryFind(peer, out int number) && Peers[number] is { Blocks: > 0, NotFoundStreak: < EmptyStreakMin }
+        Peers.TryFind(peer, out int number) && Peers[number] is { NotFoundStreak: < EmptyStreakMin } entry
+        && (entry.Blocks > 0 || RangePriority.IsFleet(priority))
             ? priority : PeerRequester.UnproductivePriority(priority);
 
     /// <summary>Replaces the set of peers. Requests to removed peers are retried elsewhere.</summary>

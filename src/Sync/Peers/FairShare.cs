@@ -1,10 +1,10 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>Divides a peer's request capacity among claimants by weight. Not thread-safe.</summary>
+/// <summary>Divides a peer's requests among callers, and each caller's part among its claimants. Not thread-safe.</summary>
 /// <remarks>
-/// Uses stride scheduling: a claimant that is granted n requests advances by n / weight, and the next request goes to the
-/// claimant furthest behind. There is no queue. A claimant that got less than it wanted has its share reserved for a while, until
-/// it tries again. An urgent claim therefore overtakes immediately, and no claim starves.
+/// A claimant's weight follows its priority. A caller has the highest weight of its claimants, so more ranges gain it nothing.
+/// There is no queue. A claimant that got less than it wanted has its share reserved for a while, until it tries again. An urgent
+/// claim therefore overtakes immediately, and no claim starves.
 /// When there are many claimants, most receive no blocks from the peer (<see cref="PeerRequester.IsUnproductive"/>), so
 /// productive ones go first:
 /// <code>
@@ -45,9 +45,12 @@ internal sealed class FairShare
     /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>A claimant that got all it wanted returns with the responses, which even a distant peer sends by then.</summary>
+    private static readonly TimeSpan RoundTripMax = TimeSpan.FromMilliseconds(500);
+
     private readonly Dictionary<string, Claimant> _claimants = [];
-    private readonly List<Claimant> _competitors = [];
-    private double _pass;
+    private readonly Dictionary<string, Caller> _callers = [];
+    private readonly StrideScheduler _scheduler = new();
     private int _sinceLast;   // requests of others since an unproductive claimant last got one
     private int _forNew = NewTurnsMax * NewOneIn;   // credit earned by productive claimants' requests and spent by new claimants
 
@@ -69,39 +72,21 @@ internal sealed class FairShare
         int available = Math.Min(tokens, freeSlots);
         Claimant self = Find(requester, now);
         self.RequestedAt = now;
+        self.Wanted = wanted;
         bool isOutranked = CollectCompetitors(self, now);
 
         // Reserving a token for a new claimant would delay the others, so it borrows one in advance.
         bool isPossible = wanted > 0 && (self.Rank == Rank.New ? freeSlots : available) > 0;
         if (isOutranked) return isPossible && TryTakeTurn(self) ? Count(1) : 0;
 
-        // Idle time earns no credit, and uncontended requests cost nothing.
-        if (self.Pass < _pass) self.Pass = _pass;
-        if (_competitors.Count == 0)
-        {
-            _pass = self.Pass;
-            return Count(Math.Min(wanted, available));
-        }
-
-        int granted = 0;
-        int most = self.IsNew ? Math.Min(wanted, FirstMax) : wanted;
-        double pass = self.Pass;
-        for (int left = available; left > 0 && granted < most; left--)
-        {
-            if (Next(pass + self.Stride) is { } competitor)
-            {
-                competitor.Simulated = (competitor.Simulated.Pass + competitor.Stride, competitor.Simulated.Shortfall - 1);
-                continue;
-            }
-
-            granted++;
-            pass += self.Stride;
-        }
-
-        self.Pass = pass;
-        _pass = _competitors.Min(r => r.Pass);
-        if (pass < _pass) _pass = pass;
-        return Count(granted);
+        Caller caller = self.Caller;
+        bool isContested = _scheduler.Competitors.Count > 0 || caller.Claimants.Competitors.Count > 0;
+        int most = self.IsNew && isContested ? Math.Min(wanted, FirstMax) : wanted;
+        int callersPart = _scheduler.Divide(caller, most + caller.Shortfall, available);
+        int ownPart = caller.Claimants.Divide(self, most, callersPart);
+        _scheduler.Charge(caller, ownPart);
+        caller.Claimants.Charge(self, ownPart);
+        return Count(ownPart);
 
         int Count(int granted)
         {
@@ -142,6 +127,21 @@ internal sealed class FairShare
         self.Until = now + retryAfter + Grace;
     }
 
+    public bool HasWaiting(TimeSpan now) => _claimants.Values.Any(c => c.IsWaiting(now));
+
+    /// <summary>Returns the number of requests that recent claimants last wanted, and will probably want again.</summary>
+    public int SumWanted(TimeSpan now) =>
+        _claimants.Values.Sum(c => c.IsWaiting(now) || now - c.RequestedAt < RoundTripMax ? c.Wanted : 0);
+
+    public bool Contains(string requester) => _claimants.ContainsKey(requester);
+
+    /// <summary>Removes a claimant, and releases what is reserved for it.</summary>
+    public void Remove(string requester)
+    {
+        if (_claimants.Remove(requester, out Claimant? claimant) && --claimant.Caller.Count == 0)
+            _callers.Remove(claimant.Caller.Name);
+    }
+
     /// <summary>Takes a turn for a lower-class claimant, if one is due.</summary>
     private bool TryTakeTurn(Claimant self)
     {
@@ -158,71 +158,79 @@ internal sealed class FairShare
         return true;
     }
 
-    /// <summary>
-    /// Returns the competitor whose next request would finish first, if that is before <paramref name="finish"/>.
-    /// </summary>
-    private Claimant? Next(double finish)
-    {
-        Claimant? first = null;
-        foreach (Claimant competitor in _competitors)
-        {
-            if (competitor.Simulated.Shortfall == 0) continue;
-            double done = competitor.Simulated.Pass + competitor.Stride;
-            if (done >= finish) continue;
-            finish = done;
-            first = competitor;
-        }
-
-        return first;
-    }
-
     private Claimant Find(in PeerRequester requester, TimeSpan now)
     {
-        if (!_claimants.TryGetValue(requester.Id, out Claimant? claimant))
-        {
-            if (_claimants.Count >= ClaimantsMax) _claimants.Remove(_claimants.MinBy(c => c.Value.RequestedAt).Key);
-            _claimants.Add(requester.Id, claimant = new Claimant { RequestedAt = now, Pass = _pass });
-        }
+        // A shared range is charged to another owner when the owners change.
+        if (!_claimants.TryGetValue(requester.Id, out Claimant? claimant) || claimant.Caller.Name != requester.Caller)
+            claimant = Add(requester, now);
 
         int priority = requester.OwnPriority;
         if (!requester.IsUnproductive || (claimant.IsNew && priority > 0)) claimant.Rank = Rank.Served;
         else claimant.Rank = claimant.IsNew ? Rank.New : Rank.Unproductive;
-        claimant.Stride = Math.Pow(4, -Math.Clamp(priority, -PriorityMax, PriorityMax));
+        int steps = requester.IsFleet ? priority - RangePriority.Fleet : priority;
+        claimant.Stride = Math.Pow(4, -Math.Clamp(steps, -PriorityMax, PriorityMax));
         return claimant;
     }
 
-    /// <summary>Collects the waiting claimants of the same rank.</summary>
+    private Claimant Add(in PeerRequester requester, TimeSpan now)
+    {
+        Remove(requester.Id);
+        if (_claimants.Count >= ClaimantsMax) Remove(_claimants.MinBy(c => c.Value.RequestedAt).Key);
+        if (!_callers.TryGetValue(requester.Caller, out Caller? caller))
+            _callers.Add(requester.Caller, caller = new Caller(requester.Caller));
+        caller.Count++;
+        return _claimants[requester.Id] = new Claimant(caller) { RequestedAt = now };
+    }
+
+    /// <summary>Collects the waiting claimants of the same rank: those of the same caller, and the callers of the rest.</summary>
     /// <returns>True if an active claimant has a better rank.</returns>
     private bool CollectCompetitors(Claimant self, TimeSpan now)
     {
-        _competitors.Clear();
+        _scheduler.Competitors.Clear();
+        self.Caller.Claimants.Competitors.Clear();
+        foreach (Caller caller in _callers.Values)
+        {
+            caller.Shortfall = 0;
+            caller.Stride = caller == self.Caller ? self.Stride : double.MaxValue;
+        }
+
         bool isOutranked = false;
         foreach (Claimant other in _claimants.Values)
         {
             if (ReferenceEquals(other, self) || !other.IsActive(now)) continue;
             isOutranked |= other.Rank < self.Rank;
+            other.Caller.Stride = Math.Min(other.Caller.Stride, other.Stride);
             if (!other.IsWaiting(now) || other.Rank != self.Rank) continue;
-            _competitors.Add(other);
-            other.Simulated = (other.Pass, other.Shortfall);
+            if (other.Caller == self.Caller) self.Caller.Claimants.Competitors.Add(other);
+            else if (other.Caller.Shortfall == 0) _scheduler.Competitors.Add(other.Caller);
+            other.Caller.Shortfall += other.Shortfall;
         }
 
         return isOutranked;
     }
 
-    private sealed class Claimant
+    /// <remarks>Its stride and its shortfall are computed from its claimants for each grant.</remarks>
+    private sealed class Caller(string name) : StrideAccount
     {
-        /// <summary>The inverse of the weight: how far one request advances the claimant.</summary>
-        public double Stride;
+        /// <summary>Number of its claimants.</summary>
+        public int Count;
 
+        public string Name => name;
+
+        public StrideScheduler Claimants { get; } = new();
+    }
+
+    private sealed class Claimant(Caller caller) : StrideAccount
+    {
         /// <summary>True until its first request is granted.</summary>
         public bool IsNew = true;
 
         public Rank Rank;
-        public double Pass;
-        public int Shortfall;
+        public int Wanted;
         public TimeSpan Until;
         public TimeSpan RequestedAt;
-        public (double Pass, int Shortfall) Simulated;
+
+        public Caller Caller => caller;
 
         /// <summary>Returns true if it has unmet demand and may still retry.</summary>
         public bool IsWaiting(TimeSpan now) => Shortfall > 0 && Until > now;

@@ -52,7 +52,7 @@ public sealed class PeerPolicy
 
     private readonly PeerPolicyOptions _options;
     private readonly PeerRateController _rateController;
-    private readonly FairShare _shares = new();
+    private readonly FleetFirstShare _shares = new();
     private readonly Queue<TimeSpan> _inFlight = new();
     private readonly DecayingScoreCounters _counters;
     private readonly SyncPeerScorer _scorer;

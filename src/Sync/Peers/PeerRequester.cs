@@ -6,13 +6,17 @@ namespace OpSync.Sync.Peers;
 /// Higher is more urgent. Each step multiplies the share by 4, up to 2 steps in either direction, except for
 /// <see cref="LowestPriority"/>.
 /// </param>
-public readonly record struct PeerRequester(string Id, int Priority = 0)
+/// <param name="Caller">The caller whose share the range uses.</param>
+public readonly record struct PeerRequester(string Id, int Priority = 0, string Caller = "")
 {
     /// <summary>Priorities at or below this value mark unproductive requesters, which get only leftover capacity.</summary>
     public const int LowestPriority = -1_000_000;
 
     /// <summary>True if the requester is receiving no blocks.</summary>
     public bool IsUnproductive => Priority <= LowestPriority;
+
+    /// <summary>True for a gap of the fleet, unless it is unproductive.</summary>
+    public bool IsFleet => RangePriority.IsFleet(Priority);
 
     /// <summary>The priority before <see cref="UnproductivePriority"/> was applied.</summary>
     public int OwnPriority => IsUnproductive ? Priority - LowestPriority + FairShare.PriorityMax : Priority;
@@ -29,6 +33,13 @@ public readonly record struct PeerRequester(string Id, int Priority = 0)
     /// </summary>
     public static int UnproductivePriority(int priority) =>
         LowestPriority - FairShare.PriorityMax + Math.Clamp(priority, -FairShare.PriorityMax, FairShare.PriorityMax);
+
+    /// <summary>
+    /// Returns the priority for a peer grain of 0.6.0, which weighs each range alone, and limits priorities to 2. The fleet goes
+    /// first there only if all other ranges have the lowest weight.
+    /// </summary>
+    public static int ToPreviousRelease(int priority) =>
+        RangePriority.IsFleet(priority) ? priority : Math.Min(priority, -FairShare.PriorityMax);
 
     /// <summary>The requester for callers that do not share the peer.</summary>
     public static PeerRequester Sole => new("");

@@ -20,10 +20,11 @@ public sealed record RangeDemand(string Id, RangeTarget Target, int Priority, bo
     /// <summary>Returns true if this range should fetch the heights that it has in common with an earlier range.</summary>
     /// <remarks>
     /// Ranges descend from their anchors. A less urgent one that starts higher would first fetch everything above this range. One
-    /// that starts lower reaches the common heights first, so it keeps them and inherits this range's priority.
+    /// that starts lower reaches the common heights first, so it keeps them and inherits this range's priority. A gap
+    /// of the fleet overtakes that one too, or a caller could use the fleet's share for all its lower heights.
     /// </remarks>
-    public bool Overtakes(RangeDemand earlier) =>
-        Priority > earlier.Priority && Heights.Overlaps(earlier.Heights) && Heights.Last <= earlier.Heights.Last;
+    public bool Overtakes(RangeDemand earlier) => Priority > earlier.Priority && Heights.Overlaps(earlier.Heights)
+        && (Heights.Last <= earlier.Heights.Last || RangePriority.IsFleet(Priority));
 }
 
 /// <summary>

@@ -6,8 +6,9 @@ namespace OpSync.Sync.Tests.Peers;
 public sealed class FairShareTests
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
+    private static readonly PeerRequester Gap = new("gap", RangePriority.Fleet, "service");
     private readonly Dictionary<string, int> _got = [];
-    private readonly FairShare _shares = new();
+    private readonly FleetFirstShare _shares = new();
     private TimeSpan _now;
 
     [Fact]
@@ -107,6 +108,82 @@ public sealed class FairShareTests
         Round(1, new PeerRequester("busy"), new PeerRequester("new", PeerRequester.UnproductivePriority(0)));
         Assert.Equal(1, _got["new"]);
     }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    [InlineData(8, false)]
+    [InlineData(8, true)]
+    public void Fleet_gets_15_of_16_requests_beside_30_urgent_ranges(int available, bool isFleetFirst)
+    {
+        PeerRequester[] ranges = RangesOf("a", 30, RangePriority.CallerMax);
+        PeerRequester[] all = isFleetFirst ? [Gap, .. ranges] : [.. ranges, Gap];
+        Round(0, all);
+        for (int i = 0; i < 3_200 / available; i++) Round(available, all);
+
+        Assert.Equal(3_000, _got[Gap.Id], tolerance: 16.0);
+        Assert.Equal(3_200, _got.Values.Sum(), tolerance: 2.0);
+        Assert.All(ranges, r => Assert.InRange(_got[r.Id], 5, 8));
+    }
+
+    [Fact]
+    public void New_and_unproductive_ranges_take_nothing_from_the_fleet()
+    {
+        PeerRequester idle = new("idle", PeerRequester.UnproductivePriority(0), "a");
+        for (int i = 0; i < 1_600; i++) Round(1, idle with { Id = $"new-{i}" }, idle, new PeerRequester("busy", 0, "a"), Gap);
+
+        Assert.Equal(1_500, _got[Gap.Id], tolerance: 16.0);
+        Assert.InRange(_got["busy"], 50, 100);
+    }
+
+    [Fact]
+    public void Gap_whose_blocks_the_peer_lacks_does_not_go_first()
+    {
+        PeerRequester lacking = Gap with { Priority = PeerRequester.UnproductivePriority(Gap.Priority) };
+        Round(1, Gap);
+        for (int i = 0; i < 1_700; i++) Round(1, lacking, new PeerRequester("busy", 0, "a"));
+        Assert.Equal(1_600, _got["busy"], tolerance: 20.0);
+    }
+
+    [Fact]
+    public void Callers_get_what_the_fleet_does_not_need()
+    {
+        Assert.Equal(0, Ask(Gap, 2, 0));
+        Assert.Equal(6, Ask(new PeerRequester("a"), 8, 8));
+        Assert.Equal(2, Ask(Gap, 2, 2));
+        _now += Step * 2;
+        Assert.Equal(8, Ask(new PeerRequester("a"), 8, 8));
+    }
+
+    [Theory]
+    [InlineData(0, 0, 0.5)]
+    [InlineData(1, 0, 0.2)]
+    [InlineData(0, 1, 0.8)]
+    public void Callers_share_by_their_highest_priority_and_not_by_their_number_of_ranges(int many, int one, double expected)
+    {
+        PeerRequester[] ranges = [.. RangesOf("a", 29, -2), new("top", many, "a"), new("one", one, "b")];
+        for (int i = 0; i < 2_000; i++) Round(1, ranges);
+
+        Assert.Equal(expected, _got["one"] / 2_000.0, 2);
+        Assert.Equal(2_000, _got.Values.Sum());
+    }
+
+    /// <summary>A peer grain of 0.6.0 knows no callers, and limits every priority to 2.</summary>
+    [Theory]
+    [InlineData(17, 15.0 / 16)]
+    [InlineData(30, 0.89)]
+    public void Fleet_goes_first_at_a_peer_grain_of_the_previous_release(int ranges, double least)
+    {
+        PeerRequester[] all = [.. RangesOf("a", ranges, 10).Append(Gap).Select(static r =>
+            new PeerRequester(r.Id, Math.Min(FairShare.PriorityMax, PeerRequester.ToPreviousRelease(r.Priority))))];
+        int rounds = 10 * (256 + ranges);
+        Round(0, all);
+        for (int i = 0; i < rounds; i++) Round(1, all);
+        Assert.InRange(_got[Gap.Id] / (double)rounds, least, 1);
+    }
+
+    private static PeerRequester[] RangesOf(string caller, int count, int priority) =>
+        [.. Enumerable.Range(0, count).Select(i => new PeerRequester($"{caller}-{i}", priority, caller))];
 
     private void Round(int available, params PeerRequester[] claims)
     {

@@ -54,7 +54,7 @@ internal sealed class NodeBackfill(string node, IGrainFactory grains, TimeProvid
             }
 
             string purpose = NodeRangeLeases.PurposePrefix + node;
-            RangePost post = new(first, anchor.Number, anchor, TrustRank.Signed, null, 1, Purpose: purpose);
+            RangePost post = new(first, anchor.Number, anchor, TrustRank.Signed, null, RangePriority.Fleet, Purpose: purpose);
             RangePostResult posted = await SendAsync(chainId, post);
             return posted.Refusal is { } refusal ? $"{missing}: {refusal}" : $"{missing} yet. They are being fetched.";
         }

@@ -43,10 +43,11 @@ internal sealed class BackfillRanges(
         // parallel at a lower priority, because the lower blocks may be unavailable.
         bool isForClients = !gap.IsClaim && gap.Purpose != GapPurpose.Below;
         int priority = gap.Purpose == GapPurpose.Below ? 0 : 1;
+        if (isForClients) priority = RangePriority.Fleet;
         if (gap.Range.Count > StepMax && isForClients && await FindSignedAsync(gap.Range.First + StepMax - 1) is { } step)
         {
             gap = gap with { Range = new BlockRange(gap.Range.First, step.Number), Last = step.Hash };
-            priority = 2;
+            priority = RangePriority.FleetNext;
         }
 
         string? sender = gap.Last == LastReceived.Parent ? LastReceived.From : null;
