@@ -47,7 +47,8 @@ internal sealed class ChainDocument : IDocument
 
     /// <param name="Since">Time of the first pass that was delayed.</param>
     /// <param name="Below">The blocks below this height are due for pruning.</param>
-    public sealed record PruningDelay(DateTimeOffset Since, ulong Below);
+    /// <param name="ExtendedUntil">End of the hold of a long-running range, if that is after the usual limit.</param>
+    public sealed record PruningDelay(DateTimeOffset Since, ulong Below, DateTimeOffset? ExtendedUntil = null);
 
     /// <param name="Name">Name of the caller's token; empty without one.</param>
     /// <param name="HasWithdrawn">The entry remains, so that a repeated cancellation does not end the range for others.</param>

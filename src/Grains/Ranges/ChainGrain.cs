@@ -472,7 +472,7 @@ internal sealed class ChainGrain(
 
         // One write replaces the open range with its hold, so pruning always sees one of them.
         if (range.Purpose is null && (await GrainFactory.GetRange(ChainId, rangeId).GetReport()).ReadableUntil is { } until)
-            _holds.Add(range.Target.First, until);
+            _holds.Add(range, until);
         Document.Ranges.Remove(range);
         if (range.Purpose is null) Document.Ended.Add(rangeId);
         if (Document.Ended.Count > EndedMax) Document.Ended.RemoveAt(0);

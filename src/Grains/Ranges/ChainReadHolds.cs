@@ -23,15 +23,21 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
     private long _prunerCalledAt = time.GetTimestamp();
 
     /// <summary>When completed ranges must stop delaying pruning; null while they do not delay it.</summary>
-    private DateTimeOffset? Limit => document.DelayedPruning?.Since + ReadHoldPolicy.DelayMax;
+    private DateTimeOffset? Limit => document.DelayedPruning?.ExtendedUntil ?? UsualLimit;
+
+    private DateTimeOffset? UsualLimit => document.DelayedPruning?.Since + ReadHoldPolicy.DelayMax;
 
     private bool IsDraining => Limit - time.GetUtcNow() <= ReadHoldPolicy.DrainTime;
 
     private ulong LowestOpen =>
         document.Ranges.Where(static r => !r.AwaitsPruning).Select(static r => r.Target.First).Append(ulong.MaxValue).Min();
 
-    /// <summary>Returns the limit on a range's hold; null if pruning is not delayed, or is far below the range.</summary>
-    public DateTimeOffset? LimitOf(RangeDocument range) => IsLimited(range.First) ? Limit : null;
+    /// <summary>
+    /// Returns the limit on a range's hold. Null if pruning is not delayed or is far below the range, or if this or another
+    /// long-running range keeps its blocks anyway.
+    /// </summary>
+    public DateTimeOffset? LimitOf(RangeDocument range) =>
+        IsLimited(range.First) && !document.Ranges.Exists(r => r.Target.First <= range.First && IsLongRunning(r)) ? Limit : null;
 
     /// <summary>Returns true if a range that has not started must wait, because its heights are about to be pruned.</summary>
     public bool MustWait(RangeDocument range)
@@ -49,8 +55,16 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
             && document.ReadHolds?.Exists(h => h.First < lowestOpen) == true;
     }
 
-    /// <summary>Adds the hold of a completed range.</summary>
-    public void Add(ulong first, DateTimeOffset until)
+    /// <summary>Adds the hold of a completed range. That of a long-running one extends the limit for all.</summary>
+    public void Add(ChainDocument.OpenRange range, DateTimeOffset until)
+    {
+        if (IsLongRunning(range) && IsLimited(range.Target.First) && until > Limit)
+            document.DelayedPruning = document.DelayedPruning! with { ExtendedUntil = until };
+        Add(range.Target.First, until);
+    }
+
+    /// <summary>Adds a hold on the blocks from a height upward.</summary>
+    private void Add(ulong first, DateTimeOffset until)
     {
         // While draining, an expired hold keeps new ranges waiting until the pruner has reserved its blocks.
         if (!IsDraining) RemoveExpired();
@@ -85,7 +99,9 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
         bool isDelayed = (IsDraining ? allowed : held) < below;
         DateTimeOffset now = time.GetUtcNow();
         DateTimeOffset since = document.DelayedPruning?.Since is { } began && began < now ? began : now;
-        document.DelayedPruning = isDelayed ? new ChainDocument.PruningDelay(since, below) : null;
+        DateTimeOffset? extended = document.DelayedPruning?.ExtendedUntil;
+        if (extended > now + ReadHoldPolicy.Duration) extended = now + ReadHoldPolicy.Duration;   // the clock was ahead
+        document.DelayedPruning = isDelayed ? new ChainDocument.PruningDelay(since, below, extended) : null;
         document.PruningBelow = allowed > due.First ? allowed : null;
         return (allowed, before != (Limit, document.PruningBelow));
     }
@@ -112,6 +128,10 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
     }
 
     private bool IsLimited(ulong first) => first < document.DelayedPruning?.Below + DueSoon;
+
+    /// <summary>A range that began after the limit never counts, or a series of long ranges would stop pruning forever.</summary>
+    private bool IsLongRunning(ChainDocument.OpenRange range) => range is { AwaitsPruning: false, Target.Began: { } began }
+        && began < UsualLimit && time.GetUtcNow() - began >= ReadHoldPolicy.LongRunning;
 
     /// <summary>
     /// Returns the height below which draining frees blocks. It excludes a hold without a limit whose blocks became due sooner

@@ -10,6 +10,7 @@ namespace OpSync.Sync.Storing;
 /// new ranges   | start immediately                                  | wait   | start
 /// </code>
 /// New ranges wait only if they need blocks that are due for pruning. Otherwise they would complete with no time left to read.
+/// An open range blocks pruning anyway. After <see cref="LongRunning"/>, it moves the limit to the end of its own full hold.
 /// </remarks>
 public static class ReadHoldPolicy
 {
@@ -24,6 +25,9 @@ public static class ReadHoldPolicy
 
     /// <summary>Time before the limit in which no range starts. The last one then has 2 minutes to complete.</summary>
     public static readonly TimeSpan DrainTime = 2 * DurationMin;
+
+    /// <summary>A range that has been open for this long gets a full hold, unless it began after the limit.</summary>
+    public static readonly TimeSpan LongRunning = TimeSpan.FromMinutes(15);
 
     /// <summary>Returns the end of the hold for a range that completes now.</summary>
     /// <param name="limit">When the total delay reaches <see cref="DelayMax"/>; null while pruning is not delayed.</param>

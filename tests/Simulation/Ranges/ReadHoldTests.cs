@@ -116,21 +116,61 @@ public sealed class ReadHoldTests
     }
 
     [Fact]
-    public void Range_that_is_open_at_the_limit_neither_blocks_new_ranges_nor_begins_another_hour()
+    public void Range_that_is_open_past_the_limit_blocks_no_new_range_and_is_readable_for_30_minutes_but_not_another_hour()
     {
         string open = _world.Post(NewRangePost(1, 50));
         _world.Wait(_world.ChainGrain.PauseRange(open, on: true));
         for (int i = 0; i < 4; i++)
         {
-            Fetch(101, 110);
+            RangeReport small = Fetch(101, 110);
+            Assert.Equal(small.Ended + TimeSpan.FromMinutes(30), small.ReadableUntil);
             _world.Pass(1_200);
         }
 
-        _world.Wait(_world.ChainGrain.PauseRange(open, on: false));
-        _world.Completes(open);
-        _world.Pass(185);
+        RangeReport range = Resume(open);
+        Assert.Equal(range.Ended + TimeSpan.FromMinutes(30), range.ReadableUntil);
+        _world.Pass(1_200);
+        Assert.Equal(range.ReadableUntil, Fetch(1, 5).ReadableUntil);
+        _world.Restart();
+        _world.RunOn(range.ReadableUntil!.Value - _world.Now);
+        _world.Holds(1, 50);
 
+        _world.Pass(65);
         Assert.Null(_world.Store().At(101));
+    }
+
+    /// <summary>The other caller's blocks are lower, and it has delayed pruning for 50 minutes when the range begins.</summary>
+    [Fact]
+    public void Range_that_takes_an_hour_is_readable_for_30_minutes_although_a_caller_fetches_old_blocks_every_25()
+    {
+        string? open = null;
+        for (int i = 0; i < 5; i++)
+        {
+            Fetch(1, 5);
+            if (i == 2) open = PostPaused(101, 200);
+            _world.Pass(i == 4 ? 600 : 1_500);
+        }
+
+        RangeReport range = Resume(open!);
+
+        Assert.Equal(range.Ended + TimeSpan.FromMinutes(30), range.ReadableUntil);
+        _world.RunOn(range.ReadableUntil!.Value - _world.Now);
+        _world.Holds(101, 200);
+    }
+
+    [Fact]
+    public void Consecutive_ranges_that_each_take_40_minutes_do_not_stop_pruning()
+    {
+        Fetch(101, 110);
+        ulong last = 0;
+        while (_world.Store().At(101) is not null)
+        {
+            Assert.InRange(_world.Elapsed, TimeSpan.Zero, TimeSpan.FromHours(3));
+            string open = PostPaused(1, last += 10);
+            _world.Pass(2_400);
+            Resume(open);
+            _world.Pass(10);
+        }
     }
 
     [Fact]
@@ -204,6 +244,19 @@ public sealed class ReadHoldTests
         _world.Pass(65);
 
         Assert.True(_world.Range(range.RangeId).IsPruned);
+    }
+
+    private string PostPaused(ulong first, ulong last)
+    {
+        string id = _world.Post(NewRangePost(first, last));
+        _world.Wait(_world.ChainGrain.PauseRange(id, on: true));
+        return id;
+    }
+
+    private RangeReport Resume(string id)
+    {
+        _world.Wait(_world.ChainGrain.PauseRange(id, on: false));
+        return _world.End(id);
     }
 
     private RangeReport Fetch(ulong first, ulong last) => _world.End(_world.Post(NewRangePost(first, last)));
