@@ -112,6 +112,18 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Complete_range_is_printed_with_the_advice_on_how_to_read_it()
+    {
+        JsonNode range = JsonNode.Parse(_answers[$"GET /v1/ranges/{Range}7"].Body)!;
+        range["advice"] = "Pass range=ID.";
+        _answers[$"GET /v1/ranges/{Range}7"] = (200, range.ToJsonString());
+
+        Opsync.Result result = await Opsync.RunAsync("ranges", "watch", $"{Range}7", "--gateway", _gateway.Urls.Single());
+
+        Assert.Contains("Pass range=ID.", result.ExpectExit(0).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Nodes_add_sends_the_driver_flag_to_the_service()
     {
         string url = _gateway.Urls.Single();

@@ -31,6 +31,30 @@ public sealed class SourceAnchorTests
     }
 
     [Fact]
+    public async Task Report_and_404_say_how_to_read_the_blocks_and_how_to_make_them_visible_to_all()
+    {
+        await using TestGateway gateway = await OpenWithSourceAsync(TestChain.Right);
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
+        JsonNode posted = await gateway.PostAsync("/v1/ranges", Body, HttpStatusCode.Accepted);
+        JsonNode range = await gateway.CompleteAsync((string)posted["id"]!);
+
+        Assert.False((bool)range["visibleToAll"]!);
+        string advice = (string)range["advice"]!;
+        string path = advice.Split(' ').Single(static word => word.StartsWith('/')).TrimEnd('.');
+        string lines = await gateway.Client.GetStringAsync($"{path}&format=header", TestContext.Current.CancellationToken);
+        Assert.Equal(100, lines.Count('\n'));
+        Assert.Contains("--anchor 200:HASH", advice, StringComparison.Ordinal);
+        JsonNode missing = await gateway.GetAsync("/v1/chains/samples/blocks/101", HttpStatusCode.NotFound);
+        Assert.Contains("range=ID", (string)missing["detail"]!, StringComparison.Ordinal);
+
+        range = await gateway.CompleteAsync(await gateway.PostRangeAsync(101, 200));
+
+        Assert.True((bool)range["visibleToAll"]!);
+        Assert.Null(range["advice"]);
+        await gateway.GetAsync("/v1/chains/samples/blocks/101?format=header");
+    }
+
+    [Fact]
     public async Task Range_without_a_source_is_rejected_with_the_anchor_to_pass()
     {
         TestGateway gateway = await SharedTestGateway.GetAsync();

@@ -89,6 +89,7 @@ internal static class RangesCommand
         Time("ended", range.Ended);
         Time("deadline", range.Deadline);
         Time("kept until", range.ReadableUntil);
+        if (range.Advice is { } advice) Line("advice", advice);
 
         // The missing heights are blocking a stalled range, or are simply next for a progressing one.
         if (range.Missing.Length > 0) Line(range.IsStalled ? "waits for" : "next", string.Join(", ", range.Missing));

@@ -61,6 +61,7 @@ internal static class RemoteSync
 
         if (json) await Console.Out.WriteLineAsync(GatewayClient.ToJson(range));
         else Terminal.WriteOutput($"{range.Id} {Terminal.Clean(Describe(range))}");
+        if (!json && range.Advice is { } advice) Terminal.WriteError(Terminal.Clean(advice));
         return ExitCode.Of(range);
     }
 

@@ -122,6 +122,15 @@ public sealed record RangeReport
     /// </summary>
     [Id(31), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public DateTimeOffset? ReadableUntil { get; init; }
 
+    /// <summary>
+    /// False if the range's anchor has a caller's rank, so that its blocks are readable only with range=ID. Absent up to 0.6.0.
+    /// </summary>
+    [Id(40), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public bool? VisibleToAll { get; init; }
+
+    /// <summary>How to read the blocks of a complete range that are not visible to all. Absent for other ranges.</summary>
+    [Id(41), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Advice { get => IsProven ? field : null; init; }
+
     /// <summary>When the range ends, complete or not; or null.</summary>
     [Id(22), JsonRequired] public DateTimeOffset? Deadline { get; init; }
 

@@ -17,6 +17,9 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>Stored blocks, one at a time or as a stream.</summary>
 internal static class BlockEndpoints
 {
+    private const string CallerRankAdvice = "If a complete range has it and its visibleToAll is false, read it with range=ID. "
+        + "To make it visible to all, post that range with an admin token and an anchor.";
+
     private static readonly string[] BlockTypes = [BlockFormats.Wire, BlockFormats.Json, BlockFormats.Header];
     private static readonly string[] StreamTypes = [BlockFormats.Archive, BlockFormats.Lines];
 
@@ -92,7 +95,11 @@ internal static class BlockEndpoints
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(Caller.Of(context), blockFormat, read, context.RequestAborted);
         if (loaded is null) return Busy();
         if (loaded.Block is not { } stored)
-            return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.");
+        {
+            string advice = range is null ? $" {CallerRankAdvice}" : "";
+            return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.{advice}");
+        }
+
         return await SendAsync(context, found, stored, blockFormat, byHash);
     }
 
@@ -145,7 +152,8 @@ internal static class BlockEndpoints
         {
             // An empty or short response would suggest that the other blocks do not exist.
             return Problem.NotFound(
-                "no-such-block", $"Block {missing} is not stored; post a range that has it, or wait for it with follow=true.");
+                "no-such-block",
+                $"Block {missing} is not stored; post a range that has it, or wait for it with follow=true. {CallerRankAdvice}");
         }
 
         if (HttpMethods.IsHead(context.Request.Method))

@@ -93,7 +93,15 @@ internal sealed class RangeReporter(TimeProvider time, ILogger log)
             ReadableUntil = written == RangeState.Complete ? document.ReadableUntil : null,
             Priority = document.Priority,
             HasChainRank = document.HasChainRank(),
+            VisibleToAll = document.HasChainRank(),
+            Advice = document.HasChainRank() || document.IsInternal ? null : ExplainReading(chainId, rangeId, document),
             LastBlock = !document.HasChainRank() && lastHash is { } hash ? new BlockId(document.Last, hash) : null,
         };
     }
+
+    private static string ExplainReading(ulong chainId, string rangeId, RangeDocument document) =>
+        "The anchor has a caller's rank, so these blocks are readable only through this range: "
+        + $"/v1/chains/{chainId}/blocks?from={document.First}&range={RangeName.Format(chainId, rangeId)}. "
+        + "To make them visible to all, post the range with an admin token and an anchor that you trust: "
+        + $"--anchor {document.Last}:HASH.";
 }
