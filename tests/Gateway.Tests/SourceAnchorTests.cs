@@ -93,6 +93,34 @@ public sealed class SourceAnchorTests
         Assert.Equal((0L, null), (honest.Rejected, honest.BannedUntil));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Anchor_that_a_source_confirms_replaces_the_dead_branch_of_another_caller(bool passesAnchor)
+    {
+        await using TestGateway gateway = await OpenWithSourceAsync(TestChain.Right);
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"), ScriptedPeer.Following("forked", TestChain.Wrong));
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
+        string dead = TestGateway.RangeBody(101, 200).Replace(
+            $"{TestChain.Right.HashAt(200)}", $"{TestChain.Wrong.HashAt(200)}", StringComparison.Ordinal);
+        Assert.Null((await FetchAsync(dead))["stall"]);
+
+        JsonNode range = await FetchAsync(passesAnchor ? TestGateway.RangeBody(101, 200) : Body);
+
+        Assert.Null(range["stall"]);
+        Assert.Equal("contradicted", (string?)(await FetchAsync(dead))["stall"]?["code"]);
+        JsonNode header = await gateway.GetAsync($"/v1/chains/samples/blocks/101?format=header&range={range["id"]}");
+        Assert.Equal($"{TestChain.Right.HashAt(101)}", (string?)header["hash"]);
+        await gateway.GetAsync("/v1/chains/samples/blocks/101", HttpStatusCode.NotFound);
+
+        async Task<JsonNode> FetchAsync(string json)
+        {
+            using StringContent body = new(json, System.Text.Encoding.UTF8, "application/json");
+            HttpResponseMessage posted = await syncer.PostAsync("/v1/ranges", body, TestContext.Current.CancellationToken);
+            return await gateway.CompleteAsync((string)(await TestGateway.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!);
+        }
+    }
+
     private static Task<TestGateway> OpenWithSourceAsync(TestChain chain) =>
         OpenAsync(number => new SourceAnchorResult(chain.IdAt(number), null));
 

@@ -131,6 +131,9 @@ public sealed record RangePost(
     /// OpSync posts the range itself.
     /// </summary>
     [Id(10)] public string? Caller { get; init; }
+
+    /// <summary>True if a trusted source has confirmed the anchor. The range then replaces blocks of a caller's rank.</summary>
+    [Id(20)] public bool IsConfirmed { get; init; }
 }
 
 /// <summary>Result of a <see cref="RangePost"/>.</summary>

@@ -127,6 +127,9 @@ public sealed record RangeContext(
 
     /// <summary>The caller whose share of each peer the range uses. Null up to 0.6.0.</summary>
     [Id(20)] public string? Caller { get; init; }
+
+    /// <inheritdoc cref="RangePost.IsConfirmed"/>
+    [Id(21)] public bool IsConfirmed { get; init; }
 }
 
 /// <summary>Outcomes of requests of one range.</summary>

@@ -16,6 +16,9 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>Routes for submitting block ranges and tracking their progress.</summary>
 internal static class RangeEndpoints
 {
+    /// <summary>A caller's own anchor must also work without the trusted sources, so they may delay it only briefly.</summary>
+    private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(3);
+
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder group = routes.MapGroup("/ranges").WithTags("ranges");
@@ -100,8 +103,23 @@ internal static class RangeEndpoints
             body.Deadline, AnyPriority: body.Priority is null)
         {
             Caller = Caller.NameOf(context),
+            IsConfirmed = rank == TrustRank.Caller && anchor is { } own && await ConfirmAsync(chain.ChainId, own, grains, time),
         };
         return await OpenAsync(chain.ChainId, post, grains);
+    }
+
+    /// <summary>Returns true if a trusted source has finalized a caller's anchor.</summary>
+    private static async Task<bool> ConfirmAsync(ulong chainId, BlockId anchor, IGrainFactory grains, TimeProvider time)
+    {
+        try
+        {
+            Task<SourceAnchorResult> finding = grains.GetSourceAnchors(chainId).FindAnchor(anchor.Number);
+            return (await finding.WaitAsync(ConfirmationTimeout, time)).Block == anchor;
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            return false;   // if that leaves a conflict, the range's status advises to post it again
+        }
     }
 
     /// <summary>Posts a range, with an anchor from a trusted source if it has no other.</summary>
@@ -115,7 +133,8 @@ internal static class RangeEndpoints
             if (found.Block is not { } anchor) return NoAnchor(post.Last, posted, found);
 
             // The response of one source must not reach clients or penalize peers, even if an administrator posted the range.
-            posted = await grains.GetChain(chainId).PostRange(post with { Anchor = anchor, AnchorRank = TrustRank.Caller });
+            posted = await grains.GetChain(chainId).PostRange(
+                post with { Anchor = anchor, AnchorRank = TrustRank.Caller, IsConfirmed = true });
         }
 
         if (posted.RangeId is not { } id)

@@ -90,6 +90,10 @@ internal sealed class ChainDocument : IDocument
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool AwaitsPruning { get; set; }
 
+        /// <summary>True if a trusted source has confirmed the anchor.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsConfirmed { get; set; }
+
         /// <summary>Purpose of an internal range; null if a user or an older version requested it.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         [JsonPropertyName("Wish")]

@@ -95,6 +95,7 @@ internal sealed class ChainGrain(
         {
             Id = nextId(),
             Priority = post.Priority,
+            IsConfirmed = post.IsConfirmed,
             Purpose = post.Purpose,
             Owners = post.Purpose is null ? [] : null,
             Target = RangeDocument.From(
@@ -435,14 +436,15 @@ internal sealed class ChainGrain(
     /// <summary>Applies the caller, priority and preferred peer of a repeated post to the open range.</summary>
     private async Task AdjustAsync(ChainDocument.OpenRange range, RangePost post)
     {
-        (int Priority, string? Peer) before = (range.Priority, range.Target.PreferredPeer);
+        (int Priority, string? Peer, bool IsConfirmed) before = (range.Priority, range.Target.PreferredPeer, range.IsConfirmed);
+        range.IsConfirmed |= post.IsConfirmed;
         bool hasNewOwners = post.Purpose is null && RangeOwners.Join(range, post);
         if (post.Purpose is not null && !post.AnyPriority) range.Priority = post.Priority;
         range.Target.PreferredPeer = post.PreferredPeer ?? range.Target.PreferredPeer;
         if (range.Priority != before.Priority) _order.Prioritize(range);
 
         // The owner may be known only in memory, from an attempt whose write failed.
-        if (hasNewOwners || HasFailedWrite || before != (range.Priority, range.Target.PreferredPeer))
+        if (hasNewOwners || HasFailedWrite || before != (range.Priority, range.Target.PreferredPeer, range.IsConfirmed))
         {
             await WriteAsync();
             await NotifyRangesAsync();
@@ -509,6 +511,7 @@ internal sealed class ChainGrain(
         {
             ReadLimit = _holds.LimitOf(range.Target),
             AwaitsPruning = range.AwaitsPruning,
+            IsConfirmed = range.IsConfirmed,
             Caller = RangeOwners.FindMostUrgent(range),
         };
     }

@@ -18,6 +18,9 @@ internal sealed class RangeEnding(TimeProvider time)
     /// <summary>The chain's limit for the hold on a completed range's blocks.</summary>
     public DateTimeOffset? ReadLimit { get; set; }
 
+    /// <inheritdoc cref="RangePost.IsConfirmed"/>
+    public bool IsConfirmed { get; set; }
+
     /// <summary>True if some blocks were already stored, possibly with a lower rank than the anchor gives.</summary>
     public bool RaisesRank { get; set; }
 
@@ -56,15 +59,15 @@ internal sealed class RangeEnding(TimeProvider time)
     /// <summary>
     /// Makes the range's non-canonical blocks canonical in one step if its anchor comes from an operator: an operator who
     /// specifies a different block has seen a reorg, so the later anchor wins. For ranges posted for the latest blocks, the head
-    /// grain decides.
+    /// grain decides. A caller's anchor that a trusted source has confirmed replaces other callers' blocks.
     /// </summary>
     /// <returns>Human-readable description of what remains unchanged and the suggested action; empty if nothing does.</returns>
-    private static async Task<string> ResolveBranchConflictAsync(IBlockStore store, RangeDocument document, RangeStatus end)
+    private async Task<string> ResolveBranchConflictAsync(IBlockStore store, RangeDocument document, RangeStatus end)
     {
         if (end.HighestOther is not { } top) return end.StallText;
         TrustRank rank = document.AnchorRank;
         SetCanonicalResult outcome = new(top, SetCanonicalOutcome.Forbidden);
-        if (rank >= TrustRank.Configured)
+        if (rank >= TrustRank.Configured || (rank == TrustRank.Caller && IsConfirmed))
             outcome = await ReorgExecutor.MakeCanonicalAsync(store, new Anchor(top, rank), document.First);
         if (outcome.Kind is SetCanonicalOutcome.Done or SetCanonicalOutcome.Same) return "";
 
@@ -77,6 +80,9 @@ internal sealed class RangeEnding(TimeProvider time)
             TrustRank.Safe =>
                 "The trusted source reported the conflicting blocks as safe, so they are replaced only when it reports others. "
                     + "If no source is configured, resync into a new data directory.",
+            TrustRank.Caller when rank == TrustRank.Caller && !IsConfirmed =>
+                "No trusted source has confirmed this anchor. To replace those blocks, post the range again once a source has "
+                    + "finalized it, or post it as an administrator.",
             _ => "To replace them, post the range with an anchor as an administrator.",
         };
         return $"{end.NotCanonical} blocks are stored, but other blocks at their heights remain canonical: "

@@ -124,6 +124,7 @@ internal sealed class SyncRangeGrain(
         _contextSequence = context.Sequence;
         _contextAt = Now;
         _ending.ReadLimit = context.ReadLimit;
+        _ending.IsConfirmed = context.IsConfirmed;
         _caller = context.Caller ?? "";
         _runner?.Priority = context.Priority;
         _headers?.SetSources(context.Peers);

@@ -100,7 +100,7 @@ public sealed class CanonicalSwitch(IReadOnlyList<(BlockId Block, Hash32 Parent)
             case TrustRank.Doubted when row.IsVisible && isLinked:
                 if (number - blocks[^1].Block.Number > ReorgDepthMax) return Refuse();
                 return TryReorgOut(block, blocks[^1].Block.Hash, row.Rank) && ExtendAbove(block, TrustRank.Doubted);
-            case null or TrustRank.Signed when row.Rank == TrustRank.Doubted && isLinked:
+            case null or TrustRank.Signed when row.Rank == TrustRank.Doubted && isLinked && rank >= TrustRank.Signed:
                 return ExtendAbove(block, TrustRank.Signed);
             case TrustRank.Signed when row.IsVisible && !isLinked:
                 Above = null;

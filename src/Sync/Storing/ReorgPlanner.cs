@@ -32,8 +32,12 @@ public sealed class ReorgPlanner(SetCanonicalRequest request, int depthMax)
             return End(_depth == 0 ? SetCanonicalOutcome.Absent : SetCanonicalOutcome.Missing);
         if (existing.Hash == At.Hash)
         {
-            if (existing.Rank >= TrustRank.Signed) return Meet(At);
-            _changes.Add(At);
+            // Blocks of a caller's rank need not link, so the walk continues: another branch may be below this block.
+            if (request.Rank >= TrustRank.Signed)
+            {
+                if (existing.Rank >= TrustRank.Signed) return Meet(At);
+                _changes.Add(At);
+            }
         }
         else
         {

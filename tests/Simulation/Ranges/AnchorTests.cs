@@ -28,6 +28,31 @@ public sealed class AnchorTests
         Assert.Equal([isTaken ? new Anchor(Id(400), rank) : new Anchor(Id(400, Other), Configured)], world.ChainReport.Anchors);
     }
 
+    [Fact]
+    public void Confirmed_anchor_replaces_a_callers_blocks_on_both_sides_of_true_ones_even_after_a_restart()
+    {
+        GrainWorld world = Start(Forked());
+        world.Completes(world.Post(NewRangePost(301, 320, Caller, Other)), world.Post(NewRangePost(341, 360, Caller, Other)));
+        world.Store().Import(321, 340, Signed);
+        world.Record("forked").Plan = Honest("forked");
+        string id = world.Post(NewRangePost(301, 360, Caller) with { IsConfirmed = true });
+        world.Restart();
+
+        Assert.True(world.End(id).IsProven);
+        world.Holds(301, 360, Caller);
+        Assert.Equal((Caller, Signed), (world.Store().At(320)!.Value.Rank, world.Store().At(321)!.Value.Rank));
+    }
+
+    [Fact]
+    public void Confirmed_anchor_of_a_caller_replaces_no_block_of_the_chain()
+    {
+        GrainWorld world = Start(Forked());
+        world.Store().Import(301, 320, Signed);
+
+        Assert.False(world.End(world.Post(NewRangePost(301, 330, Caller, Other) with { IsConfirmed = true })).IsProven);
+        world.Holds(301, 320, Signed);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
