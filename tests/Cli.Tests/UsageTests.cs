@@ -127,7 +127,7 @@ public sealed class UsageTests
         Assert.Contains("\"scopes\": [\"read\", \"sync\"]", token.ExpectExit(0).Error, StringComparison.Ordinal);
         Assert.Contains("\"tokenFile\": \"operator.token\"", token.Error, StringComparison.Ordinal);
         Assert.Contains(
-            "'read,write' is invalid: expected read, sync or admin", wrong.ExpectExit(2).Error, StringComparison.Ordinal);
+            "'read,write' is invalid: expected read, stream, sync or admin", wrong.ExpectExit(2).Error, StringComparison.Ordinal);
         Assert.Contains("--listen '/ip4/x/tcp/0' must be", serve.ExpectExit(2).Error, StringComparison.Ordinal);
     }
 

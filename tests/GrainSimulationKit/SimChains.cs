@@ -37,7 +37,12 @@ internal sealed class SimChains(GrainWorld world) : IBlockStores, IHeadSourcePol
     /// <summary>Each source has all blocks of its branch, and the first one responds first.</summary>
     public Task<SourceBlockResult> FindBlockAsync(ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number)
     {
+        if (sources[0].Kind != SourceKind.Execution && number < world.Plan.OldestOutput)
+            return Task.FromResult(new SourceBlockResult(null, "optimism_outputAtBlock failed: error -32000"));
         ulong branch = world.Plan.SourceBranches.GetValueOrDefault(sources[0].Key);
         return Task.FromResult(new SourceBlockResult(world.Plan.Chain(chainId).IdAt(number, branch)));
     }
+
+    public Task<SourceBlockResult> FindTaggedAsync(ulong chainId, SourceEndpoint source, string tag) =>
+        FindBlockAsync(chainId, [source], world.Plan.HistoryHeads[tag]);
 }

@@ -34,6 +34,12 @@ internal sealed record WorldPlan
     /// <summary>The branch of each trusted source that is not on the canonical one, by its URL.</summary>
     public IReadOnlyDictionary<string, ulong> SourceBranches { get; init; } = new Dictionary<string, ulong>();
 
+    /// <summary>The lowest height whose hash an op-node supplies. Before Isthmus, its client needs the block's state.</summary>
+    public ulong OldestOutput { get; init; }
+
+    /// <summary>The heights of the history source's blocks for the tags <c>safe</c> and <c>finalized</c>.</summary>
+    public IReadOnlyDictionary<string, ulong> HistoryHeads { get; init; } = new Dictionary<string, ulong>();
+
     /// <summary>
     /// Adds the rest of the service at each start of the process; or null. The invariants of range sync are then not checked,
     /// because they assume a chain that reorgs at most once.

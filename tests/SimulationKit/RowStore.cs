@@ -14,6 +14,9 @@ internal abstract class RowStore(StoredChain rows) : IBlockStore
     /// </summary>
     private const int HeadersMax = 16;
 
+    /// <summary>Stands for the limit on a page's bytes, which ends it before a chunk of a stream does.</summary>
+    private const int BlocksMax = 50;
+
     public abstract ulong ChainId { get; }
 
     public abstract Hash32 GenesisHash { get; }
@@ -73,6 +76,20 @@ internal abstract class RowStore(StoredChain rows) : IBlockStore
         return new(Find(hash));
     }
 
+    public ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, CancellationToken cancellationToken)
+    {
+        Before(nameof(ReadAsync), range.First);
+        List<StoredBlock> page = [];
+        for (ulong number = range.First; number <= range.Last && page.Count < Math.Min(countMax, BlocksMax); number++)
+        {
+            if (At(number, rankMin) is not { } block || (page is [.., var below] && below.Hash != block.ParentHash)) break;
+            page.Add(block);
+        }
+
+        return new(page);
+    }
+
     public ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken)
     {
@@ -121,10 +138,6 @@ internal abstract class RowStore(StoredChain rows) : IBlockStore
     // The simulations do not use the following methods. Blocks are added through a writer.
     public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(
         IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) => throw new NotSupportedException();
-
-    public ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
-        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
 
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 

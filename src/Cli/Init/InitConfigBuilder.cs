@@ -208,6 +208,7 @@ internal static class InitConfigBuilder
         }
 
         AddTrust(json, chain, summary);
+        AddHistorySource(json, chain, nodes, summary);
         AddDataSources(json, chain, nodes, peers, summary);
         if (chain.IsLive) json["follow"] = new JsonObject { ["finality"] = "proven" };
         if (chain.Keep is { } keep) json["keep"] = keep;
@@ -241,6 +242,17 @@ internal static class InitConfigBuilder
 
         if (SetupAdvice.FindMissingL1(chain.Name, chain.Id, chain.L1 is not null) is not null)
             summary.Add($"cannot follow a change of the block signer of {chain.Name}: set chains[].l1, or use --l1 URL");
+    }
+
+    /// <summary>Before Isthmus, an op-node supplies a block's hash only if its client has that block's state.</summary>
+    private static void AddHistorySource(JsonObject json, InitChain chain, ProbedNode[] nodes, List<string> summary)
+    {
+        // For a source that has only batched blocks, the other URL is that of a provider, which is not trusted.
+        if (chain.Sources.Count == 0 || chain.Sources.Any(static s => s.Kind != ProbedNodeKind.OpNode || s.HasOnlyBatchedBlocks))
+            return;
+        if ((chain.SourceRpc ?? nodes.FirstOrDefault(static n => n.Kind == ProbedNodeKind.Execution)?.Url) is not { } url) return;
+        json["historySource"] = url.OriginalString;
+        summary.Add($"trusts {url.Authority} as the source's client, for the hashes of old blocks");
     }
 
     private static void AddDataSources(JsonObject json, InitChain chain, ProbedNode[] nodes, string[] peers, List<string> summary)

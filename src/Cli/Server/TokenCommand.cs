@@ -11,7 +11,10 @@ namespace OpSync.Cli.Server;
 /// <c>opsync token new</c>: generates an access token for the gateway.
 internal static class TokenCommand
 {
+    private const string Names = "read, stream, sync or admin";
+
     private static readonly string[] All = ["read", "sync", "admin"];
+    private static readonly string[] Valid = ["read", "stream", "sync", "admin"];
 
     public static Command Create()
     {
@@ -22,16 +25,16 @@ internal static class TokenCommand
             DefaultValueFactory = _ => "operator"
         };
         Option<string[]> scopes =
-            new("--scope") { Description = "read, sync or admin; repeatable", DefaultValueFactory = _ => All };
-        scopes.CompletionSources.Add(All);
+            new("--scope") { Description = $"{Names}; repeatable", DefaultValueFactory = _ => All };
+        scopes.CompletionSources.Add(Valid);
         Option<bool> json = new("--json") { Description = "Print one JSON object with name, token, hash and scopes" };
         Command create =
             new("new", "Generate a token, and print it once with its entry for http.tokens.") { name, scopes, json };
         create.SetAction(parsed =>
         {
             string[] given = [.. ValueParser.Items(parsed.GetValue(scopes)).Distinct()];
-            if (given.Length == 0 || given.Except(All).Any())
-                throw new UsageException($"--scope '{string.Join(',', given)}' is invalid: expected read, sync or admin.");
+            if (given.Length == 0 || given.Except(Valid).Any())
+                throw new UsageException($"--scope '{string.Join(',', given)}' is invalid: expected {Names}.");
             (string token, byte[] hash) = TokenRegistry.Create();
             string hashText = $"sha256:{Convert.ToHexStringLower(hash)}";
             if (parsed.GetValue(json))

@@ -194,6 +194,7 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
         new("peers", PeersOf, 4),
         new("missing", static c => c.From is null ? "-" : $"{c.Missing}") { IsDetail = true },
         new("open ranges", static c => $"{c.OpenRanges}") { IsDetail = true },
+        new("streams", static c => $"{c.OpenStreams}") { IsDetail = true },
         new("blocks", static c => $"{c.Blocks}") { IsDetail = true },
         new("unsafe", static c => c.Unsafe?.Number.ToString(CultureInfo.InvariantCulture) ?? "-") { IsDetail = true },
         new("id", static c => $"{c.ChainId}") { IsDetail = true },

@@ -15,7 +15,7 @@ namespace OpSync.Contracts.Ranges;
 /// that does not report them.
 /// </param>
 /// <param name="InternalRangeIds">
-/// Open internal ranges; null from a silo that lists them together with the user-requested ones.
+/// Open internal ranges, except the chunks of streams; null from a silo that lists them together with the user-requested ones.
 /// </param>
 [GenerateSerializer, Immutable, Alias("opsync.chain-report")]
 public sealed record ChainReport(
@@ -45,6 +45,9 @@ public sealed record ChainReport(
 
     /// <summary>True if the grain implements <see cref="IRangeCommandGrain"/>. False up to 0.6.0.</summary>
     [Id(15)] public bool HasRangeCommands { get; init; }
+
+    /// <summary>Number of open streams on all gateways. Null up to 0.6.0, which lacks <see cref="IStreamLeaseGrain"/>.</summary>
+    [Id(20)] public int? OpenStreams { get; init; }
 
     /// <summary>All data sources: peers, endpoints and nodes.</summary>
     public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds);

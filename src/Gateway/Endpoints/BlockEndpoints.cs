@@ -47,7 +47,8 @@ internal static class BlockEndpoints
                     + "An aborted stream is incomplete: resume with 'from' after the last complete block. "
                     + "With format=json or format=header, each block is one line of JSON. "
                     + "Without range=ID, a stream omits blocks that only a range's own anchor verifies. "
-                    + "With follow=true, it waits for a missing block, even if its range was canceled. "
+                    + "With follow=true, it waits for a missing block, unless that is below all stored ones "
+                    + "and nothing fetches it. "
                     + "With neither 'to' nor follow, it ends at the first missing block.");
     }
 
@@ -151,9 +152,11 @@ internal static class BlockEndpoints
         else if (follow != true && await FindMissingAsync(grains.GetReader(found.ChainId), from, last ?? from) is { } missing)
         {
             // An empty or short response would suggest that the other blocks do not exist.
-            return Problem.NotFound(
-                "no-such-block",
-                $"Block {missing} is not stored; post a range that has it, or wait for it with follow=true. {CallerRankAdvice}");
+            return NotStored(found, missing, from);
+        }
+        else if (follow == true && await LowestBlockCheck.IsOutOfReachAsync(grains, found, from))
+        {
+            return NotStored(found, from, from);
         }
 
         if (HttpMethods.IsHead(context.Request.Method))
@@ -164,6 +167,11 @@ internal static class BlockEndpoints
 
         return await stream.RunAsync(context, new BlockStreamQuery(found, from, last, follow ?? false, blockFormat, completed));
     }
+
+    private static IResult NotStored(GatewayChain chain, ulong missing, ulong from) => Problem.NotFound(
+        "no-such-block",
+        $"Block {missing} is not stored. Use /v1/chains/{chain.Name}/stream?from={from}, which fetches missing blocks and "
+            + $"waits for new ones. {CallerRankAdvice}");
 
     /// <summary>Returns the lowest of the heights that is not stored, or null.</summary>
     private static async Task<ulong?> FindMissingAsync(IBlockReaderGrain reader, ulong first, ulong last)

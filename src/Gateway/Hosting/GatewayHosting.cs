@@ -83,7 +83,9 @@ public static class GatewayHosting
         services.AddSingleton<IdempotencyCache>();
         services.AddSingleton<LiveSource>();
         services.AddSingleton<LiveFeeds>();
+        services.AddSingleton<BlockPages>();
         services.AddSingleton<BlockStream>();
+        services.AddSingleton<ChainStream>();
         services.AddSingleton<BlockLoader>();
         services.AddSingleton(new CallerBudget(() => current.CurrentValue.Limits.BlockBytes));
         services.AddSingleton<PrometheusScrape>();
@@ -177,6 +179,7 @@ public static class GatewayHosting
         TargetEndpoints.Map(v1);
         StateEndpoints.Map(v1);
         BlockEndpoints.Map(v1);
+        StreamEndpoints.Map(v1);
         PeerEndpoints.Map(v1);
         BlockedEndpoints.Map(v1);
         NodeEndpoints.Map(v1);

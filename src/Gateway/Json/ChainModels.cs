@@ -38,6 +38,9 @@ internal sealed record ChainJson
 
     [JsonRequired] public int OpenRanges { get; init; }
 
+    /// <summary>Open requests to the route /stream, on all gateways; omitted if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public int OpenStreams { get; init; }
+
     [JsonRequired] public int Peers { get; init; }
 
     [JsonRequired] public int UsablePeers { get; init; }

@@ -125,7 +125,8 @@ internal sealed class BearerHandler(
         Context.Features.Set(new AccessGrant(scopes, token, settings));
         ClaimsIdentity identity = new(SchemeName);
         if (token is not null) identity.AddClaim(new Claim(NameClaim, token.Name));
-        if (scopes.HasFlag(GatewayScopes.Read)) identity.AddClaim(new Claim(ScopeClaim, Policies.Read));
+        if ((scopes & (GatewayScopes.Read | GatewayScopes.Stream)) != 0) identity.AddClaim(new Claim(ScopeClaim, Policies.Read));
+        if (scopes.HasFlag(GatewayScopes.Stream)) identity.AddClaim(new Claim(ScopeClaim, Policies.Stream));
         if (scopes.HasFlag(GatewayScopes.Sync)) identity.AddClaim(new Claim(ScopeClaim, Policies.Sync));
         if (scopes.HasFlag(GatewayScopes.Admin)) identity.AddClaim(new Claim(ScopeClaim, Policies.Admin));
         return AuthenticateResult.Success(new AuthenticationTicket(new ClaimsPrincipal(identity), SchemeName));

@@ -1,6 +1,6 @@
 namespace OpSync.Gateway.Security;
 
-/// <summary>Permission scopes. No scope implies another, so a token must list each one.</summary>
+/// <summary>Permission scopes. Only <see cref="Stream"/> implies another, so a token must list each other one.</summary>
 [Flags]
 public enum GatewayScopes
 {
@@ -15,6 +15,9 @@ public enum GatewayScopes
     /// <summary>Post anchors of a chain; add, remove, block and protect peers.</summary>
     Admin = 4,
 
+    /// <summary>Read, and have streams fetch missing blocks, which read with sync also allows.</summary>
+    Stream = 8,
+
     All = Read | Sync | Admin,
 }
 
@@ -24,6 +27,9 @@ public static class Policies
     public const string Read = "read";
 
     public const string Sync = "sync";
+
+    /// <summary>Only a claim: the stream's route needs <see cref="Read"/>, and checks this when a block is missing.</summary>
+    public const string Stream = "stream";
 
     public const string Admin = "admin";
 }

@@ -29,6 +29,7 @@ internal static class BlockFormats
     public const string Lines = "application/x-ndjson";
     public const string Archive = "application/vnd.opsync.archive";
     public const string SszStream = "application/vnd.opsync.ssz-stream";
+    public const string SszFrames = "application/vnd.opsync.ssz-frames";
 
     /// <summary>Valid values of the <c>format</c> parameter.</summary>
     public const string Names = "ssz, wire, json or header";

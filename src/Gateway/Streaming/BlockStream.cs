@@ -4,48 +4,34 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
 using OpSync.Codec.Archive;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
-using OpSync.Gateway.Telemetry;
 using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>
-/// Streams blocks in ascending order, page by page. The next page is read only after the previous one is consumed, so a slow
-/// caller holds one page of its own budget and delays no other caller.
-/// </summary>
+/// <summary>Streams stored blocks in ascending order. <see cref="ChainStream"/> also fetches missing ones.</summary>
 internal sealed class BlockStream(
-    IOptionsMonitor<GatewaySettings> settings, CallerBudget budget, IGrainFactory grains,
-    HeadsReportCache heads, IHostApplicationLifetime lifetime,
-    CallerMetrics metrics, TimeProvider time)
+    BlockPages pages, IGrainFactory grains, HeadsReportCache heads, IHostApplicationLifetime lifetime, TimeProvider time)
 {
-    private const int PageCount = 256;
-    private const int PageBytes = 512 << 10;
-
     /// <summary>Duration of one long poll for the next block, short enough to detect disconnected callers.</summary>
     private static readonly TimeSpan WaitStep = TimeSpan.FromSeconds(5);
 
     /// <summary>Keep-alive interval. Proxies close connections that are idle for a minute.</summary>
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(15);
 
-    private readonly StreamSlots _slots = new(
-        "streams", nameof(GatewayLimits.StreamsMax), () => settings.CurrentValue.Limits.Streams,
-        metrics);
-
-    public int Open => _slots.Used;
+    public int Open => pages.Slots.Used;
 
     /// <summary>Streams until the last height, the first gap, or the caller disconnects.</summary>
     /// <remarks>The status is sent before the first block, so every failure aborts the connection.</remarks>
     public async Task<IResult> RunAsync(HttpContext context, BlockStreamQuery query)
     {
         Caller caller = Caller.Of(context);
-        if (_slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-streams", refusal.Text);
+        if (pages.Slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-streams", refusal.Text);
         try
         {
             using ResetOnCrash reset = new(context);
@@ -54,7 +40,7 @@ internal sealed class BlockStream(
             if (!await TrySendAsync(context, caller, query, stop.Token)) context.Abort();
             return TypedResults.Empty;
         }
-        catch (BudgetTimeoutException)
+        catch (BlockPages.BudgetTimeoutException)
         {
             context.Abort();   // clients retry an aborted stream but keep waiting on an idle one
             return TypedResults.Empty;
@@ -68,7 +54,7 @@ internal sealed class BlockStream(
         }
         finally
         {
-            _slots.Leave(caller);
+            pages.Slots.Leave(caller);
         }
     }
 
@@ -120,7 +106,7 @@ internal sealed class BlockStream(
 
     /// <summary>Waits for the next block of a following stream, and rewinds the stream after a reorg.</summary>
     /// <returns>False if the stream cannot continue.</returns>
-    private static async Task<bool> TryFollowAsync(
+    private async Task<bool> TryFollowAsync(
         IBlockReaderGrain reader, ReorgWatcher reorgs, PipeWriter target, BlockStreamQuery query, StreamCursor cursor,
         CancellationToken cancellationToken)
     {
@@ -132,7 +118,9 @@ internal sealed class BlockStream(
         else
         {
             if (query.To is not null && await IsPrunedAsync(reader, query, cursor).WaitAsync(cancellationToken)) return false;
-            Task<BlockPage> next = reader.Read(Page(query, cursor.Next, 1, 1, WaitStep));
+            if (await LowestBlockCheck.IsOutOfReachAsync(grains, query.Chain, cursor.Next).WaitAsync(cancellationToken))
+                return false;
+            Task<BlockPage> next = reader.Read(Page(query, cursor) with { CountMax = 1, BytesMax = 1, Wait = WaitStep });
             if (cursor.IsNew) await next.WaitAsync(cancellationToken);
             else found = await reorgs.WaitAsync(next, cursor.Next - 1, cancellationToken);
         }
@@ -166,59 +154,25 @@ internal sealed class BlockStream(
 
     /// <summary>Sends the available blocks, stopping at one that does not link to its predecessor.</summary>
     /// <returns>Whether any block was available.</returns>
-    private async Task<bool> SendPageAsync(
+    private Task<bool> SendPageAsync(
         IBlockReaderGrain reader, PipeWriter target, Caller caller, BlockStreamQuery query, StreamCursor cursor,
         CancellationToken cancellationToken)
     {
-        // Reserve memory before reading, and release it once the caller has consumed the page.
-        CallerBudget.Lease lease = await ReserveAsync(caller, PageBytes, cancellationToken);
-        try
-        {
-            BlockPage page =
-                await reader.Read(Page(query, cursor.Next, PageCount, PageBytes, TimeSpan.Zero)).WaitAsync(cancellationToken);
-            if (page.Blocks is [{ Wire.Length: > PageBytes } large])
-            {
-                lease.Dispose();
-                lease = await ReserveAsync(caller, large.Wire.Length, cancellationToken);
-            }
+        return pages.SendAsync(caller, target, ReadAsync, Write, cancellationToken);
 
-            foreach (StoredPayload block in page.Blocks)
-            {
-                if (!cursor.Accepts(block)) break;
-                BlockFormatWriter.WriteRecord(target, query.Chain.Spec, block, query.Format);
-                FlushResult flushed = await target.FlushAsync(cancellationToken);
-                if (flushed.IsCompleted || flushed.IsCanceled) throw new OperationCanceledException(cancellationToken);
-                cursor.Advance(block);
-            }
+        async Task<StoredPayload[]> ReadAsync() => (await reader.Read(Page(query, cursor)).WaitAsync(cancellationToken)).Blocks;
 
-            return page.Blocks.Length > 0;
-        }
-        finally
+        bool Write(StoredPayload block)
         {
-            lease.Dispose();
+            if (!cursor.Accepts(block)) return false;
+            BlockFormatWriter.WriteRecord(target, query.Chain.Spec, block, query.Format);
+            cursor.Advance(block);
+            return true;
         }
     }
 
-    /// <exception cref="BudgetTimeoutException">No memory became available within the request timeout.</exception>
-    private async ValueTask<CallerBudget.Lease> ReserveAsync(Caller caller, int bytes, CancellationToken cancellationToken)
-    {
-        if (await budget.TakeAsync(
-            caller, bytes, settings.CurrentValue.Limits.RequestTimeout, time, cancellationToken) is { } lease)
-        {
-            return lease;
-        }
-
-        metrics.Refused(nameof(GatewayLimits.BlockBytesMax));
-        throw new BudgetTimeoutException();
-    }
-
-    private static BlockPageQuery Page(BlockStreamQuery query, ulong next, int count, int bytes, TimeSpan wait) =>
-        new BlockPageQuery(next, query.Last, count, bytes, wait).Within(query.Range);
-
-    /// <summary>
-    /// Other streams hold the entire memory budget. This is caused by callers, so it is counted but not logged.
-    /// </summary>
-    private sealed class BudgetTimeoutException : Exception;
+    private static BlockPageQuery Page(BlockStreamQuery query, StreamCursor cursor) =>
+        BlockPages.Query(cursor.Next, query.Last).Within(query.Range);
 }
 
 /// <summary>The parameters of a block stream.</summary>

@@ -42,6 +42,13 @@ internal sealed class ChainDocument : IDocument
     /// <summary>Height below which automatic pruning is deleting blocks; null if it is not running.</summary>
     public ulong? PruningBelow { get; set; }
 
+    /// <summary>The blocks that streams have fetched below the retention limit, until they are pruned; null if none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ChunkCount? UnprunedChunks { get; set; }
+
+    /// <param name="Last">The highest of the blocks.</param>
+    public sealed record ChunkCount(ulong Blocks, ulong Last);
+
     /// <summary>Keeps the blocks from a height upward from automatic pruning.</summary>
     public sealed record ReadHold(ulong First, DateTimeOffset Until);
 
@@ -80,7 +87,7 @@ internal sealed class ChainDocument : IDocument
 
         public bool Paused { get; set; }
 
-        /// <summary>The callers that posted the range. Null for an internal range, and for one that 0.5.0 has written.</summary>
+        /// <summary>The callers that posted the range. Null for OpSync's own, and for one that 0.5.0 has written.</summary>
         public List<RangeOwner>? Owners { get; set; }
 
         /// <summary>The owner that last paused the range; null if an administrator did, or none.</summary>
@@ -100,5 +107,13 @@ internal sealed class ChainDocument : IDocument
         public string? Purpose { get; set; }
 
         public RangeDocument Target { get; set; } = new();
+
+        /// <summary>True for an internal range that fetches a stream's chunk. The caller that started it owns it.</summary>
+        [JsonIgnore]
+        public bool IsChunk => Purpose?.StartsWith(ChainStreams.PurposePrefix, StringComparison.Ordinal) == true;
+
+        /// <summary>True for a posted range or a chunk.</summary>
+        [JsonIgnore]
+        public bool IsForCaller => Purpose is null || IsChunk;
     }
 }

@@ -16,7 +16,8 @@ namespace OpSync.Grains.Ranges;
 /// <remarks>
 /// The grain persists the document and calls other grains. <see cref="ChainAnchors"/>, <see cref="ChainPeers"/>,
 /// <see cref="ChainRangeOrder"/>, <see cref="ChainReadHolds"/>, <see cref="RangeOwners"/>, <see cref="RangeTargetResolver"/> and
-/// <see cref="RangeAnchorTracker"/> make the decisions.
+/// <see cref="RangeAnchorTracker"/> make the decisions. <see cref="ChainStreams"/> and <see cref="ChunkProvider"/> make those
+/// for streams.
 /// </remarks>
 [GrainType("chain")]
 internal sealed class ChainGrain(
@@ -26,7 +27,7 @@ internal sealed class ChainGrain(
     TimeProvider time,
     ILogger<ChainGrain> log)
     : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IReadHoldGrain, IRangeCommandGrain,
-        IRangeOwnerGrain, IRemindable
+        IRangeOwnerGrain, IStreamLeaseGrain, IRemindable
 {
     /// <summary>Maximum number of recorded silos; the one that joined first is evicted first.</summary>
     private const int SilosMax = 256;
@@ -55,6 +56,8 @@ internal sealed class ChainGrain(
     private ChainRangeOrder _order = null!;
     private ChainReadHolds _holds = null!;
     private RangeAnchorTracker _rangeAnchors = null!;
+    private ChainStreams _streams = null!;
+    private ChunkProvider _chunks = null!;
     private long _sequence;
 
     private ulong ChainId => ChainGrainKey.Parse(this);
@@ -68,6 +71,9 @@ internal sealed class ChainGrain(
         _order = new ChainRangeOrder(Document);
         _holds = new ChainReadHolds(Document, time);
         _rangeAnchors = new RangeAnchorTracker(_anchors);
+        _streams = new ChainStreams(Document, time);
+        _streams.Review();
+        _chunks = new ChunkProvider(_streams, _anchors, _holds, new ChunkBacklog(ChainId, Document, stores), time, PostRange);
         this.RegisterGrainTimer(
             ReviewAsync, new GrainTimerCreationOptions { DueTime = ReviewPeriod, Period = ReviewPeriod, KeepAlive = true });
         return Task.CompletedTask;
@@ -97,13 +103,16 @@ internal sealed class ChainGrain(
             Priority = post.Priority,
             IsConfirmed = post.IsConfirmed,
             Purpose = post.Purpose,
-            Owners = post.Purpose is null ? [] : null,
             Target = RangeDocument.From(
                 ToStartRequest(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
         };
         range.Target.Began = time.GetUtcNow();
         range.AwaitsPruning = post.Purpose is null && _holds.MustWait(range.Target);
-        if (post.Purpose is null) RangeOwners.Join(range, post);
+        if (range.IsForCaller)
+        {
+            range.Owners = [];
+            RangeOwners.Join(range, post);
+        }
 
         // Persist first, so that a crash after the response cannot lose the range.
         Document.Ranges.Add(range);
@@ -232,12 +241,44 @@ internal sealed class ChainGrain(
 
     public async Task<ulong> ReservePruning(BlockRange due)
     {
-        (ulong end, bool isChanged) = _holds.Reserve(due);
+        (ulong end, bool isChanged) = _holds.Reserve(due, _streams.LowestHeld);
+        _streams.OnPruning(isDelayed: end <= due.Last && end == _streams.LowestHeld);
         if (isChanged || HasFailedWrite) await WriteAsync();
         return end;
     }
 
     public Task ReportPruning(bool isRunning) => _holds.Report(isRunning) ? WriteAsync() : Task.CompletedTask;
+
+    public Task RenewStream(string streamId)
+    {
+        _streams.Renew(streamId);
+        return Task.CompletedTask;
+    }
+
+    public async Task<ChunkStatus> RequestChunks(ChunkDemand demand)
+    {
+        IBlockStore store =
+            stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
+        _streams.Demand(demand.StreamId, demand.Chunks);
+        await EndExpiredChunksAsync();
+        return await _chunks.ProvideAsync(store, demand);
+    }
+
+    public Task ReleaseChunks(string streamId, bool isClosed)
+    {
+        if (isClosed) _streams.Close(streamId);
+        else _streams.Demand(streamId, []);
+        return EndExpiredChunksAsync();
+    }
+
+    private async Task EndExpiredChunksAsync()
+    {
+        foreach (ChainStreams.Chunk chunk in _streams.FindExpired(isPruningOverdue: _holds.IsDraining))
+        {
+            if (chunk.RangeId is { } rangeId) await CancelRange(rangeId);
+            _streams.Remove(chunk);
+        }
+    }
 
     public async Task<SiloList> JoinSilo(string peerId)
     {
@@ -296,13 +337,14 @@ internal sealed class ChainGrain(
         SiloPeerIds: [.. Document.Silos],
         AvailablePeers: _peers.Available,
         PeerProblems: [.. _peers.Problems],
-        InternalRangeIds: [.. Document.Ranges.Where(static r => r.Purpose is not null).Select(static r => r.Id)])
+        InternalRangeIds: [.. Document.Ranges.Where(static r => !r.IsForCaller).Select(static r => r.Id)])
     {
         GossipOnlyPeerIds = [.. _peers.GossipOnly],
         NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
         HasReadHolds = true,
         HasRangeOwners = true,
         HasRangeCommands = true,
+        OpenStreams = _streams.Count,
     });
 
     public async Task RangeStateChanged(RangeStateChange change)
@@ -326,6 +368,8 @@ internal sealed class ChainGrain(
     {
         await ConfirmEpochAsync();
         if (_holds.ExpirePruning()) await TryAsync(WriteAsync());
+        _streams.Review();
+        await TryAsync(EndExpiredChunksAsync());
         Dictionary<string, RangeReport> reports = [];
         foreach (ChainDocument.OpenRange range in Document.Ranges.ToArray())
         {
@@ -353,6 +397,7 @@ internal sealed class ChainGrain(
         (Anchor? replacement, string? endReason) = await _rangeAnchors.CheckAsync(range);
         if (replacement is { } anchor) await ReplaceAnchorAsync(range, anchor);
         RangeReport report = await StartAsync(range, endReason);
+        _streams.OnReport(report);
         bool isPaused = report.State == RangeState.Paused;
         if (report.State.HasEnded()) await CloseAsync(range.Id);
         else if (isPaused != range.Paused) await PersistPauseAsync(range, isPaused);   // a command never reached the range
@@ -475,6 +520,7 @@ internal sealed class ChainGrain(
         // One write replaces the open range with its hold, so pruning always sees one of them.
         if (range.Purpose is null && (await GrainFactory.GetRange(ChainId, rangeId).GetReport()).ReadableUntil is { } until)
             _holds.Add(range, until);
+        if (range.IsChunk) _streams.OnClosed(await GrainFactory.GetRange(ChainId, rangeId).GetReport());
         Document.Ranges.Remove(range);
         if (range.Purpose is null) Document.Ended.Add(rangeId);
         if (Document.Ended.Count > EndedMax) Document.Ended.RemoveAt(0);

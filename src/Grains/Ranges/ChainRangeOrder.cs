@@ -82,7 +82,7 @@ internal sealed class ChainRangeOrder(ChainDocument document)
             _ => false,
         };
 
-        bool IsInternal(string id) => document.Ranges.Find(r => r.Id == id)?.Purpose is not null;
+        bool IsInternal(string id) => document.Ranges.Find(r => r.Id == id)?.IsForCaller == false;
     }
 
     /// <summary>Moves a range directly before the earliest one that it overtakes.</summary>
@@ -92,7 +92,7 @@ internal sealed class ChainRangeOrder(ChainDocument document)
 
         // Internal ranges keep their order among themselves: they serve the same head, and are replaced every few seconds.
         int to = document.Ranges.FindIndex(
-            r => r == range || ((range.Purpose is null || r.Purpose is null) && demand.Overtakes(DemandOf(r))));
+            r => r == range || ((range.IsForCaller || r.IsForCaller) && demand.Overtakes(DemandOf(r))));
         document.Ranges.Remove(range);
         document.Ranges.Insert(to, range);
     }

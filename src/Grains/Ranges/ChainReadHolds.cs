@@ -27,10 +27,12 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
 
     private DateTimeOffset? UsualLimit => document.DelayedPruning?.Since + ReadHoldPolicy.DelayMax;
 
-    private bool IsDraining => Limit - time.GetUtcNow() <= ReadHoldPolicy.DrainTime;
+    /// <summary>True if completed ranges have delayed pruning for so long that new ranges wait for it.</summary>
+    public bool IsDraining => Limit - time.GetUtcNow() <= ReadHoldPolicy.DrainTime;
 
     private ulong LowestOpen =>
-        document.Ranges.Where(static r => !r.AwaitsPruning).Select(static r => r.Target.First).Append(ulong.MaxValue).Min();
+        document.Ranges.Where(static r => !r.AwaitsPruning && !r.IsChunk).Select(static r => r.Target.First)
+            .Append(ulong.MaxValue).Min();
 
     /// <summary>
     /// Returns the limit on a range's hold. Null if pruning is not delayed or is far below the range, or if this or another
@@ -82,8 +84,9 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
     }
 
     /// <summary>Reserves those of the due heights that no range needs.</summary>
+    /// <param name="lowestChunk">The lowest height that streams keep. They have their own limit, and begin no delay.</param>
     /// <returns>The height below which blocks may be pruned, and whether the document must be persisted.</returns>
-    public (ulong End, bool IsChanged) Reserve(BlockRange due)
+    public (ulong End, bool IsChanged) Reserve(BlockRange due, ulong lowestChunk)
     {
         _prunerCalledAt = time.GetTimestamp();
         (DateTimeOffset?, ulong?) before = (Limit, document.PruningBelow);
@@ -93,7 +96,7 @@ internal sealed class ChainReadHolds(ChainDocument document, TimeProvider time)
 
         // While draining, ignore blocks that became due since. A reader that follows the oldest blocks would always hold some.
         ulong below = IsDraining ? Math.Min(end, FindDrainEnd()) : end;
-        ulong allowed = Math.Min(held, LowestOpen);
+        ulong allowed = Math.Min(Math.Min(held, LowestOpen), lowestChunk);
 
         // Only a hold begins a delay. Once that has run out, only pruning ends it, even if an open range is in the way now.
         bool isDelayed = (IsDraining ? allowed : held) < below;

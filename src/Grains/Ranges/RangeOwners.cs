@@ -14,6 +14,7 @@ internal static class RangeOwners
     /// <summary>Returns the result that a command for an open range must have.</summary>
     public static RangeCommandResult Authorize(ChainDocument.OpenRange range, RangeCommand command)
     {
+        if (range.IsChunk) return RangeCommandResult.Forbidden;
         if (command.IsForced) return command.IsAdministrator ? RangeCommandResult.Done : RangeCommandResult.Forbidden;
 
         // A withdrawn owner may repeat its cancellation, which must not end the range even if it is an administrator.

@@ -54,6 +54,7 @@ internal sealed class FollowConfigParser(SettingValues values)
             IsNetworkSigner = configured is null && known is not null,
             L1 = l1,
             SystemConfig = systemConfig,
+            HistorySource = values.Get(Settings.ChainHistorySource[index], SourceConfigParser.ReadEndpoint),
             Sources =
                 [.. sources.Select(static s => new SourceEndpoint(s.Url, s.Kind, s.Headers) { DuplicateOf = s.DuplicateOf })],
         };

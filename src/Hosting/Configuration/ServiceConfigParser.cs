@@ -264,7 +264,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
                 Keep = keep,
                 Receipts = follow.Receipts(index),
                 Following = follow.Parse(
-                    index, spec, rollup, served.Sources, values.Get(Settings.ChainL1[index], SourceConfigParser.ReadL1), keep),
+                    index, spec, rollup, served.Sources,
+                    values.Get(Settings.ChainL1[index], SourceConfigParser.ReadEndpoint), keep),
                 Endpoints = _endpoints.Parse(index, served.Sources, chains),
                 Rollup = values.Has(Settings.ChainRollup[index]) ? rollup : null,
                 RollupFile = values.Get(Settings.ChainRollup[index]),
@@ -486,12 +487,12 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
             GatewayScopes scopes = GatewayScopes.None;
             foreach (string text in values.Get(Settings.TokenScopes[index]))
             {
-                if (text is "read" or "sync" or "admin") scopes |= Enum.Parse<GatewayScopes>(text, ignoreCase: true);
-                else values.AddError(Settings.TokenScopes[index], $"'{text}' is not read, sync or admin.");
+                if (text is "read" or "stream" or "sync" or "admin") scopes |= Enum.Parse<GatewayScopes>(text, ignoreCase: true);
+                else values.AddError(Settings.TokenScopes[index], $"'{text}' is not read, stream, sync or admin.");
             }
 
             if (scopes == GatewayScopes.None)
-                values.AddError(Settings.TokenScopes[index], "is empty: expected read, sync or admin.");
+                values.AddError(Settings.TokenScopes[index], "is empty: expected read, stream, sync or admin.");
             string name = values.Get(Settings.TokenName[index]) ?? $"token-{index}";
             if (name.Length > 64 || tokens.Exists(t => t.Name == name))
                 values.AddError(Settings.TokenName[index], $"'{name}' must be unique and have at most 64 characters.");

@@ -87,6 +87,13 @@ internal static class Settings
         IsLive = true,
         Secrecy = Secrecy.File,
     };
+    public static readonly EntrySetting<string?> ChainHistorySource = Text(
+        "chains[].historySource",
+        "JSON-RPC URL of an execution client that is trusted for the hashes of finalized blocks that no source supplies") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly EntrySetting<string?> ChainSigner = Text(
         "chains[].signer", "Address that signs the chain's new blocks; required to follow the chain by gossip") with
     {
@@ -334,7 +341,7 @@ internal static class Settings
         Secrecy = Secrecy.File,
     };
     public static readonly EntrySetting<IReadOnlyList<string>> TokenScopes = List(
-        "http.tokens[].scopes", "Granted scopes: read, sync, admin") with
+        "http.tokens[].scopes", "Granted scopes: read, stream, sync, admin") with
     { IsLive = true };
     public static readonly Setting<int> LimitAnonymousRate = Whole(
         "http.limits.anonymousRate", Limits.AnonymousRate, "Requests per second for a caller without a token") with

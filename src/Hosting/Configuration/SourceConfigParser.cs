@@ -55,8 +55,8 @@ internal sealed class SourceConfigParser(SettingValues values, TimeProvider time
         _ => throw new UsageException($"{name}'{text}' is not opNode, execution or supernode."),
     };
 
-    /// <summary>Parses the URL of an L1 endpoint.</summary>
-    public static Uri ReadL1(string text) => ReadUrl(text) ?? throw new UsageException($"This {InvalidUrl}");
+    /// <summary>Parses the URL of a single endpoint, such as that of L1.</summary>
+    public static Uri ReadEndpoint(string text) => ReadUrl(text) ?? throw new UsageException($"This {InvalidUrl}");
 
     private static Uri? ReadUrl(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url)

@@ -32,6 +32,9 @@ public sealed record FollowOptions
     /// <summary>The trusted sources, whose majority decides the safe and finalized heads.</summary>
     public IReadOnlyList<SourceEndpoint> Sources { get; init; } = [];
 
+    /// <summary>An execution client that is trusted for the hashes of finalized blocks, but has no vote; or null.</summary>
+    public Uri? HistorySource { get; init; }
+
     /// <summary>True if the operator has decided that the sources win a conflict with the sequencer.</summary>
     public bool FollowsSourcesInConflict { get; init; }
 
@@ -41,9 +44,9 @@ public sealed record FollowOptions
     /// <summary>The first trusted source, or null.</summary>
     public SourceEndpoint? Source => Sources.Count > 0 ? Sources[0] : null;
 
-    /// <summary>True if the two differ only in the sources' headers, which needs no restart of fork choice.</summary>
+    /// <summary>True if the two differ only in the sources' headers or the history source, which fork choice ignores.</summary>
     public bool IsEquivalentTo(FollowOptions other) =>
-        ReferenceEquals(this, other) || (this with { Sources = other.Sources } == other
+        ReferenceEquals(this, other) || (this with { Sources = other.Sources, HistorySource = other.HistorySource } == other
             && Sources.Select(static s => (s.Url, s.Kind)).SequenceEqual(other.Sources.Select(static s => (s.Url, s.Kind))));
 }
 

@@ -21,6 +21,7 @@ internal static partial class SourceRules
         "src/Modules/Fleet/Driving", "src/Modules/Fleet/Engine", "src/Modules/Fleet/OpNode", "src/Modules/Fleet/PairRules",
         "src/Modules/Fleet/RestartRules",
         "src/Modules/Health/Tracking", "src/Modules/Health/Rules",
+        "src/Gateway/Streaming/Rules",
     ];
 
     /// <summary>Files in pure folders that are adapters between the pure logic and its asynchronous callers.</summary>

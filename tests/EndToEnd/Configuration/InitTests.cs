@@ -40,6 +40,7 @@ public sealed class InitTests : IDisposable
         JsonNode chain = written["chains"]!.AsArray().Single()!;
         Assert.Equal(("rollup.json", opNode.Url.ToString()), ((string)chain["rollup"]!, (string)chain["source"]!));
         Assert.Equal([client.Url.ToString()], chain["endpoints"]!.AsArray().Select(static e => (string)e!));
+        Assert.Equal(client.Url.ToString(), (string?)chain["historySource"]);
         Assert.Null(chain["peers"]);   // the recorded peer addresses are unreachable
         Assert.Equal(
             [("op-node", opNode.Url.ToString()), ("geth", engine.Url.ToString())],

@@ -19,7 +19,7 @@ public sealed class SecretMarkerTests : IDisposable
     private static readonly string[] UrlSettings =
     [
         "chains[].endpoints", "chains[].source", "chains[].l1", "nodes[].engine", "nodes[].rpc", "nodes[].opNode",
-        "alerts.webhook", "alerts.heartbeat", "pair.url", "otlp.endpoint",
+        "alerts.webhook", "alerts.heartbeat", "pair.url", "otlp.endpoint", "chains[].historySource",
     ];
 
     private readonly TempDirectory _temp = new();

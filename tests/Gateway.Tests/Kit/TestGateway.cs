@@ -53,6 +53,9 @@ internal sealed class TestGateway : IAsyncDisposable
 
     public static (string Token, byte[] Hash) Reader { get; } = TokenRegistry.Create();
 
+    /// <summary>Token with only the scope stream.</summary>
+    public static (string Token, byte[] Hash) Streamer { get; } = TokenRegistry.Create();
+
     public static JwtSecret JwtSecret { get; } = new([.. Enumerable.Range(1, 32).Select(n => (byte)n)]);
 
     public IServiceProvider Services => _app.Services;
@@ -93,6 +96,7 @@ internal sealed class TestGateway : IAsyncDisposable
                     new GatewayToken("admin", Admin.Hash, GatewayScopes.All),
                     new GatewayToken("syncer", Syncer.Hash, GatewayScopes.Read | GatewayScopes.Sync),
                     new GatewayToken("reader", Reader.Hash, GatewayScopes.Read),
+                    new GatewayToken("streamer", Streamer.Hash, GatewayScopes.Stream),
                 ]
                 : [],
             JwtSecret = tokens ? JwtSecret : null,

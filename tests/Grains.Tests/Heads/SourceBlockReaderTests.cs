@@ -69,6 +69,20 @@ public sealed class SourceBlockReaderTests : IDisposable
         Assert.True((await FindAsync(200, SourceOf(SourceKind.Execution))).IsTemporary);
     }
 
+    [Fact]
+    public async Task Head_of_the_history_source_is_requested_by_its_tag_and_may_be_missing_temporarily()
+    {
+        SourceBlockReader reader = new(_client, 10);
+        CancellationToken token = TestContext.Current.CancellationToken;
+
+        Assert.Equal(new SourceBlockResult(Block), await reader.FindTaggedAsync(SourceOf(SourceKind.Execution), "safe", token));
+        Assert.Contains("\"params\":[\"safe\",false]", _endpoint.Asked, StringComparison.Ordinal);
+
+        _endpoint.FailingMethod = "eth_getBlockByNumber";
+        SourceBlockResult failure = await reader.FindTaggedAsync(SourceOf(SourceKind.Execution), "safe", token);
+        Assert.Equal((null, true), (failure.Block, failure.IsTemporary));
+    }
+
     private static SourceEndpoint SourceOf(SourceKind kind, string path = "") =>
         new(new Uri($"http://source.example/{path}"), kind, []);
 

@@ -2,7 +2,7 @@ using OpSync.SimulationKit;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>Runs the seeds of <see cref="CallerRun"/>.</summary>
+/// <summary>Runs the seeds of <see cref="CallerRun"/> and <see cref="StreamRun"/>.</summary>
 public sealed class CallersTests
 {
     [Fact]
@@ -27,6 +27,45 @@ public sealed class CallersTests
         CallerRun run = new(seed: 2, backfillPriority: 100);
 
         Assert.Contains("is still Running", Assert.Throws<SimulationException>(run.Run).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Streams_end_on_the_true_chain_through_reorgs_pruning_reconnects_a_diverged_source_and_lost_silos()
+    {
+        string faults = SeedRun.Play(usual: 2, FindStreamFault);
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    [Fact]
+    public void Check_detects_a_stream_that_resumes_without_its_parent()
+    {
+        StreamWorld world = new();
+        StreamCaller caller = world.Open(StreamWorld.Tip - 10);
+        caller.SendsParent = false;
+        world.Until(() => caller.Next > StreamWorld.Tip);
+        caller.Disconnect();
+
+        world.Reorg(depth: 3);
+        world.Grow(5);
+        world.Pass(30);
+        caller.Connect();
+
+        SimulationException fault = Assert.Throws<SimulationException>(() => world.Pass(30));
+        Assert.Contains("is not the child", fault.Message, StringComparison.Ordinal);
+    }
+
+    private static string? FindStreamFault(int seed)
+    {
+        StreamRun run = new(seed);
+        try
+        {
+            run.Run();
+            return null;
+        }
+        catch (Exception e)
+        {
+            return SeedRun.Describe(seed, nameof(CallersTests), e, run.World.Trace);
+        }
     }
 
     private static string? FindFault(int seed)

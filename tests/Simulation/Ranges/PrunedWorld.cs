@@ -40,7 +40,7 @@ internal static class PrunedWorld
             (ulong)Enumerable.Range((int)range.First, (int)range.Total).Count(n => world.Store().At((ulong)n) is not null);
     }
 
-    private static void AddPruning(GrainWorld world)
+    public static void AddPruning(GrainWorld world)
     {
         world.Silo.Add(new DiskForecast());
         world.Silo.Add(new NodeSnapshotCache());

@@ -31,6 +31,9 @@ internal interface IHeadSourcePoller
     /// <returns>The first block that a source returns, or else the failures.</returns>
     Task<SourceBlockResult> FindBlockAsync(ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number);
 
+    /// <summary>Requests an execution client's block for the tag <c>safe</c> or <c>finalized</c>.</summary>
+    Task<SourceBlockResult> FindTaggedAsync(ulong chainId, SourceEndpoint source, string tag);
+
     /// <summary>Returns the last known peers of the configured sources, and refreshes old results in the background.</summary>
     IReadOnlyList<SourcePeers> FindSourcePeers(ulong chainId) => [];
 }

@@ -9,7 +9,7 @@ namespace OpSync.Modules.Heads.Following;
 
 /// <summary>
 /// Requests the anchor of an old range from the trusted sources that report its height as finalized, and whose safe head is on
-/// OpSync's chain.
+/// OpSync's chain. If none supplies it, the history source may, under the same conditions.
 /// </summary>
 /// <remarks>
 /// A source that stalled on a dead branch contradicts no stored block, so it may still vote. Only a link from its safe head to
@@ -24,6 +24,37 @@ internal sealed class SourceAnchorFinder(HeadsReport heads, IBlockStore store, I
 
     /// <param name="sources">All sources of the chain, each with its recent reports.</param>
     public async Task<SourceAnchorResult> FindAsync(ulong number, (SourceEndpoint Source, SourceHeads[] Reports)[] sources)
+    {
+        SourceAnchorResult result = await FindInSourcesAsync(number, sources);
+        if (result.Block is not null || poller.Find(heads.ChainId)?.Following.HistorySource is not { } url) return result;
+        SourceAnchorResult history = await FindInHistoryAsync(number, new SourceEndpoint(url, SourceKind.Execution, []));
+        if (history.Block is not null) return history;
+        return new SourceAnchorResult(null, $"{result.Problem} {history.Problem}")
+        {
+            IsTemporary = result.IsTemporary || history.IsTemporary,
+        };
+    }
+
+    /// <summary>The history source is not polled, so its heads are requested for each anchor.</summary>
+    private async Task<SourceAnchorResult> FindInHistoryAsync(ulong number, SourceEndpoint source)
+    {
+        if (heads.Unsafe is not { } tip) return Defer("The history source cannot be checked until OpSync has a head.");
+        if (number > tip.Id.Number) return Reject("The history source supplies only blocks below OpSync's head.");
+        SourceBlockResult[] tagged = await Task.WhenAll(
+            poller.FindTaggedAsync(heads.ChainId, source, "safe"), poller.FindTaggedAsync(heads.ChainId, source, "finalized"));
+        if (Array.Find(tagged, static t => t.Block is null) is { } failed) return FromHistory(failed);
+        if (!await IsOnChainAsync(tagged[0].Block!.Value))
+            return Defer("The safe head of the history source does not link to OpSync's chain.");
+        if (tagged[1].Block!.Value.Number < number) return Defer($"The history source has not finalized block {number} yet.");
+        return FromHistory(await poller.FindBlockAsync(heads.ChainId, [source], number));
+
+        static SourceAnchorResult FromHistory(SourceBlockResult found) => found.Block is null
+            ? new SourceAnchorResult(null, $"The history source failed ({found.Problem}).") { IsTemporary = found.IsTemporary }
+            : new SourceAnchorResult(found.Block, null);
+    }
+
+    private async Task<SourceAnchorResult> FindInSourcesAsync(
+        ulong number, (SourceEndpoint Source, SourceHeads[] Reports)[] sources)
     {
         if (sources is []) return NoSource;
         List<(SourceEndpoint Source, SourceHeads[] Reports)> linked = [];

@@ -95,6 +95,9 @@ internal sealed class HeadSourcePoller(
     public Task<SourceBlockResult> FindBlockAsync(ulong chainId, IReadOnlyList<SourceEndpoint> sources, ulong number) =>
         new SourceBlockReader(client, chainId).FindAsync(sources, number, _stopping.Token);
 
+    public Task<SourceBlockResult> FindTaggedAsync(ulong chainId, SourceEndpoint source, string tag) =>
+        new SourceBlockReader(client, chainId).FindTaggedAsync(source, tag, _stopping.Token);
+
     public IReadOnlyList<SourcePeers> FindSourcePeers(ulong chainId) =>
         _peers.Find(chainId, Find(chainId)?.Following.Sources ?? []);
 

@@ -16,7 +16,7 @@ internal sealed class SourceBlockReader(JsonRpcClient client, ulong chainId)
     /// <summary>Before Isthmus, an op-node needs the block's state for this method, which only an archive node has.</summary>
     private const string OutputMethod = "optimism_outputAtBlock";
 
-    /// <summary>Timeout for one call. A source gets up to three, which must fit into the caller's 30 s.</summary>
+    /// <summary>Timeout for one call. Up to three to a source and two to the history source must fit into 30 s.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc cref="IHeadSourcePoller.FindBlockAsync"/>
@@ -35,6 +35,19 @@ internal sealed class SourceBlockReader(JsonRpcClient client, ulong chainId)
 
         return new SourceBlockResult(
             null, string.Join("; ", failures.Select(static f => f.Problem)), failures.Exists(static f => f.IsTemporary));
+    }
+
+    /// <inheritdoc cref="IHeadSourcePoller.FindTaggedAsync"/>
+    public async Task<SourceBlockResult> FindTaggedAsync(SourceEndpoint source, string tag, CancellationToken cancellationToken)
+    {
+        string call = JsonRpcClient.Write(BlockMethod, $"[\"{tag}\",false]");
+        (JsonElement result, CallProblem? problem) = await client.CallAsync(
+            source, RequestBody.Of(call), JsonValueKind.Object, CallTimeout, cancellationToken).ConfigureAwait(false);
+        if (problem is null && ReadBlock(result, BlockMethod) is { } block) return new SourceBlockResult(block);
+
+        // A client has no such block until its op-node has sent one, which it also reports as an error.
+        bool isTemporary = problem?.Fault is not (CallFault.Refused or CallFault.Unsupported);
+        return new SourceBlockResult(null, $"{source.DisplayAddress}: {BlockMethod} failed: {Describe(problem)}", isTemporary);
     }
 
     private async Task<SourceBlockResult> QueryAsync(SourceEndpoint source, ulong number, CancellationToken cancellationToken)

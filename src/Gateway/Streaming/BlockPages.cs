@@ -1,0 +1,81 @@
+using System.IO.Pipelines;
+using Microsoft.Extensions.Options;
+using OpSync.Contracts.Serving;
+using OpSync.Gateway.Security;
+using OpSync.Gateway.Telemetry;
+
+namespace OpSync.Gateway.Streaming;
+
+/// <summary>
+/// Sends the blocks of both kinds of stream, page by page. The next page is read only after the previous one is consumed, so a
+/// slow caller holds one page of its own budget and delays no other caller.
+/// </summary>
+internal sealed class BlockPages(
+    IOptionsMonitor<GatewaySettings> settings, CallerBudget budget, CallerMetrics metrics, TimeProvider time)
+{
+    private const int PageCount = 256;
+    private const int PageBytes = 512 << 10;
+
+    /// <summary>The limit on open streams, which both kinds share.</summary>
+    public StreamSlots Slots { get; } = new(
+        "streams", nameof(GatewayLimits.StreamsMax), () => settings.CurrentValue.Limits.Streams, metrics);
+
+    /// <summary>Returns the query for one page.</summary>
+    public static BlockPageQuery Query(ulong first, ulong last) => new(first, last, PageCount, PageBytes, TimeSpan.Zero);
+
+    /// <summary>Reserves memory for a page, reads it, and releases the memory once the caller has consumed it.</summary>
+    /// <param name="write">Writes one block to <paramref name="target"/>, or returns false to omit the rest of the page.</param>
+    /// <returns>Whether any block was available.</returns>
+    /// <exception cref="BudgetTimeoutException">No memory became available within the request timeout.</exception>
+    public async Task<bool> SendAsync(
+        Caller caller, PipeWriter target, Func<Task<StoredPayload[]>> read, Func<StoredPayload, bool> write,
+        CancellationToken cancellationToken)
+    {
+        CallerBudget.Lease lease = await ReserveAsync(caller, PageBytes, cancellationToken);
+        try
+        {
+            StoredPayload[] page = await read();
+            if (page is [{ Wire.Length: > PageBytes } large])
+            {
+                lease.Dispose();
+                lease = await ReserveAsync(caller, large.Wire.Length, cancellationToken);
+            }
+
+            foreach (StoredPayload block in page)
+            {
+                if (!write(block)) break;
+                await FlushAsync(target, cancellationToken);
+            }
+
+            return page.Length > 0;
+        }
+        finally
+        {
+            lease.Dispose();
+        }
+    }
+
+    /// <exception cref="OperationCanceledException">The caller has disconnected.</exception>
+    public static async ValueTask FlushAsync(PipeWriter target, CancellationToken cancellationToken)
+    {
+        FlushResult flushed = await target.FlushAsync(cancellationToken);
+        if (flushed.IsCompleted || flushed.IsCanceled) throw new OperationCanceledException(cancellationToken);
+    }
+
+    private async ValueTask<CallerBudget.Lease> ReserveAsync(Caller caller, int bytes, CancellationToken cancellationToken)
+    {
+        if (await budget.TakeAsync(
+            caller, bytes, settings.CurrentValue.Limits.RequestTimeout, time, cancellationToken) is { } lease)
+        {
+            return lease;
+        }
+
+        metrics.Refused(nameof(GatewayLimits.BlockBytesMax));
+        throw new BudgetTimeoutException();
+    }
+
+    /// <summary>
+    /// Other streams hold the entire memory budget. This is caused by callers, so it is counted but not logged.
+    /// </summary>
+    internal sealed class BudgetTimeoutException : Exception;
+}

@@ -1,0 +1,177 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Serving;
+using OpSync.Gateway.Streaming.Rules;
+
+namespace OpSync.Gateway.Streaming;
+
+/// <summary>Finds the steps of one stream of records. It calls only grains, so simulations run it unchanged.</summary>
+/// <remarks>
+/// Every read names a trusted descendant, a head or a chunk's anchor, and returns only blocks that link to it. Reorgs are found
+/// from hashes alone, so it does not matter whether they happened before the request.
+/// </remarks>
+internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher, IGrainFactory grains, TimeProvider time)
+{
+    /// <summary>Maximum depth of an announced reorg. Interop replaces up to about 1,500 blocks.</summary>
+    private const int ReorgDepthMax = 8_192;
+
+    /// <summary>Maximum age of the heads while the stream reads, and the longest wait for their change.</summary>
+    private static readonly TimeSpan HeadsLifetime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Initial polling interval for a missing block. The interval grows with each poll.</summary>
+    private static readonly TimeSpan PollIntervalMin = TimeSpan.FromMilliseconds(20);
+
+    private static readonly TimeSpan PollIntervalMax = TimeSpan.FromSeconds(1);
+
+    private readonly StreamPosition _position = new(query);
+    private readonly IBlockReaderGrain _reader = grains.GetReader(query.ChainId);
+    private HeadsReport? _heads;
+    private long _headsAt;
+    private bool _awaitsHead;
+    private TimeSpan _pollInterval = PollIntervalMin;
+    private (BlockId Tip, BlockId Head)? _unaffected;   // the last pair that showed no reorg
+
+    /// <summary>The height of the next block.</summary>
+    public ulong Next => _position.Next;
+
+    /// <summary>Returns the next step. After a <see cref="StreamStep.Wait"/>, call <see cref="WaitAsync"/> first.</summary>
+    public async Task<StreamStep> StepAsync()
+    {
+        if (_position.End is { } reached) return new StreamStep.End(reached);
+        StreamBounds bounds = await FindBoundsAsync();
+        _position.CheckAgainst(bounds);
+        if (_position.End is { } last) return new StreamStep.End(last);
+
+        StreamStep step = await FindBlocksAsync(_position.FindWanted(bounds), bounds);
+
+        // A reorg to a chain that is no longer than the sent one has no next block that would reveal it.
+        if (step is StreamStep.Wait && bounds.Unsafe is { } head && _position.MayBeReorgedBy(head))
+            step = await FindReorgAsync(head, bounds) ?? step;
+        if (step is not StreamStep.Wait) _pollInterval = PollIntervalMin;
+        return step;
+    }
+
+    /// <summary>Waits until the next step may differ, for about a second at most.</summary>
+    public async Task WaitAsync()
+    {
+        if (_awaitsHead)
+        {
+            SetHeads(await grains.GetHeads(query.ChainId).Wait(_heads!.Sequence, HeadsLifetime));
+            return;
+        }
+
+        await Task.Delay(_pollInterval, time);
+        _pollInterval = _pollInterval * 1.25 < PollIntervalMax ? _pollInterval * 1.25 : PollIntervalMax;
+    }
+
+    private async Task<StreamBounds> FindBoundsAsync()
+    {
+        if (_heads is null || time.GetElapsedTime(_headsAt) >= HeadsLifetime)
+            SetHeads(await grains.GetHeads(query.ChainId).GetReport());
+        HeadsReport heads = _heads!;
+        if (query.Head != HeadTag.Unsafe || !StreamBounds.IsUnfollowed(heads))
+            return StreamBounds.Of(heads, query.Head, query.Genesis);
+
+        BlockRun[] runs = (await _reader.GetRuns(new BlockRange(_position.Tip?.Number ?? LowestWanted(), long.MaxValue))).Runs;
+        bool hasNext = runs is [.., var highest] && highest.Range.Last >= Next;
+        return StreamBounds.OfUnfollowed(runs, hasNext ? [] : (await grains.GetChain(query.ChainId).GetReport()).Anchors);
+
+        ulong LowestWanted() => Math.Min(Next, query.To ?? Next);
+    }
+
+    private void SetHeads(HeadsReport heads)
+    {
+        _heads = heads;
+        _headsAt = time.GetTimestamp();
+    }
+
+    private async Task<StreamStep> FindBlocksAsync(ulong wanted, StreamBounds bounds)
+    {
+        _awaitsHead = false;
+        if (bounds.Ceiling is not { } ceiling || wanted > ceiling)
+        {
+            await fetcher.ReleaseAsync();
+            _awaitsHead = !StreamBounds.IsUnfollowed(_heads!);
+            return new StreamStep.Wait($"The {query.Head.ToString().ToLowerInvariant()} head has not reached block {wanted}.");
+        }
+
+        // Blocks of a new chunk do not link to the head, so reading them before its anchor is known would be in vain.
+        fetcher.Plan.MoveTo(wanted);
+        bool awaitsChunk = fetcher.Plan is { Current: not null, Anchor: null };
+        if (!awaitsChunk && await ReadNextAsync(wanted, ceiling, bounds) is { } step) return step;
+        if (bounds.IsBackfilledSoon(wanted) || (!query.MayFetch && bounds.IsFollowed(wanted)))
+            return ChunkFetcher.AwaitBackfill(wanted);
+        if (!query.MayFetch) return StreamProblems.MayNotFetch(wanted);
+
+        StreamStep otherwise = await fetcher.FetchAsync(wanted, ceiling, bounds);
+        return await ReadNextAsync(wanted, ceiling, bounds) ?? otherwise;
+    }
+
+    /// <returns>Null if the wanted block is not stored, or links to no trusted descendant.</returns>
+    private async Task<StreamStep?> ReadNextAsync(ulong wanted, ulong ceiling, StreamBounds bounds)
+    {
+        ulong last = wanted < Next ? wanted : Math.Min(ceiling, query.To ?? ceiling);
+        if (fetcher.Plan is { Anchor: { } anchor, Current: { } chunk }
+            && await ReadAsync(wanted, Math.Min(last, chunk.Heights.Last), anchor) is [_, ..] fetched)
+        {
+            return await AcceptAsync(fetched, anchor, hasSourceAnchor: chunk.SourceAnchor is not null, bounds);
+        }
+
+        BlockId[] heads = wanted == query.Genesis.Number ? [query.Genesis] : bounds.Heads;
+        foreach (BlockId head in heads.Where(h => h.Number >= wanted))
+        {
+            if (await ReadAsync(wanted, Math.Min(last, head.Number), head) is not [_, ..] page) continue;
+            await fetcher.ReleaseAsync();
+            return await AcceptAsync(page, head, hasSourceAnchor: false, bounds);
+        }
+
+        return null;
+    }
+
+    private async Task<StreamStep> AcceptAsync(
+        StoredPayload[] page, BlockId descendant, bool hasSourceAnchor, StreamBounds bounds) =>
+        _position.Accept(page, hasSourceAnchor) ?? await FindReorgAsync(descendant, bounds)
+            ?? new StreamStep.Wait("The blocks of a reorg are being backfilled.");
+
+    /// <summary>Follows the parents of the caller's last block down to the common ancestor with a trusted block.</summary>
+    /// <remarks>It uses one trusted block throughout. During a reorg, two would return the stream to the old branch.</remarks>
+    /// <returns>Null if the caller's block is on the same branch, or if that cannot be determined yet.</returns>
+    private async Task<StreamStep?> FindReorgAsync(BlockId head, StreamBounds bounds)
+    {
+        BlockId tip = _position.Tip!.Value;
+        if (_unaffected == (tip, head)) return null;
+        bool isReorgedOut = false;
+        BlockId block = tip;
+        for (int depth = 0; depth <= ReorgDepthMax; depth++)
+        {
+            if (block.Number <= head.Number)
+            {
+                Hash32? canonical = await FindCanonicalAsync(block.Number, head);
+                if (canonical == block.Hash && isReorgedOut) return _position.Rewind(block);
+                if (canonical == block.Hash) break;
+                if (canonical is null)
+                    return isReorgedOut && !bounds.IsFollowed(block.Number + 1) ? StreamProblems.UnknownParent(tip) : null;
+                isReorgedOut = true;
+            }
+
+            if (block.Number <= query.Genesis.Number) break;
+            if (await _reader.GetByHash(block.Hash) is not { } stored || stored.Block != block) break;
+            block = new BlockId(block.Number - 1, stored.ParentHash);
+        }
+
+        if (isReorgedOut) return StreamProblems.UnknownParent(tip);
+        _unaffected = (tip, head);
+        return null;
+    }
+
+    /// <summary>Returns the hash of a block's ancestor at a height; null if stored blocks do not link the two.</summary>
+    private async Task<Hash32?> FindCanonicalAsync(ulong number, BlockId head)
+    {
+        if (number == head.Number) return head.Hash;
+        return await ReadAsync(number + 1, number + 1, head) is [var child] ? child.ParentHash : null;
+    }
+
+    private async Task<StoredPayload[]> ReadAsync(ulong first, ulong last, BlockId descendant) =>
+        (await _reader.Read(BlockPages.Query(first, last) with { IncludeCallers = true, Descendant = descendant })).Blocks;
+}

@@ -1,0 +1,96 @@
+using OpSync.Contracts;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Ranges;
+using OpSync.Gateway.Streaming.Rules;
+
+namespace OpSync.Gateway.Streaming;
+
+/// <summary>Executes one stream's <see cref="ChunkPlan"/>: requests anchors and chunks, and keeps the stream's lease.</summary>
+internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGrainFactory grains, TimeProvider time)
+{
+    public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>Time for a few polls of the trusted sources, after they have supplied no anchor.</summary>
+    private static readonly TimeSpan AnchorRetryDelay = TimeSpan.FromSeconds(5);
+
+    private (ulong Number, SourceAnchorResult Result, long At)? _refusal;
+    private bool _hasLeases;   // the chain grain has reported that it supports them
+    private bool _hasChunks;
+    private volatile bool _isClosed;
+
+    public ChunkPlan Plan { get; } = new(query);
+
+    private IStreamLeaseGrain Leases => grains.GetStreamLeases(query.ChainId);
+
+    /// <summary>Requests the chunk of a missing height, and one more chunk of look-ahead.</summary>
+    /// <returns>The step to take if the height still cannot be read.</returns>
+    public async Task<StreamStep> FetchAsync(ulong wanted, ulong ceiling, StreamBounds bounds)
+    {
+        if (Plan.FindNext(wanted, ceiling, bounds) is { } heights
+            && !Plan.TryAdd(heights, await FindAnchorAsync(heights.Last), bounds) && Plan.Current is null)
+        {
+            return AwaitBackfill(wanted);
+        }
+
+        try
+        {
+            if (!await HasLeasesAsync()) return StreamProblems.PreviousSilo;
+            if (_isClosed) return StreamProblems.Stopping;   // a request after the release would renew the lease
+            _hasChunks = true;
+            return Plan.Apply(await Leases.RequestChunks(new ChunkDemand(streamId, query.Caller, Plan.Chunks)));
+        }
+        catch (Exception e) when (IsPreviousSilo(e))
+        {
+            return StreamProblems.PreviousSilo;
+        }
+    }
+
+    public static StreamStep AwaitBackfill(ulong number) => new StreamStep.Wait($"Block {number} is being backfilled.");
+
+    /// <summary>Releases all chunks, once the stream can continue without them.</summary>
+    public async Task ReleaseAsync()
+    {
+        Plan.Clear();
+        if (_hasChunks) _hasChunks = !await TryCallAsync(() => Leases.ReleaseChunks(streamId, isClosed: false));
+    }
+
+    /// <summary>Renews the stream's lease. Call it at the <see cref="RenewalInterval"/>, also while a step is running.</summary>
+    public Task RenewAsync() => TryCallAsync(() => Leases.RenewStream(streamId));
+
+    /// <summary>Ends the stream's lease.</summary>
+    public Task CloseAsync()
+    {
+        _isClosed = true;
+        return TryCallAsync(() => Leases.ReleaseChunks(streamId, isClosed: true));
+    }
+
+    private async Task<SourceAnchorResult> FindAnchorAsync(ulong number)
+    {
+        if (number == query.Genesis.Number) return new SourceAnchorResult(query.Genesis, null);
+        if (_refusal is var (refused, refusal, at) && refused == number && time.GetElapsedTime(at) < AnchorRetryDelay)
+            return refusal;
+        SourceAnchorResult result = await grains.GetSourceAnchors(query.ChainId).FindAnchor(number);
+        if (result.Block is null) _refusal = (number, result, time.GetTimestamp());
+        return result;
+    }
+
+    private async Task<bool> HasLeasesAsync() =>
+        _hasLeases = _hasLeases || (await grains.GetChain(query.ChainId).GetReport()).OpenStreams is not null;
+
+    /// <summary>A lease that is not renewed or released expires, so a failure does not end the stream.</summary>
+    private async Task<bool> TryCallAsync(Func<Task> call)
+    {
+        try
+        {
+            if (await HasLeasesAsync()) await call();
+            return true;
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e) || IsPreviousSilo(e))
+        {
+            return false;
+        }
+    }
+
+    private static bool IsPreviousSilo(Exception e) =>
+        e.GetBaseException() is TypeLoadException || TransientErrors.IsVersionMismatch(e);
+}

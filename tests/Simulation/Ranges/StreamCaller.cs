@@ -1,0 +1,182 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts;
+using OpSync.Contracts.Serving;
+using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Rules;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>A caller that reads a stream as the manual describes, and checks each step against G15 and G1.</summary>
+internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQuery query)
+{
+    private readonly List<BlockId> _blocks = query.Parent is { } parent ? [new BlockId(query.From - 1, parent)] : [];
+    private ChunkFetcher? _connection;
+    private int _connections;
+
+    public ChainStreamQuery Query => query;
+
+    public ulong Next { get; private set; } = query.From;
+
+    public bool IsConnected => _connection is not null;
+
+    public bool HasEnded { get; private set; }
+
+    /// <summary>The problem with which the stream has ended, if the caller cannot handle it.</summary>
+    public StreamStep.Fail? Failure { get; private set; }
+
+    public string? Violation { get; private set; }
+
+    /// <summary>The reason of the latest wait.</summary>
+    public string WaitsFor { get; private set; } = "";
+
+    public int Reorgs { get; private set; }
+
+    /// <summary>Number of blocks that were dropped because of <c>unknown-parent</c>.</summary>
+    public int Dropped { get; private set; }
+
+    /// <summary>The time that the caller needs for each block.</summary>
+    public TimeSpan BlockTime { get; set; }
+
+    public bool SendsParent { get; set; } = true;
+
+    /// <summary>Returns the hash of the caller's own block at a height, from before it opened the stream.</summary>
+    public Func<ulong, Hash32>? OwnHash { get; set; }
+
+    /// <summary>True if every block that the caller has is canonical.</summary>
+    public bool IsOnTrueChain => _blocks.TrueForAll(b => b == world.Truth.IdAt(b.Number));
+
+    private BlockId? Last => _blocks.Count > 0 ? _blocks[^1] : null;
+
+    private TimeProvider Time => world.World.Time;
+
+    /// <summary>Requests the stream from the caller's position. A previous connection is lost without notice.</summary>
+    public void Connect()
+    {
+        ChainStreamQuery resumed = query with { From = Next, Parent = SendsParent ? Last?.Hash : null };
+        ChunkFetcher fetcher = new(resumed, $"{name}/{++_connections}", world.World.Silo.Grains, Time);
+        _connection = fetcher;
+        _ = RenewAsync(fetcher);
+        _ = ReadAsync(fetcher, new ChainFollower(resumed, fetcher, world.World.Silo.Grains, Time));
+    }
+
+    public void Disconnect()
+    {
+        _ = _connection?.CloseAsync();
+        _connection = null;
+    }
+
+    /// <summary>Stops the stream as the death of its gateway does, which releases nothing.</summary>
+    public void Abandon() => _connection = null;
+
+    public override string ToString() =>
+        $"{name} ({query.Head}, {query.From} to {query.To}) at {Next}: {Failure?.Detail ?? WaitsFor}";
+
+    private async Task RenewAsync(ChunkFetcher connection)
+    {
+        while (_connection == connection)
+        {
+            await connection.RenewAsync();
+            await Task.Delay(ChunkFetcher.RenewalInterval, Time);
+        }
+    }
+
+    private async Task ReadAsync(ChunkFetcher connection, ChainFollower follower)
+    {
+        try
+        {
+            while (_connection == connection && Violation is null)
+            {
+                StreamStep step = await follower.StepAsync();
+                if (_connection != connection) return;
+                Apply(step);
+                if (step is StreamStep.Wait) await follower.WaitAsync();
+                if (step is StreamStep.Send send) await Task.Delay(BlockTime * send.Blocks.Length, Time);
+            }
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), Time);
+            if (_connection == connection) Reconnect();
+        }
+        catch (Exception e)
+        {
+            Violation = e.ToString();
+        }
+    }
+
+    private void Reconnect()
+    {
+        Disconnect();
+        Connect();
+    }
+
+    private void Apply(StreamStep step)
+    {
+        switch (step)
+        {
+            case StreamStep.Send send:
+                foreach (StoredPayload block in send.Blocks) Receive(block);
+                break;
+            case StreamStep.Reorg reorg:
+                Rewind(reorg.Ancestor);
+                break;
+            case StreamStep.Wait wait:
+                Check(wait.Reason.Length > 0, "it waits without a reason");
+                WaitsFor = wait.Reason;
+                break;
+            case StreamStep.End end:
+                Check(end.Last.Number == query.To && Next == query.To + 1, $"it ended at {end.Last}");
+                Check(end.Last == (Last ?? end.Last), $"it ended at {end.Last} instead of {Last}");
+                HasEnded = true;
+                Disconnect();
+                break;
+            case StreamStep.Fail { Code: "unknown-parent" }:
+                DropLast();
+                break;
+            case StreamStep.Fail failure:
+                Failure = failure;
+                Disconnect();
+                break;
+        }
+    }
+
+    private void Receive(StoredPayload payload)
+    {
+        BlockId block = payload.Block;
+        bool isChild = block.Number == Next && payload.ParentHash == (Last?.Hash ?? payload.ParentHash);
+        Check(isChild, $"{block} is not the child of {Last}");
+        ulong limit = world.HeightOf(query.Head);
+        Check(block.Number <= Math.Min(limit, query.To ?? limit), $"{block} is above the head or the last height");
+
+        // The simulated chain reorgs only above its safe head.
+        Check(query.Head == HeadTag.Unsafe || block == world.Truth.IdAt(block.Number), $"{block} is not canonical");
+        _blocks.Add(block);
+        Next = block.Number + 1;
+    }
+
+    private void Rewind(BlockId ancestor)
+    {
+        Check(query.Head != HeadTag.Finalized, $"it announced a reorg to {ancestor}");
+        Check(ancestor.Number + 1 < Next, $"the reorg to {ancestor} replaces nothing");
+        _blocks.RemoveAll(b => b.Number > ancestor.Number);
+        Check(ancestor == (Last ?? ancestor), $"the caller does not have the common ancestor {ancestor}");
+        if (Last is null) _blocks.Add(ancestor);
+        Next = ancestor.Number + 1;
+        Reorgs++;
+    }
+
+    private void DropLast()
+    {
+        Check(Last is { } last && last != world.Truth.IdAt(last.Number), $"the canonical block {Last} is an unknown parent");
+        _blocks.RemoveAt(_blocks.Count - 1);
+        Next--;
+        if (Last is null && OwnHash is not null) _blocks.Add(new BlockId(Next - 1, OwnHash(Next - 1)));
+        Dropped++;
+        Reconnect();
+    }
+
+    private void Check(bool isSo, string violation)
+    {
+        if (!isSo) Violation ??= violation;
+    }
+}
