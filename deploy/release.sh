@@ -20,8 +20,9 @@ mkdir -p "$out"
 deploy/service/archive.sh linux-x64 linux-arm64
 mv artifacts/opsync-"$version"-linux-*.tar.gz "$out"
 
-# The .NET tool
+# The .NET tool, and the client library
 dotnet pack -c Release src/Cli -o "$out"
+dotnet pack -c Release src/Client -o "$out"
 
 # Manifests, alerts and dashboards
 git archive --prefix="opsync-$version-manifests/" -o "$out/opsync-$version-manifests.tar.gz" HEAD \

@@ -16,6 +16,7 @@ using OpSync.Cli.Server;
 using OpSync.Cli.Sidecar;
 using OpSync.Cli.States;
 using OpSync.Cli.Status;
+using OpSync.Cli.Streaming;
 using OpSync.Cli.Sync;
 using OpSync.Codec.Primitives;
 using OpSync.Hosting.Configuration;
@@ -36,6 +37,7 @@ public static class Program
             InitCommand.Create(),
             DoctorCommand.Create(),
             DemoCommand.Create(),
+            StreamCommand.Create(),
             SyncCommand.Create(),
             ServeCommand.Create(),
             StatusCommand.Create(),

@@ -37,8 +37,9 @@ internal static class FleetDemo
             onDone();
             if (!keepRunning) return ExitCode.Done;
 
-            Terminal.WriteError(
-                $"\nThe demo runs until Ctrl+C. Try 'opsync status --watch --gateway {url}', or open the dashboard:");
+            Terminal.WriteError("\nThe demo runs until Ctrl+C. In another terminal, stream its blocks up to the tip:");
+            await Console.Error.WriteLineAsync($"curl -N '{url}v1/chains/demo/stream?from=1&format=header'");   // not wrapped
+            Terminal.WriteError($"Try 'opsync status --watch --gateway {url}', or open the dashboard:");
             await Console.Out.WriteLineAsync(admin is not null && Terminal.MayShowSecrets ? admin.SignInLink : url.ToString());
             await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return ExitCode.Done;

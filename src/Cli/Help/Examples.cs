@@ -42,6 +42,11 @@ internal static class Examples
         ["upgrade-check"] = ["opsync upgrade-check --data-dir /var/lib/opsync"],
         ["health"] = ["opsync health --config opsync.json"],
         ["demo"] = ["opsync demo", "opsync demo --keep-running", "opsync demo --tour"],
+        ["stream"] =
+        [
+            "opsync stream --from finalized --format header",
+            "opsync stream --gateway http://127.0.0.1:8645 --chain op-mainnet --from 109279674 --to 109279679 > blocks.jsonl",
+        ],
         ["sync"] =
         [
             $"opsync sync --gateway http://127.0.0.1:8645 --first 109279674 --anchor {Block}",

@@ -32,6 +32,7 @@ internal sealed class GatewayClient : IDisposable
     /// <summary>Maximum response size. The largest response is a 20 MiB block with all its transactions.</summary>
     private const int ResponseBytesMax = 64 << 20;
 
+    private readonly SocketsHttpHandler _handler = new();
     private readonly HttpClient _http;
     private readonly bool _hasShortDeadline;
     private readonly LocalService? _own;
@@ -52,19 +53,18 @@ internal sealed class GatewayClient : IDisposable
         _hasShortDeadline = seconds > 0 && seconds < (TimeoutMax - Grace).TotalSeconds;
         // Behind a proxy the URL may have a path, whose last segment is lost if the base address has no trailing slash.
         string text = address.GetLeftPart(UriPartial.Path);
-        SocketsHttpHandler handler = new();
         if (token is null && own?.Secret is null && AdminTokenStore.AddressesOf(address).Length > 0)
         {
             _generatedTokens = AdminTokenStore.OfCurrentUser();
 
             // An open connection may lead to a program that listened at this address before the service started.
-            handler.PooledConnectionLifetime = TimeSpan.Zero;
+            _handler.PooledConnectionLifetime = TimeSpan.Zero;
         }
 
-        handler.SslOptions.RemoteCertificateValidationCallback = static (_, certificate, chain, errors) =>
+        _handler.SslOptions.RemoteCertificateValidationCallback = static (_, certificate, chain, errors) =>
             CertificateValidationException.Find(certificate as X509Certificate2, chain, errors, TimeProvider.System.GetUtcNow())
                 is { } fault ? throw fault : true;   // returning false would lose the reason
-        _http = new HttpClient(handler)
+        _http = new HttpClient(_handler)
         {
             BaseAddress = new Uri(text.EndsWith('/') ? text : text + "/"),
             MaxResponseContentBufferSize = ResponseBytesMax,
@@ -163,18 +163,9 @@ internal sealed class GatewayClient : IDisposable
                 $"Nothing was changed: the service at {Address} may be another one. Fix {_own.File}, or use --gateway URL.");
         }
 
-        // Read the file for each request, because a restart replaces the token.
-        AdminTokenFile? generated = FindGeneratedToken();
         using HttpRequestMessage request = new(method, path.TrimStart('/'));
-        if (generated is not null) Authorize(request, generated);
+        AdminTokenFile? generated = AddCredentials(request);
         if (body is not null) request.Content = new StringContent(ToJson(body), new MediaTypeHeaderValue("application/json"));
-        if (_own?.Identity is { } identity) request.Headers.Add(HostGuard.IdentityHeader, identity);
-        if (_own?.Secret is { } secret && _http.DefaultRequestHeaders.Authorization is null)
-        {
-            // Create a JWT per request: it is valid for a minute, and some commands run for hours.
-            string token = JsonWebToken.Create(secret, TimeProvider.System.GetUtcNow());
-            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
-        }
 
         using HttpResponseMessage response = await SendRequestAsync(request, cancellationToken);
         byte[] content = await response.Content.ReadAsByteArrayAsync(cancellationToken);
@@ -186,15 +177,43 @@ internal sealed class GatewayClient : IDisposable
         throw Explain(method, response.StatusCode, content, lacksLocalToken: _generatedTokens is not null && generated is null);
     }
 
+    /// <summary>Creates a client for long responses, with this client's address, connections and credentials.</summary>
+    public HttpClient CreateStreamingClient() => new(new CredentialsHandler(this), disposeHandler: false)
+    {
+        BaseAddress = _http.BaseAddress,
+        DefaultRequestHeaders = { Authorization = _http.DefaultRequestHeaders.Authorization },
+    };
+
+    /// <summary>Adds advice for the command line to an error from the streaming client.</summary>
+    public static RemoteException Explain(string detail, int? status, string code) =>
+        Explain((HttpStatusCode)(status ?? 0), detail, code, lacksLocalToken: false);
+
     public void Dispose() => _http.Dispose();
+
+    /// <returns>The generated token, if the request uses it.</returns>
+    private AdminTokenFile? AddCredentials(HttpRequestMessage request)
+    {
+        // Read the file for each request, because a restart replaces the token.
+        AdminTokenFile? generated = FindGeneratedToken();
+        if (generated is not null) Authorize(request, generated);
+        if (_own?.Identity is { } identity) request.Headers.Add(HostGuard.IdentityHeader, identity);
+        if (_own?.Secret is { } secret && _http.DefaultRequestHeaders.Authorization is null)
+        {
+            // Create a JWT per request: it is valid for a minute, and some commands run for hours.
+            string token = JsonWebToken.Create(secret, TimeProvider.System.GetUtcNow());
+            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
+        }
+
+        return generated;
+    }
 
     private AdminTokenFile? FindGeneratedToken() => _generatedTokens?.Find(_http.BaseAddress!);
 
     /// <summary>Also replaces the host name, because another program may listen at the other address of localhost.</summary>
     private void Authorize(HttpRequestMessage request, AdminTokenFile generated)
     {
-        Uri exact = new($"http://{generated.Address}{_http.BaseAddress!.AbsolutePath}");
-        request.RequestUri = new Uri(exact, request.RequestUri?.OriginalString);
+        Uri target = new(_http.BaseAddress!, request.RequestUri?.OriginalString);
+        request.RequestUri = new Uri($"http://{generated.Address}{target.PathAndQuery}");
         request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", generated.Token);
     }
 
@@ -238,11 +257,7 @@ internal sealed class GatewayClient : IDisposable
         {
             ProblemJson? problem = (ProblemJson?)JsonSerializer.Deserialize(content, Lenient.GetTypeInfo(typeof(ProblemJson)));
             string detail = problem?.Detail ?? $"The gateway returned HTTP {(int)status}.";
-            if (status == HttpStatusCode.Unauthorized) detail += " Provide a token with --token-file or OPSYNC_TOKEN.";
-            if (status == HttpStatusCode.Forbidden && lacksLocalToken)
-                detail += " To administer, run the command as the service's user; under systemd, use sudo.";
-
-            return new RemoteException(Advise(detail, problem?.Code), status, problem?.Code ?? "");
+            return Explain(status, detail, problem?.Code, lacksLocalToken);
         }
         catch (JsonException)
         {
@@ -250,6 +265,14 @@ internal sealed class GatewayClient : IDisposable
             string outcome = status >= HttpStatusCode.BadGateway ? DescribeLostResponse(method) : "";
             return new RemoteException($"The gateway returned HTTP {(int)status}; is it an OpSync gateway?{outcome}", status);
         }
+    }
+
+    private static RemoteException Explain(HttpStatusCode status, string detail, string? code, bool lacksLocalToken)
+    {
+        if (status == HttpStatusCode.Unauthorized) detail += " Provide a token with --token-file or OPSYNC_TOKEN.";
+        if (status == HttpStatusCode.Forbidden && lacksLocalToken)
+            detail += " To administer, run the command as the service's user; under systemd, use sudo.";
+        return new RemoteException(Advise(detail, code), status, code ?? "");
     }
 
     /// <summary>Replaces the API hint after the last semicolon of an error with the equivalent CLI command.</summary>
@@ -264,5 +287,14 @@ internal sealed class GatewayClient : IDisposable
         if (advice is null) return detail;
         int end = detail.LastIndexOf("; ", StringComparison.Ordinal);
         return $"{(end < 0 ? detail.TrimEnd('.') : detail[..end])}; {advice}";
+    }
+
+    private sealed class CredentialsHandler(GatewayClient owner) : DelegatingHandler(owner._handler)
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            owner.AddCredentials(request);
+            return base.SendAsync(request, cancellationToken);
+        }
     }
 }

@@ -21,6 +21,7 @@ internal static partial class ProjectRules
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
         ["Codec"] = [],
+        ["Client"] = [],
         ["Model"] = ["Codec"],
         ["Sync"] = ["Model", "Codec"],
         ["Libp2p"] = ["Codec"],
@@ -36,7 +37,7 @@ internal static partial class ProjectRules
         ["Gateway"] = ["Contracts", "Model", "Codec", Orleans],
         ["Hosting"] = [.. Core, .. Modules, "Gateway"],
         ["Demo"] = [.. Core, "Hosting"],
-        ["Cli"] = [.. Core, .. Modules, "Gateway", "Hosting", "Demo"],
+        ["Cli"] = [.. Core, .. Modules, "Gateway", "Hosting", "Demo", "Client"],
     };
 
     /// <summary>The only packages that these projects may reference.</summary>
@@ -44,6 +45,7 @@ internal static partial class ProjectRules
     {
         ["Codec"] = ["Secp256k1.Net", "Snappier"],   // the curve, see docs/internals/adr/0013-curves.md; the compressor
         ["Sync"] = [],
+        ["Client"] = [],   // its users get no dependency
         ["Hosting"] = ["Microsoft.Extensions.Hosting", "Microsoft.Extensions.Hosting.Systemd"],   // no System.CommandLine
     };
 

@@ -14,10 +14,12 @@ public sealed class DemoTests
     [Fact]
     public async Task Demo_with_keep_running_catches_the_liar_fails_over_and_back_and_serves_until_a_signal()
     {
+        Skip.UnlessTool("curl");
         using Process demo = Opsync.Start("demo", "--keep-running", "--profile", "small", "--blocks", "20", "--peers", "3");
         try
         {
-            Task<string> errors = demo.StandardError.ReadToEndAsync();
+            TaskCompletionSource<string> curl = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            Task<string> errors = ReadErrorsAsync(demo, curl);
             string output = "";
             string? line;
             while ((line = await demo.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max))?.StartsWith("http://") == false)
@@ -42,6 +44,17 @@ public sealed class DemoTests
             JsonArray nodes = (await Opsync.RunAsync("status", "--gateway", line, "--json"))
                 .ExpectExit(0).Json["nodes"]!.AsArray();
             Assert.Equal(4, nodes.Count(static n => (long)n!["head"]!["number"]! > 1_000));
+
+            // Both commands follow the chain until the program that reads their output exits.
+            const string blocks = """grep -m 1010 '^{"type":"block"'""";
+            string streamed = await RunShellAsync($"{await curl.Task.WaitAsync(TestTime.Max)} --noproxy '*' -s | {blocks}");
+            Assert.Equal(
+                Enumerable.Range(1, 1_010),
+                streamed.TrimEnd().Split('\n').Select(static record => (int)JsonNode.Parse(record)!["block"]!["number"]!));
+            string stream = $"'{string.Join("' '", Opsync.Command)}' stream --gateway {line} --from 1 --format header";
+            Assert.Equal(streamed, await RunShellAsync($"set -o pipefail; {stream} | {blocks}"));
+            Opsync.Result typo = await Opsync.RunAsync("stream", "--gateway", line, "--chain", "dmeo", "--from", "1");
+            Assert.Contains("'opsync status' lists the chains", typo.ExpectExit(2).Error, StringComparison.Ordinal);
 
             await Opsync.SignalAsync(demo, "-TERM");
 
@@ -90,6 +103,35 @@ public sealed class DemoTests
             }
 
             Assert.Equal(0, (long)peer["rejected"]! + (long)peer["malformed"]!);
+        }
+    }
+
+    /// <summary>Returns all of stderr, and reports the <c>curl</c> command in it as soon as that is printed.</summary>
+    private static async Task<string> ReadErrorsAsync(Process demo, TaskCompletionSource<string> curl)
+    {
+        string errors = "";
+        while (await demo.StandardError.ReadLineAsync() is { } line)
+        {
+            if (line.StartsWith("curl ", StringComparison.Ordinal)) curl.TrySetResult(line);
+            errors += line + "\n";
+        }
+
+        return errors;
+    }
+
+    private static async Task<string> RunShellAsync(string command)
+    {
+        using Process shell = Process.Start(new ProcessStartInfo("bash", ["-c", command]) { RedirectStandardOutput = true })!;
+        try
+        {
+            string output = await shell.StandardOutput.ReadToEndAsync().WaitAsync(TestTime.Max);
+            await shell.WaitForExitAsync().WaitAsync(TestTime.Max);
+            Assert.True(shell.ExitCode == 0, $"{command} exited with {shell.ExitCode}.");
+            return output;
+        }
+        finally
+        {
+            shell.Kill(entireProcessTree: true);
         }
     }
 }

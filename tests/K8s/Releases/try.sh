@@ -10,6 +10,7 @@ cat >"$work/bin/dotnet" <<'END'
 case "$*" in
   *getProperty*) echo 1.2.3 ;;
   publish*) mkdir -p "${@: -1}"; printf '#!/bin/sh\necho "$@"\n' >"${@: -1}/opsync"; chmod +x "${@: -1}/opsync" ;;
+  pack*src/Client*) echo library >"${@: -1}/OpSync.Client.1.2.3.nupkg" ;;
   pack*) echo tool >"${@: -1}/OpSync.1.2.3.nupkg" ;;
   *CycloneDX*) printf '{\n  "components": [\n    {}\n  ]\n}\n' >"$6/$8" ;;
 esac

@@ -1,0 +1,101 @@
+using System.Net;
+using System.Security.Authentication;
+using System.Text;
+
+namespace OpSync.Client;
+
+/// <summary>One HTTP request for a stream. It reads only on demand, so a slow caller slows the gateway down.</summary>
+internal sealed class StreamConnection(HttpClient http, Uri url, TimeProvider time, CancellationToken cancellationToken)
+    : IDisposable
+{
+    /// <summary>The gateway sends a record at least every 15 s.</summary>
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
+
+    private const string MediaType = "application/x-ndjson";
+    private const int ProblemBytesMax = 64 << 10;
+
+    private readonly LineBuffer _lines = new();
+    private readonly long _openedAt = time.GetTimestamp();
+    private HttpResponseMessage? _response;
+    private Stream? _body;
+
+    public TimeSpan Age => time.GetElapsedTime(_openedAt);
+
+    /// <summary>Returns the next record. Every failure becomes a <see cref="WireRecord.Failure"/>, which is the last.</summary>
+    public async Task<WireRecord> ReadAsync()
+    {
+        try
+        {
+            _body ??= await WithTimeoutAsync(OpenAsync).ConfigureAwait(false);
+            WireRecord? record;
+            while ((record = TakeRecord()) is null)
+            {
+                int count = await WithTimeoutAsync(token => _body.ReadAsync(_lines.GetFreeSpace(), token)).ConfigureAwait(false);
+                if (count == 0) throw OpSyncException.ConnectionFailed("it was closed before the end of the stream");
+                _lines.Advance(count);
+            }
+
+            return record;
+        }
+        catch (OpSyncException e)
+        {
+            return new WireRecord.Failure(e);
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return new WireRecord.Failure(Explain(e));
+        }
+    }
+
+    public void Dispose() => _response?.Dispose();
+
+    private static OpSyncException Explain(Exception e) => e switch
+    {
+        OperationCanceledException => OpSyncException.ConnectionFailed("timed out waiting for data", cause: e),
+
+        // Retrying does not repair a certificate. A handshake that a restart interrupts fails with an IOException.
+        { InnerException: AuthenticationException tls } => OpSyncException.ConnectionFailed(tls.Message, canRetry: false, e),
+        _ => OpSyncException.ConnectionFailed(e.Message, cause: e),
+    };
+
+    private WireRecord? TakeRecord()
+    {
+        while (_lines.TryTakeLine(out ReadOnlySpan<byte> line))
+        {
+            if (!line[Ascii.Trim(line)].IsEmpty) return WireRecord.Parse(line);
+        }
+
+        return null;
+    }
+
+    /// <summary>Limits each wait separately, so that neither a large block nor the caller's own work causes a timeout.</summary>
+    private async Task<T> WithTimeoutAsync<T>(Func<CancellationToken, ValueTask<T>> wait)
+    {
+        using CancellationTokenSource timeout = new(IdleTimeout, time);
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        return await wait(either.Token).ConfigureAwait(false);
+    }
+
+    private async ValueTask<Stream> OpenAsync(CancellationToken token)
+    {
+        _response = await http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead, token).ConfigureAwait(false);
+        Stream body = await _response.Content.ReadAsStreamAsync(token).ConfigureAwait(false);
+        if (_response.StatusCode == HttpStatusCode.OK)
+        {
+            if (_response.Content.Headers.ContentType?.MediaType == MediaType) return body;
+            throw OpSyncException.InvalidResponse($"its type is not {MediaType}. Check the gateway's URL");
+        }
+
+        byte[] problem = new byte[ProblemBytesMax];
+        int length = await body.ReadAtLeastAsync(problem, problem.Length, throwOnEndOfStream: false, token).ConfigureAwait(false);
+        OpSyncException error = WireRecord.ParseProblem(problem.AsSpan(0, length)) ?? ExplainStatus((int)_response.StatusCode);
+        error.RetryAfter = _response.Headers.RetryAfter?.Delta;
+        throw error;
+    }
+
+    /// <summary>Describes a response without a problem document, such as that of a load balancer without a backend.</summary>
+    private static OpSyncException ExplainStatus(int status) => new(
+        "connection-failed", $"The server returned HTTP {status} without an error message from OpSync.",
+        canRetry: status is 408 or 429 or 502 or 503 or 504, status);
+}

@@ -1,0 +1,29 @@
+namespace OpSync.Client;
+
+/// <summary>Selects the blocks of a stream.</summary>
+public sealed record StreamOptions
+{
+    /// <summary>The first block.</summary>
+    public required StreamBound From { get; init; }
+
+    /// <summary>The last block. By default, the stream follows the chain and never ends.</summary>
+    public StreamBound? To { get; init; }
+
+    /// <summary>The hash of the caller's block below <see cref="From"/>. Set it to detect reorgs since an earlier run.</summary>
+    public string? Parent { get; init; }
+
+    /// <summary>No block above this head is sent. The default is <see cref="ChainHead.Unsafe"/>.</summary>
+    public ChainHead Head { get; init; }
+
+    /// <summary>True for the format <c>header</c>. The default is <c>json</c>, the execution payload with transactions.</summary>
+    public bool HeadersOnly { get; init; }
+
+    /// <summary>
+    /// How long to retry while the gateway is unreachable or reports temporary errors. The default is 5 minutes, and
+    /// <see cref="Timeout.InfiniteTimeSpan"/> never gives up. Waiting for blocks on a working connection does not count.
+    /// </summary>
+    public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>Called during the enumeration when the gateway reports its progress, and before each retry.</summary>
+    public Action<StreamStatus>? OnStatus { get; init; }
+}

@@ -1,0 +1,117 @@
+namespace OpSync.Client;
+
+/// <summary>Tracks the caller's recent blocks: checks that each record continues them, and says where to resume.</summary>
+internal sealed class StreamPosition
+{
+    /// <summary>Maximum depth of stepping back. Interop has replaced a block 1,500 blocks later.</summary>
+    public const int HashesMax = 8_192;
+
+    private readonly StreamOptions _options;
+
+    /// <summary>The hashes of consecutive blocks, ending at the one below <see cref="Next"/>.</summary>
+    private readonly LinkedList<string> _hashes = [];
+
+    /// <summary>True if the caller has the oldest block of <see cref="_hashes"/>, and not only its child.</summary>
+    private bool _callerHasOldest;
+
+    private bool _hasSteppedBack;
+    private StreamBound _from;
+    private StreamBound? _to;
+
+    /// <exception cref="ArgumentException">The parent is not a hash, or does not belong to a height.</exception>
+    public StreamPosition(StreamOptions options)
+    {
+        _options = options;
+        _from = options.From;
+        _to = options.To;
+        if (options.Parent is null) return;
+        if (Next is null or 0) throw new ArgumentException("Parent requires that From is a height above 0.", nameof(options));
+        _hashes.AddLast(BlockHash.Normalize(options.Parent)
+            ?? throw new ArgumentException("Invalid Parent. Expected 0x and 64 hexadecimal digits.", nameof(options)));
+        _callerHasOldest = true;
+    }
+
+    public ulong? Next => _from.Number;
+
+    public ulong? To => _to?.Number;
+
+    private string? Parent => _hashes.Last?.Value;
+
+    /// <summary>Returns the query string that requests the rest of the stream.</summary>
+    public string ToQuery()
+    {
+        string to = _to is null ? "" : $"&to={_to}";
+        string parent = Parent is null ? "" : $"&parent={Parent}";
+        string format = _options.HeadersOnly ? "header" : "json";
+        return $"from={_from}{to}{parent}&head={(StreamBound)_options.Head}&format={format}";
+    }
+
+    /// <summary>Replaces heads by their heights, because they would resolve to other blocks after a reconnect.</summary>
+    public void Resolve(WireRecord.Progress progress)
+    {
+        if (Next is null && progress.Next is { } next) _from = next;
+        if (_to is { Number: null } && progress.To is { } to) _to = to;
+    }
+
+    /// <returns>The events for the caller, which end with the block.</returns>
+    public ChainEvent[] Add(BlockEvent block)
+    {
+        if (Next is { } next && block.Number != next)
+            throw OpSyncException.InvalidResponse($"expected block {next}, but received block {block.Number}");
+        if (block.Number > To) throw OpSyncException.InvalidResponse($"block {block.Number} is above the last one, {To}");
+        if (Parent is { } parent && block.ParentHash != parent)
+            throw OpSyncException.InvalidResponse($"block {block.Number} has the parent {block.ParentHash}, not {parent}");
+
+        // Without this event, the block would not be the child of the previous event's block.
+        bool announcesParent = _hashes.Count == 0 && _hasSteppedBack;
+        if (_hashes.Count == 0) _hashes.AddLast(block.ParentHash);
+        _hashes.AddLast(block.Hash);
+        _from = block.Number + 1;
+        if (_hashes.Count > HashesMax)
+        {
+            _hashes.RemoveFirst();
+            _callerHasOldest = true;
+        }
+
+        return announcesParent ? [new ReorgEvent(block.Number - 1, block.ParentHash), block] : [block];
+    }
+
+    public void Rewind(ReorgEvent reorg)
+    {
+        if (_options.Head == ChainHead.Finalized) throw OpSyncException.InvalidResponse("a finalized block was reorged out");
+        if (Next is not { } next || reorg.Number >= next)
+            throw OpSyncException.InvalidResponse($"a reorg keeps block {reorg.Number}, which was not received");
+
+        for (ulong number = next - 1; number > reorg.Number && _hashes.Count > 0; number--) _hashes.RemoveLast();
+        if (Parent is { } kept && kept != reorg.Hash)
+            throw OpSyncException.InvalidResponse($"a reorg keeps block {reorg.Number} as {reorg.Hash}, not {kept}");
+        if (_hashes.Count == 0) _hashes.AddLast(reorg.Hash);
+        _from = reorg.Number + 1;
+    }
+
+    /// <summary>Drops the last block, which the gateway does not have on its chain.</summary>
+    /// <param name="reorg">The event for the caller; null if the caller never had the block.</param>
+    /// <returns>False if only the caller knows the previous block, or the block was finalized.</returns>
+    public bool TryStepBack(out ReorgEvent? reorg)
+    {
+        reorg = null;
+        if (_options.Head == ChainHead.Finalized || _hashes.Count == 0) return false;
+        if (_hashes.Count == 1 && _callerHasOldest) return false;
+
+        _hashes.RemoveLast();
+        _hasSteppedBack = true;
+        if (Parent is not { } parent) return true;   // the caller has no block left, so any parent will do
+        ulong dropped = Next!.Value - 1;
+        _from = dropped;
+        reorg = new ReorgEvent(dropped - 1, parent);
+        return true;
+    }
+
+    /// <summary>Checks that the stream ends at its last block, so that a short one never appears complete.</summary>
+    public void Finish(WireRecord.End end)
+    {
+        bool isOtherBlock = Parent is not null && !Parent.Equals(end.Hash, StringComparison.OrdinalIgnoreCase);
+        if (end.Number != To || end.Number + 1 != Next || isOtherBlock)
+            throw OpSyncException.InvalidResponse($"the stream ended at block {end.Number}, which is not its last");
+    }
+}

@@ -1,0 +1,88 @@
+using System.Globalization;
+using System.Text.Json;
+
+namespace OpSync.Client;
+
+/// <summary>One line of the gateway's response.</summary>
+internal abstract record WireRecord
+{
+    /// <exception cref="OpSyncException">The line is malformed.</exception>
+    public static WireRecord Parse(ReadOnlySpan<byte> line)
+    {
+        try
+        {
+            JsonElement json = JsonElement.Parse(line);
+            return json.GetProperty("type").GetString() switch
+            {
+                "block" => new Block(ReadBlock(json.GetProperty("block"))),
+                "reorg" => new Reorg(new ReorgEvent(json.GetProperty("number").GetUInt64(), ReadHash(json, "hash"))),
+                "progress" => new Progress(
+                    Find(json, "next")?.GetUInt64(), Find(json, "to")?.GetUInt64(), Find(json, "waitsFor")?.ToString()),
+                "end" => new End(json.GetProperty("number").GetUInt64(), Find(json, "hash")?.GetString()),
+                "error" => new Failure(ReadProblem(json.GetProperty("problem"))),
+                _ => new Unknown(),
+            };
+        }
+        catch (Exception e) when (IsMalformed(e))
+        {
+            throw OpSyncException.InvalidResponse("a line is not a record of the stream", e);
+        }
+    }
+
+    /// <summary>Returns the error that a problem document describes, or null if the body is something else.</summary>
+    public static OpSyncException? ParseProblem(ReadOnlySpan<byte> body)
+    {
+        try
+        {
+            return ReadProblem(JsonElement.Parse(body));
+        }
+        catch (Exception e) when (IsMalformed(e))
+        {
+            return null;
+        }
+    }
+
+    private static bool IsMalformed(Exception e) =>
+        e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException or OverflowException;
+
+    private static BlockEvent ReadBlock(JsonElement block)
+    {
+        if (Find(block, "executionPayload") is not { } payload)
+        {
+            return new BlockEvent(
+                block.GetProperty("number").GetUInt64(), ReadHash(block, "hash"), ReadHash(block, "parentHash"), block);
+        }
+
+        ulong number = ReadText(payload, "blockNumber") is ['0', 'x', .. var digits]
+            ? ulong.Parse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
+            : throw new FormatException("blockNumber is not hexadecimal.");
+        return new BlockEvent(number, ReadHash(payload, "blockHash"), ReadHash(payload, "parentHash"), block);
+    }
+
+    private static OpSyncException ReadProblem(JsonElement problem) => new(
+        ReadText(problem, "code"), ReadText(problem, "detail"), Find(problem, "retry")?.GetBoolean() ?? false,
+        Find(problem, "status")?.GetInt32());
+
+    private static string ReadHash(JsonElement json, string name) =>
+        BlockHash.Normalize(ReadText(json, name)) ?? throw new FormatException($"{name} is not a hash.");
+
+    private static string ReadText(JsonElement json, string name) =>
+        Find(json, name)?.GetString() ?? throw new FormatException($"{name} is missing.");
+
+    private static JsonElement? Find(JsonElement json, string name) =>
+        json.TryGetProperty(name, out JsonElement member) && member.ValueKind != JsonValueKind.Null ? member : null;
+
+    public sealed record Block(BlockEvent Event) : WireRecord;
+
+    public sealed record Reorg(ReorgEvent Event) : WireRecord;
+
+    public sealed record Progress(ulong? Next, ulong? To, string? WaitsFor) : WireRecord;
+
+    public sealed record End(ulong Number, string? Hash) : WireRecord;
+
+    /// <summary>An error record, an error status or a broken connection.</summary>
+    public sealed record Failure(OpSyncException Error) : WireRecord;
+
+    /// <summary>A type of record that a later gateway has added.</summary>
+    public sealed record Unknown : WireRecord;
+}
