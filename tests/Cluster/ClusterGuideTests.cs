@@ -13,20 +13,23 @@ public sealed partial class ClusterGuideTests(ClusterFixture fixture, ITestOutpu
 
     [Long]
     [Fact]
-    public async Task Guide_commands_stream_a_range_and_complete_another_after_a_silo_is_killed()
+    public async Task Guide_commands_and_programs_stream_blocks_and_a_range_completes_after_a_silo_is_killed()
     {
         Skip.UnlessTool("curl");
         Skip.UnlessTool("jq");
         string page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "cluster.md"));
         Match[] steps = [.. ConsoleBlock().Matches(page).SelectMany(static block => Step().Matches(block.Groups[1].Value))];
         Assert.True(steps.Length >= CommandsMin, $"Found only {steps.Length} commands.");
+        using GuidePrograms programs = new();
+        string[] followers = await Task.WhenAll(
+            programs.BuildCSharpAsync(CodeOf(page, "csharp")), programs.BuildTypeScriptAsync(CodeOf(page, "ts")));
         await using IsolatedShell shell = await IsolatedShell.StartAsync(await fixture.Postgres.CreateDatabaseAsync());
+        List<(string, string)> commands = [.. steps.Select(static s => (s.Groups["command"].Value, s.Groups["output"].Value))];
+        commands.Insert(IndexAfter(steps, "api()"), ("! api chains/smaple", "...no-such-chain..."));
+        commands.InsertRange(IndexAfter(steps, "opsync stream"), followers.Select(f => (f, CodeOf(page, "text"))));
 
-        foreach (Match step in steps)
+        foreach ((string command, string documented) in commands)
         {
-            string command = step.Groups["command"].Value;
-            string documented = step.Groups["output"].Value;
-
             // A reader repeats the status until it shows the incident.
             (int exitCode, string actual) = await TestTime.UntilAsync(
                 () => shell.RunAsync(command),
@@ -37,6 +40,12 @@ public sealed partial class ClusterGuideTests(ClusterFixture fixture, ITestOutpu
             Assert.True(Matches(documented, actual), $"{command} printed\n{actual}\nbut the guide shows\n{documented}");
         }
     }
+
+    private static int IndexAfter(Match[] steps, string command) =>
+        1 + steps.Index().First(step => step.Item.Value.StartsWith($"$ {command}", StringComparison.Ordinal)).Index;
+
+    private static string CodeOf(string page, string language) => Assert.Single(
+        Regex.Matches(page, $"^```{language}\n(.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)).Groups[1].Value;
 
     /// <summary>In the guide, "..." stands for any text, and lines may be wrapped differently.</summary>
     private static bool Matches(string documented, string actual)
