@@ -1,12 +1,17 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -17,6 +22,7 @@ public sealed class BlockSchemaTests
 {
     private const string BlockRoute = "/v1/chains/{chain}/blocks/{block}";
     private const string BlocksRoute = "/v1/chains/{chain}/blocks";
+    private const string StreamRoute = "/v1/chains/{chain}/stream";
 
     [Theory]
     [InlineData(nameof(BlockFormat.Json), BlockFormats.Json)]
@@ -70,6 +76,37 @@ public sealed class BlockSchemaTests
         Assert.Empty(validator.FindErrors(
             validator.ContentOf(BlocksRoute, BlockFormats.Lines)["schema"]!,
             JsonSerializer.SerializeToNode(line, GatewayJson.Default.ReorganisationLineJson)));
+    }
+
+    [Fact]
+    public async Task Every_type_of_record_and_its_example_match_the_schema()
+    {
+        OpenApiValidator validator = await OpenAsync();
+        JsonNode content = validator.ContentOf(StreamRoute, BlockFormats.Lines);
+        using MemoryStream body = new();
+        DefaultHttpContext context = new() { Response = { Body = body } };
+        GatewayChain chain = (await SharedTestGateway.GetAsync()).Services.GetRequiredService<GatewayChains>()
+            .Find(TestGateway.ChainName)!;
+        BlockInfo block = TestChain.Right[1];
+        foreach (BlockFormat format in (BlockFormat[])[BlockFormat.Json, BlockFormat.Header])
+        {
+            RecordWriter records = new(context, chain, format, TimeProvider.System);
+            records.WriteBlock(new StoredPayload(block.Id, block.ParentHash, block.Timestamp, TestChain.Right.WireAt(1), null));
+            await records.SendReorgAsync(block.Id);
+            await records.SendProgressAsync(1, to: null, waitsFor: null);
+            await records.SendProgressAsync(1, to: 2, "A reason.");
+            await records.SendEndAsync(block.Id);
+            await records.SendErrorAsync(StreamProblems.Stopping);
+        }
+
+        JsonNode[] written =
+            [.. Encoding.UTF8.GetString(body.ToArray()).TrimEnd().Split('\n').Select(static line => JsonNode.Parse(line)!)];
+        JsonNode[] examples = [.. content["examples"]!.AsObject().Select(static e => e.Value!["value"]!)];
+        Assert.All([written, examples], records =>
+        {
+            Assert.Equal(["block", "reorg", "progress", "end", "error"], records.Select(static r => $"{r["type"]}").Distinct());
+            Assert.Empty(records.SelectMany(record => validator.FindErrors(content["schema"]!, record)));
+        });
     }
 
     private static async Task<OpenApiValidator> OpenAsync() =>

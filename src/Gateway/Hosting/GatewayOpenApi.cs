@@ -89,6 +89,7 @@ internal static class GatewayOpenApi
             IList<object> metadata = context.Description.ActionDescriptor.EndpointMetadata;
             AddMediaTypes(operation, metadata);
             BlockOpenApi.Describe(operation, context.Document!);
+            RecordOpenApi.Describe(operation, context.Document!);
             if (metadata.OfType<RpcReadsByPost>().Any()) RpcOpenApi.Describe(operation);
             if (metadata.OfType<IAllowAnonymous>().Any()) return Task.CompletedTask;
             string scope = metadata.OfType<IAuthorizeData>().LastOrDefault()?.Policy ?? Policies.Admin;

@@ -8,7 +8,7 @@ internal static class OpenApiSchemas
 {
     /// <summary>Adds a named schema to a document, and returns a reference to it.</summary>
     /// <param name="name">Generated clients use it as a class name.</param>
-    public static IOpenApiSchema Define(this OpenApiDocument document, string name, OpenApiSchema schema)
+    public static OpenApiSchemaReference Define(this OpenApiDocument document, string name, OpenApiSchema schema)
     {
         document.AddComponent<IOpenApiSchema>(name, schema);
         return new OpenApiSchemaReference(name, document);
