@@ -121,8 +121,19 @@ public sealed class SourceAnchorTests
         }
     }
 
+    [Fact]
+    public async Task Stream_does_not_use_an_anchor_from_a_silo_of_the_previous_release()
+    {
+        await using TestGateway gateway = await OpenAsync(static number => new(TestChain.Wrong.IdAt(number), null));
+        await gateway.FillAsync(281, 290);
+
+        JsonNode problem = await gateway.GetAsync("/v1/chains/samples/stream?from=101", HttpStatusCode.ServiceUnavailable);
+
+        Assert.Contains("previous release", (string)problem["detail"]!, StringComparison.Ordinal);
+    }
+
     private static Task<TestGateway> OpenWithSourceAsync(TestChain chain) =>
-        OpenAsync(number => new SourceAnchorResult(chain.IdAt(number), null));
+        OpenAsync(number => new SourceAnchorResult(chain.IdAt(number), null) { IsChecked = true });
 
     private static Task<TestGateway> OpenAsync(Func<ulong, SourceAnchorResult> find)
     {

@@ -35,4 +35,10 @@ public sealed record SourceAnchorResult([property: Id(0)] BlockId? Block, [prope
 {
     /// <summary>True if there is no block now, but the same request may succeed later.</summary>
     [Id(2)] public bool IsTemporary { get; init; }
+
+    /// <summary>
+    /// False if a silo of 0.6.0 responded. It accepts a block from a source on a dead branch, and never sets
+    /// <see cref="IsTemporary"/>.
+    /// </summary>
+    [Id(3)] public bool IsChecked { get; init; }
 }

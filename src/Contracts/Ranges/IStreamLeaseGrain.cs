@@ -39,7 +39,14 @@ public static class StreamLeaseGrainKey
 /// <param name="Chunks">At least one, in ascending order. All but the first are the stream's look-ahead.</param>
 [GenerateSerializer, Immutable, Alias("opsync.chunk-demand")]
 public sealed record ChunkDemand(
-    [property: Id(0)] string StreamId, [property: Id(1)] string Caller, [property: Id(2)] ChunkRequest[] Chunks);
+    [property: Id(0)] string StreamId, [property: Id(1)] string Caller, [property: Id(2)] ChunkRequest[] Chunks)
+{
+    /// <summary>The ranks that the stream accepts for an anchor of the chain; null for all.</summary>
+    [Id(3)] public TrustRank[]? AnchorRanks { get; init; }
+
+    /// <summary>The stream also accepts an anchor that stored blocks link to one of these.</summary>
+    [Id(4)] public BlockId[] Heads { get; init; } = [];
+}
 
 /// <summary>Consecutive blocks that a stream needs.</summary>
 /// <param name="SourceAnchor">The highest block, from a trusted source; null to use an anchor of the chain.</param>
@@ -62,7 +69,7 @@ public enum ChunkState : byte
     /// <summary>All blocks are stored, and link to the anchor.</summary>
     Stored = 1,
 
-    /// <summary>Neither the request nor the chain has an anchor.</summary>
+    /// <summary>Neither the request nor the chain has an anchor that the stream accepts.</summary>
     NoAnchor = 2,
 
     /// <summary>The source's anchor conflicts with the canonical chain, or with the blocks that peers serve.</summary>

@@ -114,7 +114,7 @@ internal static class RangeEndpoints
         try
         {
             Task<SourceAnchorResult> finding = grains.GetSourceAnchors(chainId).FindAnchor(anchor.Number);
-            return (await finding.WaitAsync(ConfirmationTimeout, time)).Block == anchor;
+            return await finding.WaitAsync(ConfirmationTimeout, time) is { IsChecked: true } found && found.Block == anchor;
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
@@ -134,7 +134,7 @@ internal static class RangeEndpoints
 
             // The response of one source must not reach clients or penalize peers, even if an administrator posted the range.
             posted = await grains.GetChain(chainId).PostRange(
-                post with { Anchor = anchor, AnchorRank = TrustRank.Caller, IsConfirmed = true });
+                post with { Anchor = anchor, AnchorRank = TrustRank.Caller, IsConfirmed = found.IsChecked });
         }
 
         if (posted.RangeId is not { } id)

@@ -25,20 +25,21 @@ internal sealed class BlockPages(
 
     /// <summary>Reserves memory for a page, reads it, and releases the memory once the caller has consumed it.</summary>
     /// <param name="write">Writes one block to <paramref name="target"/>, or returns false to omit the rest of the page.</param>
+    /// <param name="whileReserving">Awaits a reservation that is not granted immediately, and may send records meanwhile.</param>
     /// <returns>Whether any block was available.</returns>
     /// <exception cref="BudgetTimeoutException">No memory became available within the request timeout.</exception>
     public async Task<bool> SendAsync(
         Caller caller, PipeWriter target, Func<Task<StoredPayload[]>> read, Func<StoredPayload, bool> write,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken, Func<Task, Task>? whileReserving = null)
     {
-        CallerBudget.Lease lease = await ReserveAsync(caller, PageBytes, cancellationToken);
+        CallerBudget.Lease lease = await AwaitAsync(ReserveAsync(caller, PageBytes, cancellationToken), whileReserving);
         try
         {
             StoredPayload[] page = await read();
             if (page is [{ Wire.Length: > PageBytes } large])
             {
                 lease.Dispose();
-                lease = await ReserveAsync(caller, large.Wire.Length, cancellationToken);
+                lease = await AwaitAsync(ReserveAsync(caller, large.Wire.Length, cancellationToken), whileReserving);
             }
 
             foreach (StoredPayload block in page)
@@ -60,6 +61,26 @@ internal sealed class BlockPages(
     {
         FlushResult flushed = await target.FlushAsync(cancellationToken);
         if (flushed.IsCompleted || flushed.IsCanceled) throw new OperationCanceledException(cancellationToken);
+    }
+
+    private static async ValueTask<CallerBudget.Lease> AwaitAsync(
+        ValueTask<CallerBudget.Lease> reserving, Func<Task, Task>? whileReserving)
+    {
+        if (whileReserving is null || reserving.IsCompleted) return await reserving;
+        Task<CallerBudget.Lease> pending = reserving.AsTask();
+        try
+        {
+            await whileReserving(pending);
+        }
+        catch
+        {
+            ReleaseAsync().Ignore();   // the memory may still be granted
+            throw;
+        }
+
+        return await pending;
+
+        async Task ReleaseAsync() => (await pending).Dispose();
     }
 
     private async ValueTask<CallerBudget.Lease> ReserveAsync(Caller caller, int bytes, CancellationToken cancellationToken)

@@ -87,7 +87,10 @@ internal sealed class ChainStream(
         {
             while (true)
             {
-                await pages.SendAsync(Caller.Of(context), context.Response.BodyWriter, StepAsync, Write, context.RequestAborted);
+                _next = follower.Next;
+                await pages.SendAsync(
+                    Caller.Of(context), context.Response.BodyWriter, StepAsync, Write, context.RequestAborted,
+                    AwaitWithProgressAsync);
                 switch (_step)
                 {
                     case StreamStep.Reorg reorg:
@@ -111,7 +114,6 @@ internal sealed class ChainStream(
         private async Task<StoredPayload[]> StepAsync()
         {
             stop.ThrowIfCancellationRequested();
-            _next = follower.Next;
             Task<StreamStep> stepping = follower.StepAsync();
             await AwaitWithProgressAsync(stepping);
             _step = await stepping;

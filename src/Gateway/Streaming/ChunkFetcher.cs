@@ -10,10 +10,10 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
 {
     public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time for a few polls of the trusted sources, after they have supplied no anchor.</summary>
+    /// <summary>Time for a few polls of the trusted sources, before the same anchor is requested again.</summary>
     private static readonly TimeSpan AnchorRetryDelay = TimeSpan.FromSeconds(5);
 
-    private (ulong Number, SourceAnchorResult Result, long At)? _refusal;
+    private (ulong Number, SourceAnchorResult Result, long At)? _latest;
     private bool _hasLeases;   // the chain grain has reported that it supports them
     private bool _hasChunks;
     private volatile bool _isClosed;
@@ -26,10 +26,18 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
     /// <returns>The step to take if the height still cannot be read.</returns>
     public async Task<StreamStep> FetchAsync(ulong wanted, ulong ceiling, StreamBounds bounds)
     {
-        if (Plan.FindNext(wanted, ceiling, bounds) is { } heights
-            && !Plan.TryAdd(heights, await FindAnchorAsync(heights.Last), bounds) && Plan.Current is null)
+        if (Plan.AwaitedAnchor is { } awaited)
         {
-            return AwaitBackfill(wanted);
+            SourceAnchorResult source = await FindAnchorAsync(awaited);
+            if (!source.IsChecked) return StreamProblems.PreviousSilo;
+            Plan.UpdateAnchor(source);
+        }
+
+        if (Plan.FindNext(wanted, ceiling, bounds) is { } heights)
+        {
+            SourceAnchorResult source = await FindAnchorAsync(heights.Last);
+            if (!source.IsChecked) return StreamProblems.PreviousSilo;
+            if (!Plan.TryAdd(heights, source, bounds) && Plan.Current is null) return AwaitBackfill(wanted);
         }
 
         try
@@ -37,7 +45,13 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
             if (!await HasLeasesAsync()) return StreamProblems.PreviousSilo;
             if (_isClosed) return StreamProblems.Stopping;   // a request after the release would renew the lease
             _hasChunks = true;
-            return Plan.Apply(await Leases.RequestChunks(new ChunkDemand(streamId, query.Caller, Plan.Chunks)));
+            ChunkStatus status = await Leases.RequestChunks(
+                new ChunkDemand(streamId, query.Caller, Plan.Chunks) { AnchorRanks = Plan.AnchorRanks, Heads = bounds.Heads });
+            if (status.State != ChunkState.Conflict || !bounds.IsFollowed(wanted)) return Plan.Apply(status);
+
+            // At these heights, the fleet's backfill replaces stored blocks of a dead branch.
+            Plan.Clear();
+            return AwaitBackfill(wanted);
         }
         catch (Exception e) when (IsPreviousSilo(e))
         {
@@ -66,11 +80,11 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
 
     private async Task<SourceAnchorResult> FindAnchorAsync(ulong number)
     {
-        if (number == query.Genesis.Number) return new SourceAnchorResult(query.Genesis, null);
-        if (_refusal is var (refused, refusal, at) && refused == number && time.GetElapsedTime(at) < AnchorRetryDelay)
-            return refusal;
+        if (number == query.Genesis.Number) return new SourceAnchorResult(query.Genesis, null) { IsChecked = true };
+        if (_latest is var (requested, response, at) && requested == number && time.GetElapsedTime(at) < AnchorRetryDelay)
+            return response;
         SourceAnchorResult result = await grains.GetSourceAnchors(query.ChainId).FindAnchor(number);
-        if (result.Block is null) _refusal = (number, result, time.GetTimestamp());
+        _latest = (number, result, time.GetTimestamp());
         return result;
     }
 

@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Sync.Storing;
 
@@ -18,6 +19,7 @@ internal sealed class ChunkProvider(
     /// <returns>The status of the first chunk.</returns>
     public async Task<ChunkStatus> ProvideAsync(IBlockStore store, ChunkDemand demand)
     {
+        if (!await IsAnchorAcceptedAsync(store, demand)) return new ChunkStatus(ChunkState.NoAnchor, "");
         ChunkStatus first = await ProvideAsync(store, demand.Caller, demand.Chunks[0], isLookAhead: false);
 
         // Without its first chunk, a stream cannot read the others, and they would delay pruning.
@@ -30,10 +32,25 @@ internal sealed class ChunkProvider(
         return first;
     }
 
+    /// <summary>Returns false if the stream would not send the blocks of the chain's anchor, so none are fetched.</summary>
+    private async Task<bool> IsAnchorAcceptedAsync(IBlockStore store, ChunkDemand demand)
+    {
+        if (demand.AnchorRanks is not { } ranks || demand.Chunks[0].SourceAnchor is not null) return true;
+        if (await anchors.ChooseAsync(ToPost(demand.Chunks[0], demand.Caller, isLookAhead: false)) is not { } anchor)
+            return false;
+        foreach (BlockId head in demand.Heads)
+        {
+            if (await store.LinksAsync(anchor.Block, head)) return true;
+        }
+
+        return Array.IndexOf(ranks, anchor.Rank) >= 0;
+    }
+
     private async Task<ChunkStatus> ProvideAsync(IBlockStore store, string caller, ChunkRequest request, bool isLookAhead)
     {
         ChainStreams.Chunk? chunk = streams.Find(request);
-        if (chunk is { Failure: { } failure }) return Fail(request, failure);
+        if (chunk is { Failure: { } failure })
+            return chunk.IsFailureTemporary ? new ChunkStatus(ChunkState.Waiting, failure) : Fail(request, failure);
         if (chunk is { RangeId: not null })
         {
             if (chunk.IsLookAhead && !isLookAhead) await postRange(ToPost(chunk.Request, chunk.Caller, isLookAhead: false));

@@ -19,7 +19,7 @@ internal sealed class NodeRangeLeases(TimeProvider time)
 
     public bool HasExpired(ChainDocument.OpenRange range)
     {
-        if (range.Purpose?.StartsWith(PurposePrefix, StringComparison.Ordinal) != true) return false;
+        if (range.IsChunk || range.Purpose?.StartsWith(PurposePrefix, StringComparison.Ordinal) != true) return false;
         _renewedAt.TryAdd(range.Id, time.GetTimestamp());
         return time.GetElapsedTime(_renewedAt[range.Id]) > Duration;
     }

@@ -89,7 +89,7 @@ internal static class Settings
     };
     public static readonly EntrySetting<string?> ChainHistorySource = Text(
         "chains[].historySource",
-        "JSON-RPC URL of an execution client that is trusted for the hashes of finalized blocks that no source supplies") with
+        "JSON-RPC URL of one execution client, not a load balancer, trusted for finalized hashes that no source supplies") with
     {
         IsLive = true,
         Secrecy = Secrecy.Url,

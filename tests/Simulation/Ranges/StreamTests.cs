@@ -202,6 +202,53 @@ public sealed class StreamTests
         Assert.Contains("chains[].historySource", caller.Failure.Detail, StringComparison.Ordinal);
     }
 
+    /// <summary>No peer serves the dead branch of the only nearby anchor.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Chunk_with_a_dead_anchor_of_the_chain_is_replaced_once_a_source_responds(bool isUnsafe)
+    {
+        StreamWorld world = new(KeepAll) { IsSourceDiverged = true };
+        world.World.Store().Import(590, 600, TrustRank.Signed, Other);
+        world.Restart();
+        StreamCaller caller = world.Open(401, 420, isUnsafe ? HeadTag.Unsafe : HeadTag.Finalized);
+        world.Pass(60);
+        Assert.Equal((401UL, isUnsafe), (caller.Next, world.World.Requests > 0));
+
+        world.IsSourceDiverged = false;
+
+        world.Complete(caller);
+    }
+
+    [Fact]
+    public void Finalized_stream_uses_a_nearby_anchor_that_links_to_its_head()
+    {
+        StreamWorld world = new(static plan => KeepAll(WithOneSource(plan)) with { OldestOutput = Tip });
+
+        world.Complete(world.Open(world.Kept - 100, world.Kept - 90, HeadTag.Finalized));
+    }
+
+    [Fact]
+    public void History_source_is_not_used_for_minutes_after_a_safe_head_on_a_dead_branch()
+    {
+        Dictionary<string, ulong> branches = new() { [StreamWorld.HistoryUrl] = Other };
+        StreamWorld world = new(plan => plan with
+        {
+            OldestOutput = Tip,
+            Following = plan.Following! with { HistorySource = new Uri(StreamWorld.HistoryUrl) },
+            SourceBranches = branches,
+            HistoryHeads = new Dictionary<string, ulong> { ["safe"] = Tip - 50, ["finalized"] = Tip - 100 },
+        });
+        StreamCaller caller = world.Open(401, 420, HeadTag.Finalized);
+        world.Pass(10);
+
+        branches[StreamWorld.HistoryUrl] = 0;
+        world.Pass(120);
+
+        Assert.Equal(401UL, caller.Next);
+        world.Complete(caller);
+    }
+
     /// <param name="branch">The history source's branch.</param>
     /// <param name="finalized">Its finalized height.</param>
     [Theory]

@@ -29,6 +29,23 @@ internal sealed class ChunkPlan(ChainStreamQuery query)
     /// <summary>The block that verifies the current chunk; null unless the chunk is stored and its anchor is trusted.</summary>
     public BlockId? Anchor { get; private set; }
 
+    /// <summary>
+    /// The height to request from the sources again, or null. The chain's anchor may be on a dead branch that no peer serves.
+    /// </summary>
+    public ulong? AwaitedAnchor =>
+        Current is { SourceAnchor: null } chunk && _refusal is { IsTemporary: true } ? chunk.Heights.Last : null;
+
+    /// <summary>The ranks that the stream accepts for an anchor of the chain; null for all.</summary>
+    public TrustRank[]? AnchorRanks => query.Head == HeadTag.Unsafe ? null : [.. Enum.GetValues<TrustRank>().Where(Trusts)];
+
+    /// <summary>Applies the sources' response for the <see cref="AwaitedAnchor"/>.</summary>
+    public void UpdateAnchor(SourceAnchorResult source)
+    {
+        _refusal = source.Block is null ? source : null;
+        _chunks[0] = _chunks[0] with { SourceAnchor = source.Block };
+        Anchor = null;
+    }
+
     /// <summary>Drops the heights that the stream has read, or all chunks if a reorg has moved it below them.</summary>
     public void MoveTo(ulong wanted)
     {

@@ -58,6 +58,7 @@ internal sealed class HeadGrain(
     private static readonly TimeSpan FirstGatewaySourceTimeout = TimeSpan.FromMinutes(10);
 
     private readonly SiloGossipStatus _silos = new(time);
+    private readonly HistorySourceCooldown _history = new(time);
     private readonly SteadyTime _steady = new(time);   // monotonic, for durations: the wall clock may be adjusted
     private HeadInbox _inbox = null!;   // set on activation, once the state is loaded
     private BackfillRanges _ranges = null!;
@@ -232,9 +233,17 @@ internal sealed class HeadGrain(
 
     public Task<HeadsReport> GetReport() => Task.FromResult(BuildReport());
 
-    public Task<SourceAnchorResult> FindAnchor(ulong number) => _isServed && stores.Find(ChainId) is { } store
-        ? new SourceAnchorFinder(BuildReport(), store, poller).FindAsync(number, _source.ListReports())
-        : Task.FromResult(SourceAnchorFinder.NoSource);
+    public async Task<SourceAnchorResult> FindAnchor(ulong number)
+    {
+        SourceAnchorResult result = stores.Find(ChainId) switch
+        {
+            { } store when _isServed =>
+                await new SourceAnchorFinder(BuildReport(), store, poller, _history).FindAsync(number, _source.ListReports()),
+            not null when poller.Find(ChainId) is null => SourceAnchorFinder.NoSource,
+            _ => SourceAnchorFinder.NotServed,
+        };
+        return result with { IsChecked = true };
+    }
 
     public async Task<HeadsReport> Wait(long after, TimeSpan wait)
     {

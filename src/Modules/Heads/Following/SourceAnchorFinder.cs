@@ -15,19 +15,22 @@ namespace OpSync.Modules.Heads.Following;
 /// A source that stalled on a dead branch contradicts no stored block, so it may still vote. Only a link from its safe head to
 /// one of OpSync's heads shows that its lower blocks are canonical.
 /// </remarks>
-internal sealed class SourceAnchorFinder(HeadsReport heads, IBlockStore store, IHeadSourcePoller poller)
+internal sealed class SourceAnchorFinder(
+    HeadsReport heads, IBlockStore store, IHeadSourcePoller poller, HistorySourceCooldown cooldown)
 {
     /// <summary>A height that is further above the head is probably a typo, so its caller should not retry.</summary>
     private const ulong AheadMax = 8_192;
 
     public static SourceAnchorResult NoSource { get; } = Reject("There is no trusted source of this chain to request one from.");
 
+    public static SourceAnchorResult NotServed { get; } = Defer("No silo follows this chain yet.");
+
     /// <param name="sources">All sources of the chain, each with its recent reports.</param>
     public async Task<SourceAnchorResult> FindAsync(ulong number, (SourceEndpoint Source, SourceHeads[] Reports)[] sources)
     {
         SourceAnchorResult result = await FindInSourcesAsync(number, sources);
         if (result.Block is not null || poller.Find(heads.ChainId)?.Following.HistorySource is not { } url) return result;
-        SourceAnchorResult history = await FindInHistoryAsync(number, new SourceEndpoint(url, SourceKind.Execution, []));
+        SourceAnchorResult history = await FindInHistoryAsync(number, url);
         if (history.Block is not null) return history;
         return new SourceAnchorResult(null, $"{result.Problem} {history.Problem}")
         {
@@ -36,15 +39,21 @@ internal sealed class SourceAnchorFinder(HeadsReport heads, IBlockStore store, I
     }
 
     /// <summary>The history source is not polled, so its heads are requested for each anchor.</summary>
-    private async Task<SourceAnchorResult> FindInHistoryAsync(ulong number, SourceEndpoint source)
+    private async Task<SourceAnchorResult> FindInHistoryAsync(ulong number, Uri url)
     {
+        SourceEndpoint source = new(url, SourceKind.Execution, []);
         if (heads.Unsafe is not { } tip) return Defer("The history source cannot be checked until OpSync has a head.");
         if (number > tip.Id.Number) return Reject("The history source supplies only blocks below OpSync's head.");
         SourceBlockResult[] tagged = await Task.WhenAll(
             poller.FindTaggedAsync(heads.ChainId, source, "safe"), poller.FindTaggedAsync(heads.ChainId, source, "finalized"));
         if (Array.Find(tagged, static t => t.Block is null) is { } failed) return FromHistory(failed);
         if (!await IsOnChainAsync(tagged[0].Block!.Value))
+        {
+            if (tagged[0].Block!.Value.Number <= tip.Id.Number) cooldown.Start(url);   // otherwise OpSync is only behind
             return Defer("The safe head of the history source does not link to OpSync's chain.");
+        }
+
+        if (cooldown.IsActive(url)) return Defer("A recent safe head of the history source did not link to OpSync's chain.");
         if (tagged[1].Block!.Value.Number < number) return Defer($"The history source has not finalized block {number} yet.");
         return FromHistory(await poller.FindBlockAsync(heads.ChainId, [source], number));
 
