@@ -37,6 +37,8 @@ internal sealed class ChildProcess : IDisposable
 
     public TextReader Output => _process.StandardOutput;
 
+    public int Id => _process.Id;
+
     public bool HasExited => _process.HasExited;
 
     public TimeSpan ProcessorTime => Refreshed().TotalProcessorTime;
@@ -45,6 +47,13 @@ internal sealed class ChildProcess : IDisposable
     public (long Now, long Peak) Memory => (Refreshed().WorkingSet64 >> 20, _process.PeakWorkingSet64 >> 20);
 
     public static ChildProcess StartBenchmark(string command) => new("dotnet", ["exec", Benchmark, command]);
+
+    /// <summary>Sends SIGTERM, and waits for the exit.</summary>
+    public async Task TerminateAsync()
+    {
+        using Process kill = Process.Start("kill", ["-TERM", $"{Id}"]);
+        await _process.WaitForExitAsync().WaitAsync(MeasuredProcess.PhaseTimeout);
+    }
 
     public void Dispose()
     {

@@ -1,8 +1,7 @@
 using OpSync.Bench.Gossip;
 using OpSync.Bench.Gossip.CatchUp;
 using OpSync.Bench.Gossip.ManyChains;
-using OpSync.Demo;
-using OpSync.Demo.Samples;
+using OpSync.Bench.Gossip.Scale;
 
 // A silo in its own process receives 30 kB blocks from a sequencer and relays them to the other peers in its mesh.
 // With clients, blocks are 60 kB and the silo also drives the clients.
@@ -14,7 +13,8 @@ const string Usage = """
            tip-cpu RUNS SECONDS [OPSYNC...]   four clients at the tip; OPSYNC is an executable, by default that of this build
            chains CHAINS SILOS,... BLOCK-SECONDS SECONDS CONTAINER-MIB [OPSYNC...]   a cluster, such as 12 1,3 2 20 512
            soak CHAINS BLOCK-SECONDS MINUTES CONTAINER-MIB [OPSYNC]   with receipts and pruning, such as 100 2 60 1024
-           backfill BLOCKS SILOS,... opsync|op-node 1kB|60kB [OPSYNC...]   from that kind of peer, such as 4000 1,3 opsync 60kB
+           scale RUNS [GROUP,...|all] OPSYNC [OPSYNC]   streams and backfills, in alternating runs; the groups are
+               streams, followers, backfill, tip, restart, sqlite, distant, endpoint and gzip
            locks CHAINS DAYS [OPSYNC...]   locks per query with many partitions, such as 12 365
     modes:
       default   the clients have no other driver, which the silo has to detect
@@ -54,16 +54,8 @@ switch (args)
         int[] soak = Array.ConvertAll(args[1..5], int.Parse);
         await SoakRun.RunAsync(new ChainsLoad(soak[0], soak[1], Seconds: 60 * soak[2], soak[3]), OrThisBuild(program)[0]);
         return 0;
-    case [BackfillRun.PeerCommand, string directory, string role, string profile]:
-        await BackfillRun.ServeAsync(directory, Enum.Parse<DemoRole>(role), Enum.Parse<SampleProfile>(profile));
-        return 0;
-    case ["backfill", string blocks, string silos, "opsync" or "op-node", "1kB" or "60kB", .. string[] programs]
-        when IsNumber(blocks) && silos.Split(',').All(IsNumber):
-        DemoRole peer = args[3] == "opsync" ? DemoRole.Honest : DemoRole.OpNode;
-        SampleProfile size = args[4] == "1kB" ? SampleProfile.Small : SampleProfile.Large;
-        await BackfillRun.RunAsync(
-            int.Parse(blocks), Array.ConvertAll(silos.Split(','), int.Parse), peer, size, OrThisBuild(programs));
-        return 0;
+    case ["scale", string runs, .. string[] rest] when IsNumber(runs) && ScaleComparison.Parse(rest) is var (groups, programs):
+        return await ScaleComparison.RunAsync(int.Parse(runs), groups, programs) ? 0 : 1;
     case ["locks", string chains, string days, .. string[] programs] when IsNumber(chains) && IsNumber(days):
         await LocksRun.RunAsync(int.Parse(chains), int.Parse(days), OrThisBuild(programs));
         return 0;

@@ -20,6 +20,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
     private int _calls;
     private int _requests;
     private int _refused;
+    private long _bytesSent;
 
     /// <summary>Starts the server on a free port.</summary>
     /// <param name="chainId">The chain ID that it reports.</param>
@@ -45,6 +46,9 @@ public sealed class RpcEndpoint : IAsyncDisposable
 
     /// <summary>Number of requests, counting a batch as one.</summary>
     public int Requests => _requests;
+
+    /// <summary>Bytes of all HTTP response bodies, after compression.</summary>
+    public long BytesSent => Interlocked.Read(ref _bytesSent);
 
     /// <summary>Maximum number of calls in a batch. A larger batch is rejected as a whole.</summary>
     public int BatchMax { get; init; } = int.MaxValue;
@@ -83,6 +87,9 @@ public sealed class RpcEndpoint : IAsyncDisposable
 
     /// <summary>Compresses responses with gzip, even if not requested.</summary>
     public bool Packs { get; init; }
+
+    /// <summary>Compresses responses if the request accepts gzip, at the default level, as execution clients do.</summary>
+    public bool OffersGzip { get; init; }
 
     /// <summary>Redirects every request to this address.</summary>
     public Uri? MovedTo { get; init; }
@@ -140,12 +147,13 @@ public sealed class RpcEndpoint : IAsyncDisposable
             context.Response.StatusCode = status;
             if (retryAfter is { } seconds)
                 context.Response.Headers["Retry-After"] = seconds.ToString(CultureInfo.InvariantCulture);
-            if (Packs)
+            if (Packs || (OffersGzip && context.Request.Headers["Accept-Encoding"]?.Contains("gzip") == true))
             {
                 context.Response.Headers["Content-Encoding"] = "gzip";
-                body = Pack(body);
+                body = Pack(body, OffersGzip ? CompressionLevel.Optimal : CompressionLevel.Fastest);
             }
 
+            Interlocked.Add(ref _bytesSent, body.Length);
             context.Response.ContentLength64 = body.Length;
             await context.Response.OutputStream.WriteAsync(body);
             context.Response.Close();
@@ -251,10 +259,10 @@ public sealed class RpcEndpoint : IAsyncDisposable
         return _block(which) ?? "null"u8;
     }
 
-    private static byte[] Pack(ReadOnlyMemory<byte> body)
+    private static byte[] Pack(ReadOnlyMemory<byte> body, CompressionLevel level)
     {
         using MemoryStream packed = new();
-        using (GZipStream gzip = new(packed, CompressionLevel.Fastest)) gzip.Write(body.Span);
+        using (GZipStream gzip = new(packed, level)) gzip.Write(body.Span);
         return packed.ToArray();
     }
 

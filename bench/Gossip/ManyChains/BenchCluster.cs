@@ -14,11 +14,13 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
 
     private readonly TempDirectory _directory = new();
     private readonly ConcurrentQueue<string> _warnings = new();
-    private ChildProcess? _gateway;
+    private readonly List<Func<ChildProcess>> _siloFactories = [];
 
     public List<DrivenChain> Chains { get; } = [];
 
     public List<ChildProcess> Silos { get; } = [];
+
+    public ChildProcess? Gateway { get; private set; }
 
     public string Database => postgres.ConnectionString;
 
@@ -26,12 +28,12 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
 
     public long Blocks => Chains.Sum(static c => (long)c.Head);
 
-    /// <summary>Number of warnings and errors that the silos have logged.</summary>
+    /// <summary>Number of warnings and errors that the silos and the gateway have logged.</summary>
     public int Warnings => _warnings.Count;
 
-    public async Task<DrivenChain> AddChainAsync(int index, int blockMilliseconds)
+    public async Task<DrivenChain> AddChainAsync(int index, int blockMilliseconds, int? blockBytes = null)
     {
-        Chains.Add(await DrivenChain.StartAsync(_directory.Path, index, blockMilliseconds));
+        Chains.Add(await DrivenChain.StartAsync(_directory.Path, index, blockMilliseconds, blockBytes));
         return Chains[^1];
     }
 
@@ -62,17 +64,27 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
                 "--cluster-gateway-port", $"{FreePort.Find()}", "--health-listen", $"127.0.0.1:{FreePort.Find()}",
                 "--p2p-listen", $"/ip4/127.0.0.1/tcp/{FreePort.Find()}", .. flags,
             ];
-            Silos.Add(new ChildProcess(program, arguments, _warnings.Enqueue, limits));
+            _siloFactories.Add(() => new ChildProcess(program, arguments, _warnings.Enqueue, limits));
+            Silos.Add(_siloFactories[i]());
             await WaitUntilReadyAsync(Silos[i]);
         }
     }
 
-    public async Task<Uri> StartGatewayAsync()
+    /// <summary>Stops a silo gracefully, and starts it again with the same name and ports.</summary>
+    public async Task RestartSiloAsync(int index)
+    {
+        await Silos[index].TerminateAsync();
+        using ChildProcess stopped = Silos[index];
+        Silos[index] = _siloFactories[index]();
+        await WaitUntilReadyAsync(Silos[index]);
+    }
+
+    public async Task<Uri> StartGatewayAsync(params string[] flags)
     {
         string address = $"127.0.0.1:{FreePort.Find()}";
-        _gateway = new ChildProcess(
-            program, ["gateway", "--config", _directory["opsync.json"], "--http-listen", address, "--log-level", "error"]);
-        await WaitUntilReadyAsync(_gateway);
+        string[] arguments = ["gateway", "--config", _directory["opsync.json"], "--http-listen", address, .. flags];
+        Gateway = new ChildProcess(program, arguments, _warnings.Enqueue, []);
+        await WaitUntilReadyAsync(Gateway);
         return new Uri($"http://{address}");
     }
 
@@ -97,7 +109,7 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
     public async ValueTask DisposeAsync()
     {
         PrintWarnings();
-        _gateway?.Dispose();
+        Gateway?.Dispose();
         foreach (ChildProcess silo in Silos) silo.Dispose();
         await Task.WhenAll(Chains.Select(static c => c.DisposeAsync().AsTask()));
         await postgres.DisposeAsync();

@@ -26,7 +26,7 @@ internal sealed class DrivenChain : IAsyncDisposable
     private readonly RpcEndpoint _source;
     private readonly RpcEndpoint _endpoint;
     private readonly QuickEngine[] _clients;
-    private readonly ConcurrentQueue<(ulong Number, long GossipedAt)> _undelivered = new();
+    private readonly ConcurrentQueue<ulong> _undelivered = new();
     private readonly CancellationTokenSource _halt = new();
     private readonly Task _producing;
 
@@ -54,12 +54,15 @@ internal sealed class DrivenChain : IAsyncDisposable
 
     public bool IsFinalizing => _clients.All(c => c.Finalized > 0 && c.Finalized + FinalityLagMax >= Head);
 
-    /// <summary>For each block, the milliseconds from its gossip until the first client's head reached it.</summary>
-    public ConcurrentQueue<double> Delays { get; } = new();
+    /// <summary>For each height, the milliseconds from its gossip until the first client's head reached it.</summary>
+    public ConcurrentDictionary<ulong, double> Delays { get; } = new();
 
-    public static async Task<DrivenChain> StartAsync(string directory, int index, int blockMilliseconds)
+    /// <summary>For each height, the <see cref="Stopwatch"/> timestamp of its gossip.</summary>
+    public ConcurrentDictionary<ulong, long> GossipedAt { get; } = new();
+
+    public static async Task<DrivenChain> StartAsync(string directory, int index, int blockMilliseconds, int? blockBytes)
     {
-        RecentBlocks blocks = new(index, blockMilliseconds);
+        RecentBlocks blocks = new(index, blockMilliseconds, blockBytes);
         string rollup = Path.Combine(directory, $"rollup-{index}.json");
         await File.WriteAllBytesAsync(rollup, RollupConfig.Write(blocks.Spec));
         return new DrivenChain(blocks, await GossipOpNode.StartAsync(blocks.Spec), rollup);
@@ -108,7 +111,8 @@ internal sealed class DrivenChain : IAsyncDisposable
             if (wait > TimeSpan.Zero) await Task.Delay(wait, _halt.Token);
             SampleBlock block = _blocks.Produce();
             Func<Task> gossip = _opNode.Prepare(block.Facts.Version, block.Ssz);
-            _undelivered.Enqueue((block.Facts.Number, Stopwatch.GetTimestamp()));
+            GossipedAt[block.Facts.Number] = Stopwatch.GetTimestamp();
+            _undelivered.Enqueue(block.Facts.Number);
             await gossip();
         }
     }
@@ -116,9 +120,9 @@ internal sealed class DrivenChain : IAsyncDisposable
     private void RecordDelays(string hash)
     {
         ulong head = _blocks.ByHash[hash].Number;
-        while (_undelivered.TryPeek(out var block) && block.Number <= head && _undelivered.TryDequeue(out block))
+        while (_undelivered.TryPeek(out ulong number) && number <= head && _undelivered.TryDequeue(out number))
         {
-            Delays.Enqueue(Stopwatch.GetElapsedTime(block.GossipedAt).TotalMilliseconds);
+            Delays[number] = Stopwatch.GetElapsedTime(GossipedAt[number]).TotalMilliseconds;
         }
     }
 

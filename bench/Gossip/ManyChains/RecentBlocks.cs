@@ -25,10 +25,10 @@ internal sealed class RecentBlocks : IDisposable
     private readonly IEnumerator<SampleBlock> _samples;
     private volatile SampleBlock _latest;
 
-    /// <param name="index">Selects the chain ID, the block size, and the second in which blocks are due.</param>
-    public RecentBlocks(int index, int blockMilliseconds)
+    /// <param name="index">Selects the chain ID, the default block size, and the second in which blocks are due.</param>
+    public RecentBlocks(int index, int blockMilliseconds, int? blockBytes)
     {
-        int bytes = 30_000 + (10_000 * (index % 8));
+        int bytes = blockBytes ?? 30_000 + (10_000 * (index % 8));
         long now = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
         int period = Math.Max(1, blockMilliseconds / 1_000);
         ulong age = (SkippedHeights + InitialBlocks) * (ulong)blockMilliseconds / 1_000;
@@ -93,16 +93,21 @@ internal sealed class RecentBlocks : IDisposable
             ['0', 'x', ..] => Convert.ToUInt64(key, 16),
             _ => Head.Number,
         };
-        if (!_payloads.TryGetValue(number, out SampleBlock? block)) return null;
+        return _payloads.TryGetValue(number, out SampleBlock? block) ? ToJson(block) : null;
+    }
+
+    public void Dispose() => _samples.Dispose();
+
+    /// <summary>Returns a block as <c>eth_getBlockByNumber</c> does, with its transactions.</summary>
+    public static byte[] ToJson(SampleBlock block)
+    {
         ArrayBufferWriter<byte> json = new();
         using (Utf8JsonWriter writer = new(json)) BlockJson.TryWriteFull(writer, Read(block));
         return json.WrittenSpan.ToArray();
     }
 
-    public void Dispose() => _samples.Dispose();
-
-    /// <summary>Otherwise <see cref="FindJson"/> would recover each sender, which starves the silo and the clients.</summary>
-    private static void InvalidateSignatures(ExecutionPayload payload)
+    /// <summary>Otherwise <see cref="ToJson"/> would recover each sender, which starves the silo and the clients.</summary>
+    public static void InvalidateSignatures(ExecutionPayload payload)
     {
         // The first transaction is a deposit. The others end with their signature.
         for (int i = 1; i < payload.Transactions.Count; i++)
@@ -113,7 +118,7 @@ internal sealed class RecentBlocks : IDisposable
         }
     }
 
-    private static ExecutionPayloadView Read(SampleBlock block)
+    public static ExecutionPayloadView Read(SampleBlock block)
     {
         ExecutionPayloadView.Read(block.Ssz, block.Facts.Version, out ExecutionPayloadView view);
         return view;

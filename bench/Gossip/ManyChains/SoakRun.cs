@@ -53,7 +53,7 @@ internal static class SoakRun
         while (time.Elapsed.TotalSeconds < RowSeconds) await cluster.PollAsync();
 
         double[] cores = [.. ReadCpu().Zip(before, (end, start) => (end - start) / time.Elapsed)];
-        double[] delays = [.. cluster.Chains.SelectMany(static c => c.Delays).DefaultIfEmpty(double.NaN)];
+        double[] delays = [.. cluster.Chains.SelectMany(static c => c.Delays.Values).DefaultIfEmpty(double.NaN)];
         string chains = $"{cluster.Chains.Count(static c => c.IsAtTip)}, {cluster.Chains.Count(static c => c.IsFinalizing)}";
         return FormattableString.Invariant($"{silo.Memory.Now}, {silo.Memory.Peak} | {cores[0]:0.00}, {cores[1]:0.00}, ")
             + FormattableString.Invariant($"{cores[2]:0.00} | {chains} | {Median(delays):0}, {delays.Max():0}");

@@ -1,0 +1,171 @@
+using System.Diagnostics;
+using System.Net;
+using System.Text.Json.Nodes;
+using OpSync.Bench.Gossip.ManyChains;
+using OpSync.TestKit;
+using static OpSync.Bench.Gossip.Measurement;
+using static OpSync.Bench.Gossip.Scale.ScaleComparison;
+
+namespace OpSync.Bench.Gossip.Scale;
+
+/// <summary>Measures three silos and a gateway, which have a live chain and an old one that six peers serve.</summary>
+internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayClient gateway, ServingPeers peers)
+{
+    private const int Silos = 3;
+    private const int Peers = 6;
+
+    // Each backfill has its own heights of the old chain.
+    private static readonly BlockRange Posted = After(StreamLoad.Stored, 3_072);
+    private static readonly BlockRange MissingWarmUp = After(Posted, 512);
+    private static readonly BlockRange Missing = After(MissingWarmUp, Posted.Count);
+    private static readonly BlockRange BesideStreams = After(Missing, 4_096);
+    private static readonly BlockRange AfterRestart = After(BesideStreams, 2_048);
+
+    /// <summary>Time after a silo has joined in which grains move to it: 10 s of probes, then one peer per second.</summary>
+    private static readonly TimeSpan RebalanceTime = TimeSpan.FromSeconds(20);
+
+    private DrivenChain LiveChain => cluster.Chains[0];
+
+    public static Task<StoredChain> OpenChainAsync() => StoredChain.OpenAsync(BlockBytes, AfterRestart.Last);
+
+    public static async Task MeasureAsync(Figures figures, FigureGroups groups)
+    {
+        StoredChain chain = await OpenChainAsync();
+        using ServingPeers peers = new();
+        await peers.StartAsync(figures.Program, chain, Peers);
+        BlockRange[] ranges = [StreamLoad.Stored, Posted, MissingWarmUp, Missing, BesideStreams, AfterRestart];
+        JsonObject old = await chain.ToSettingsAsync(peers.Rollup, ranges, peers.Addresses);
+
+        PostgresServer postgres = await PostgresServer.StartAsync(isDurable: true, countsStatements: true);
+        await using BenchCluster cluster = new(figures.Program, postgres);
+        DrivenChain live = await cluster.AddChainAsync(index: 1, blockMilliseconds: 1_000, BlockBytes);
+        await cluster.StartSilosAsync(Silos, [live.ToChainSettings(), old], containerMib: 0, "--p2p-peer-rate", RateMax);
+        Task rebalanced = Task.Delay(RebalanceTime);
+        using GatewayClient gateway = new(await cluster.StartGatewayAsync(GatewayClient.TokenFlags));
+        await gateway.BackfillAsync(StreamLoad.Stored);
+        await cluster.WaitForChainsAsync(static c => c.IsAtTip);
+        PrintLine($"{figures.Clock.Elapsed.TotalSeconds,5:0} s  The cluster has started, and has warmed up with a backfill.");
+
+        ClusterRun run = new(figures, cluster, gateway, peers);
+        StreamRoute[] routes = await gateway.FindRoutesAsync();
+        if (groups.HasFlag(FigureGroups.Streams))
+        {
+            foreach (StreamRoute route in routes) await run.MeasureStreamsAsync(route);
+        }
+
+        // Moving grains would add statements, and peers that have not moved yet would raise the busiest silo's share.
+        if ((groups & (FigureGroups.Followers | FigureGroups.Backfill)) != 0) await rebalanced;
+        if (groups.HasFlag(FigureGroups.Followers))
+        {
+            foreach (StreamRoute route in routes) await run.MeasureFollowersAsync(route);
+        }
+
+        if (groups.HasFlag(FigureGroups.Backfill))
+        {
+            double postedRate = await run.MeasureBackfillAsync(chain.Spec.ChainId);
+            if (routes.Contains(StreamRoute.Stream)) await run.MeasureMissingBlocksAsync(postedRate);
+        }
+
+        if (groups.HasFlag(FigureGroups.Tip)) await run.MeasureTipAsync(routes[^1]);
+        if (groups.HasFlag(FigureGroups.Restart)) await run.MeasureRestartAsync();
+    }
+
+    private static BlockRange After(BlockRange previous, ulong blocks) => new(previous.Last + 1, previous.Last + blocks);
+
+    private async Task MeasureFollowersAsync(StreamRoute route)
+    {
+        FollowerLoad load = new(gateway, route, LiveChain, cluster.Database);
+        (double delay, double statementsOfOne) = await load.MeasureAsync(followers: 1, blocks: 10);
+        figures.Add("Median delay from gossip to a follower, ms", delay, route);
+        figures.Add("Statements per new block with one follower", statementsOfOne, route);
+        (_, double statements) = await load.MeasureAsync(followers: 50, blocks: 5);
+        figures.Add("Statements per new block with 50 followers, relative to one", statements / statementsOfOne, route);
+    }
+
+    private async Task MeasureStreamsAsync(StreamRoute route)
+    {
+        await StreamLoad.WarmUpAsync(gateway, route);
+        TcpTraffic before = await TcpTraffic.ReadAsync();
+        TimeSpan cpuBefore = ReadCpu();
+        StreamTotals totals = await StreamLoad.RunAsync(gateway, route);
+        TimeSpan cpu = ReadCpu() - cpuBefore;
+
+        // The gateway reaches PostgreSQL through a Unix socket, so apart from ten requests, these bytes come from silos.
+        double received = (await TcpTraffic.ReadAsync()).ReceivedSince(before, cluster.Gateway!);
+        figures.Add("CPU per block of ten streams from three silos, ms", cpu.TotalMilliseconds / totals.Blocks, route);
+        figures.Add("Blocks/s of ten streams from three silos", totals.Blocks / totals.Duration.TotalSeconds, route);
+        figures.Add("Bytes from silos to the gateway, per streamed byte", received / totals.Bytes, route);
+    }
+
+    /// <returns>The blocks per second.</returns>
+    private async Task<double> MeasureBackfillAsync(ulong chainId)
+    {
+        TcpTraffic before = await TcpTraffic.ReadAsync();
+        TimeSpan cpuBefore = ReadCpu();
+        Task<double> backfill = gateway.BackfillAsync(Posted);
+        double locked = await ChainLockSampler.MeasureAsync(cluster.Database, chainId, backfill);
+        double rate = await backfill;
+        figures.Add("CPU per block of a backfill from six peers, ms", (ReadCpu() - cpuBefore).TotalMilliseconds / Posted.Count);
+        figures.Add("Blocks/s of a backfill from six peers", rate);
+        figures.Add("Share of that backfill in which the chain is locked", locked);
+        figures.Add("Share of its bytes that the busiest silo downloads", await ReadBusiestShareAsync(before, Posted));
+        return rate;
+    }
+
+    private async Task MeasureMissingBlocksAsync(double postedRate)
+    {
+        await gateway.StreamAsync(StreamRoute.Stream, MissingWarmUp);
+        TcpTraffic before = await TcpTraffic.ReadAsync();
+        await gateway.RequireStatusAsync(Missing.First, HttpStatusCode.NotFound);
+        long started = Stopwatch.GetTimestamp();
+        await gateway.StreamAsync(StreamRoute.Stream, Missing);
+        double rate = Missing.Count / Stopwatch.GetElapsedTime(started).TotalSeconds;
+        await ReadBusiestShareAsync(before, Missing);   // fails unless the blocks were downloaded meanwhile
+        figures.Add("Rate of the stream over missing blocks, relative to a posted range", rate / postedRate);
+    }
+
+    private async Task MeasureTipAsync(StreamRoute route)
+    {
+        Task<double> backfill = gateway.BackfillAsync(BesideStreams);
+        Task<StreamTotals> streams = StreamLoad.RunAsync(gateway, route, until: backfill);
+        ulong first = LiveChain.Head + 1;
+        double rate = await backfill;
+        ulong last = Math.Max(first, LiveChain.Head);
+        await streams;
+
+        // A block that the load has held back must count with its whole delay.
+        await cluster.WaitForChainsAsync(c => c.Delays.ContainsKey(last));
+        double delay = Median(LiveChain.Delays.Where(d => d.Key >= first && d.Key <= last).Select(static d => d.Value));
+        figures.Add("Median delay at another chain's tip during ten streams and a backfill, ms", delay);
+        figures.Add("Blocks/s of that backfill", rate);
+    }
+
+    private async Task MeasureRestartAsync()
+    {
+        // The busiest silo restarts, so that its peers must move away, and some of them back.
+        TcpTraffic traffic = await TcpTraffic.ReadAsync();
+        long[] downloaded = DownloadedSince(new TcpTraffic(), traffic);
+        await cluster.RestartSiloAsync(Array.IndexOf(downloaded, downloaded.Max()));
+        await Task.Delay(RebalanceTime);
+
+        traffic = await TcpTraffic.ReadAsync();
+        await gateway.BackfillAsync(AfterRestart);
+        figures.Add("Share that the busiest silo downloads after a restart", await ReadBusiestShareAsync(traffic, AfterRestart));
+    }
+
+    /// <exception cref="IOException">The connections to the peers do not account for the range.</exception>
+    private async Task<double> ReadBusiestShareAsync(TcpTraffic before, BlockRange range)
+    {
+        long[] downloaded = DownloadedSince(before, await TcpTraffic.ReadAsync());
+        if (downloaded.Sum() < CompressedShareMin * range.Count * BlockBytes)
+            throw new IOException($"The open connections received only {downloaded.Sum()} bytes for {range.Count} blocks.");
+        return (double)downloaded.Max() / downloaded.Sum();
+    }
+
+    private long[] DownloadedSince(TcpTraffic before, TcpTraffic now) =>
+        [.. cluster.Silos.Select(silo => now.ReceivedSince(before, silo, peers.Listeners.Select(static l => l.Port)))];
+
+    /// <summary>Returns the processor time of the silos, the gateway and PostgreSQL.</summary>
+    private TimeSpan ReadCpu() =>
+        cluster.Silos.Append(cluster.Gateway!).Aggregate(cluster.PostgresTime, static (sum, p) => sum + p.ProcessorTime);
+}
