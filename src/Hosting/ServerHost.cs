@@ -4,7 +4,9 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
+using OpSync.Gateway;
 using OpSync.Gateway.Hosting;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Telemetry;
 using OpSync.Hosting.AdminTokens;
 using OpSync.Hosting.Cluster;
@@ -14,7 +16,9 @@ using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Http;
+using OpSync.Storage;
 using OpSync.Storage.Postgres;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Hosting;
 
@@ -198,6 +202,7 @@ internal static class ServerHost
 
         if (config.Gateway is { } gateway)
         {
+            AddPayloadReader(builder.Services, config, hasSilo: stores is not null);
             builder.AddOpSyncGateway(stores is null ? gateway with { Cluster = GatewayPart(config.Silo.Cluster!, config) }
                 : gateway with { Identity = identity?.Id.ToString() });
         }
@@ -229,6 +234,23 @@ internal static class ServerHost
         // Create eagerly, so that no measurement is missed.
         _ = app.Services.GetRequiredService<PrometheusScrape>();
         return config.Gateway is null ? app.UseSiloHealthServer() : app.UseOpSyncGateway();
+    }
+
+    private static void AddPayloadReader(IServiceCollection services, ServiceConfig config, bool hasSilo)
+    {
+        if (hasSilo)
+        {
+            services.AddSingleton<IPayloadReader>(static s => new StorePayloadReader(s.GetRequiredService<IBlockStores>()));
+            return;
+        }
+
+        services.AddSingleton(_ => new PostgresGatewayStores(config.Postgres!));
+        services.AddSingleton<IPayloadReader>(static s =>
+        {
+            PostgresGatewayStores stores = s.GetRequiredService<PostgresGatewayStores>();
+            GatewayChains chains = s.GetRequiredService<GatewayChains>();
+            return new StorePayloadReader((id, stop) => stores.FindAsync(ChainIdentity.Of(chains.Find(id)!.Spec), stop));
+        });
     }
 
     private static GatewayCluster GatewayPart(SiloCluster cluster, ServiceConfig config) => new()

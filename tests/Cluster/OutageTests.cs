@@ -60,6 +60,11 @@ public sealed class OutageTests(ClusterFixture fixture)
         await deployment.SaysAsync(block, "The database has not responded since 2");
         await fixture.Postgres.StartAgainAsync();
         await deployment.SaysAsync(block, "executionPayload");
+        foreach (string route in (string[])["blocks", "stream"])
+        {
+            string stream = $"/v1/chains/{blocks.Spec.ChainId}/{route}?from=1&to={blocks.Tip.Number}&format=json";
+            await deployment.SaysAsync(stream, $"{blocks.Tip.Hash}");
+        }
 
         await deployment.Silos[0].KillAsync();
         await deployment.SaysAsync(ready, "No silo has responded since 2");

@@ -4,6 +4,8 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Contracts.Serving;
 using OpSync.Demo.Samples;
+using OpSync.Gateway.Payloads;
+using OpSync.Gateway.Problems;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
@@ -111,8 +113,9 @@ public sealed class BlockDecodeLimitTests
             });
             IGrainFactory grains = DispatchProxy.Create<IGrainFactory, Reader>();
             Reader = (Reader)grains;
+            PayloadSource payloads = new(new GrainPayloadReader(grains), new Outages(TimeProvider.System), TimeProvider.System);
             Blocks = new BlockResolver(
-                grains, null!, new OnDemandBlocks(grains, TimeProvider.System), null!,
+                grains, payloads, null!, new OnDemandBlocks(grains, TimeProvider.System), null!,
                 new ReloadableOptions<GatewaySettings>(_settings), TimeProvider.System, _metrics);
         }
 

@@ -1,4 +1,4 @@
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Telemetry;
@@ -29,7 +29,7 @@ public sealed class BlockLoaderTests : IDisposable
     {
         TaskCompletionSource store = new(TaskCreationOptions.RunContinuationsAsynchronously);
         int reading = 0;
-        async Task<StoredPayload?> ReadAsync()
+        async Task<ServedBlock?> ReadAsync()
         {
             Interlocked.Increment(ref reading);
             await store.Task;
@@ -41,7 +41,7 @@ public sealed class BlockLoaderTests : IDisposable
         Assert.Equal((2, 2L << 20), (reading, _budget.Used));
 
         using (BlockLoader.Loaded? other = await _loads.LoadAsync(
-            new Caller(2), BlockFormat.Wire, () => Task.FromResult<StoredPayload?>(Block(1_000)), Token))
+            new Caller(2), BlockFormat.Wire, () => Task.FromResult<ServedBlock?>(Block(1_000)), Token))
             Assert.NotNull(other!.Block);
         store.SetResult();
         foreach (Task<BlockLoader.Loaded?> one in many) (await one)!.Dispose();
@@ -55,7 +55,7 @@ public sealed class BlockLoaderTests : IDisposable
         Assert.True(_budget.TryTake(new Caller(1), 1 << 20));
         int reads = 0;
         Task<BlockLoader.Loaded?> loading = _loads.LoadAsync(
-            new Caller(1), BlockFormat.Wire, () => Task.FromResult<StoredPayload?>(Block(reads++ < 2 ? 600_000 : 0)), Token);
+            new Caller(1), BlockFormat.Wire, () => Task.FromResult<ServedBlock?>(Block(reads++ < 2 ? 600_000 : 0)), Token);
         Assert.Equal((1, false, 1L << 20), (reads, loading.IsCompleted, _budget.Used));   // it holds nothing while it waits
 
         _budget.Return(new Caller(1), 1 << 20);
@@ -68,7 +68,7 @@ public sealed class BlockLoaderTests : IDisposable
     public async Task Reservation_is_released_for_a_missing_block_and_on_a_store_failure()
     {
         using (BlockLoader.Loaded? nothing = await _loads.LoadAsync(
-            new Caller(1), BlockFormat.Json, () => Task.FromResult<StoredPayload?>(null), Token))
+            new Caller(1), BlockFormat.Json, () => Task.FromResult<ServedBlock?>(null), Token))
             Assert.Null(nothing!.Block);
         await Assert.ThrowsAsync<IOException>(
             () => _loads.LoadAsync(new Caller(1), BlockFormat.Json, () => throw new IOException("the disk"), Token));
@@ -78,7 +78,7 @@ public sealed class BlockLoaderTests : IDisposable
     [Fact]
     public async Task Read_queued_behind_an_unresponsive_store_times_out()
     {
-        TaskCompletionSource<StoredPayload?> never = new();
+        TaskCompletionSource<ServedBlock?> never = new();
         Task<BlockLoader.Loaded?>[] stuck =
             [.. Enumerable.Range(0, 2).Select(_ => _loads.LoadAsync(new Caller(1), BlockFormat.Ssz, () => never.Task, Token))];
         Task<BlockLoader.Loaded?> third = _loads.LoadAsync(new Caller(1), BlockFormat.Ssz, () => never.Task, Token);
@@ -89,5 +89,5 @@ public sealed class BlockLoaderTests : IDisposable
         Assert.Equal(0, _budget.Used);
     }
 
-    private static StoredPayload Block(int size) => new(TestChain.Right.IdAt(1), default, 0, new byte[size], null);
+    private static ServedBlock Block(int size) => new(TestChain.Right.IdAt(1), default, 0, new byte[size], null);
 }

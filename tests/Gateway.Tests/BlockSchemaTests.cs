@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Serving;
 using OpSync.Gateway.Json;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Tests.Kit;
@@ -91,7 +91,7 @@ public sealed class BlockSchemaTests
         foreach (BlockFormat format in (BlockFormat[])[BlockFormat.Json, BlockFormat.Header])
         {
             RecordWriter records = new(context, chain, format, TimeProvider.System);
-            records.WriteBlock(new StoredPayload(block.Id, block.ParentHash, block.Timestamp, TestChain.Right.WireAt(1), null));
+            records.WriteBlock(new ServedBlock(block.Id, block.ParentHash, block.Timestamp, TestChain.Right.WireAt(1), null));
             await records.SendReorgAsync(block.Id);
             await records.SendProgressAsync(1, to: null, waitsFor: null);
             await records.SendProgressAsync(1, to: 2, "A reason.");
@@ -114,7 +114,7 @@ public sealed class BlockSchemaTests
 
     private static JsonNode Write(RealBlock block, BlockFormat format, byte[]? signature = null)
     {
-        StoredPayload stored = new(
+        ServedBlock stored = new(
             new BlockId(block.Number, block.Hash), block.Payload.ParentHash, block.Payload.Timestamp,
             PayloadResponse.Encode(block.Ssz, block.Version), signature);
         ArrayBufferWriter<byte> target = new();

@@ -140,6 +140,7 @@ public sealed class ChainStreamTests
         using StreamReader lines = new(await response);
         JsonNode[] records = Parse(await lines.ReadToEndAsync(Token));
         Assert.Equal(("progress", 5), (TypeOf(records[0]), (int)records[0]["next"]!));
+        Assert.Equal("A silo or the database has not responded yet.", (string?)records[0]["waitsFor"]);
         Assert.Equal("unavailable", (string?)records[^1]["problem"]!["code"]);
     }
 

@@ -1,9 +1,12 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
+using OpSync.Gateway.Views;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using OpSync.TestKit;
@@ -23,6 +26,7 @@ public sealed class OutageMonitorTests : IDisposable
     private readonly OutageMonitor _monitor;
     private SiloReport[] _silos = [];
     private Task _ping = Task.CompletedTask;
+    private Task<ServedPage> _ownRead = Task.FromResult(ServedPage.Empty);
 
     public OutageMonitorTests()
     {
@@ -33,12 +37,40 @@ public sealed class OutageMonitorTests : IDisposable
                 (_, _) => Task.FromResult(new HealthSummary { Troubles = [], Silos = _silos })));
         GatewayChains chains = new(StubProxy.Of<IOptionsMonitor<GatewaySettings>>((_, _) => settings));
         _outages = new Outages(_time);
-        _monitor = new OutageMonitor(_outages, chains, grains, _time, NullLogger<OutageMonitor>.Instance);
+        _monitor = new OutageMonitor(_outages, chains, grains, _time, NullLogger<OutageMonitor>.Instance, new OwnReader(this));
     }
 
     private static Task<BlockPage> Failure => Task.FromException<BlockPage>(new IOException("could not open file"));
 
     public void Dispose() => _monitor.Dispose();
+
+    [Fact]
+    public async Task Gateway_that_alone_has_lost_the_database_fails_reads_fast_until_it_returns()
+    {
+        PayloadSource payloads = new(new OwnReader(this), _outages, _time);
+        BlockPageQuery query = new(1, 1, 1, 1, TimeSpan.Zero);
+        _ownRead = Task.FromException<ServedPage>(new IOException("connection refused"));
+        await _monitor.ProbeAsync();
+        await _monitor.ProbeAsync();
+
+        OutageException outage = await Assert.ThrowsAsync<OutageException>(() => payloads.ReadAsync(1, query));
+        Assert.StartsWith("The database has not responded", outage.Message, StringComparison.Ordinal);
+
+        _ownRead = Task.FromResult(ServedPage.Empty);
+        await _monitor.ProbeAsync();
+        Assert.Empty(await payloads.ReadAsync(1, query));
+    }
+
+    [Fact]
+    public async Task Read_that_the_database_never_answers_times_out()
+    {
+        _ownRead = new TaskCompletionSource<ServedPage>().Task;
+        Task reading = new PayloadSource(new OwnReader(this), _outages, _time).ReadAsync(1, new(1, 1, 1, 1, TimeSpan.Zero));
+
+        _time.Advance(TimeSpan.FromSeconds(30));
+
+        await Assert.ThrowsAsync<TimeoutException>(() => reading);
+    }
 
     [Fact]
     public async Task Damaged_chains_are_no_outage_while_another_chain_can_be_read()
@@ -109,4 +141,13 @@ public sealed class OutageMonitorTests : IDisposable
         _reads.Add(chainId);
         return _faults.GetValueOrDefault(chainId) ?? Task.FromResult(new BlockPage([]));
     });
+
+    private sealed class OwnReader(OutageMonitorTests test) : IPayloadReader
+    {
+        public Task<ServedPage> ReadAsync(
+            ulong chainId, BlockPageQuery query, bool isPooled, CancellationToken cancellationToken) => test._ownRead;
+
+        public Task<ServedBlock?> GetByHashAsync(ulong chainId, Hash32 hash, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+    }
 }

@@ -1,4 +1,4 @@
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Streaming;
 using OpSync.SiloKit;
 using Xunit;
@@ -30,6 +30,6 @@ public sealed class StreamCursorTests
     public void Link_below_the_kept_hashes_is_unknown_unless_the_stream_starts_again(ulong height, bool isKnown) =>
         Assert.Equal(isKnown, _cursor.Rewind(height));
 
-    private static StoredPayload BlockOf(TestChain chain, ulong number) =>
-        new(chain.IdAt(number), chain[number].ParentHash, chain[number].Timestamp, [], null);
+    private static ServedBlock BlockOf(TestChain chain, ulong number) =>
+        new(chain.IdAt(number), chain[number].ParentHash, chain[number].Timestamp, default, null);
 }

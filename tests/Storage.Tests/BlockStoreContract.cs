@@ -1,7 +1,9 @@
+using System.Runtime.InteropServices;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Modules.Heads.ForkChoice;
 using OpSync.StorageCrashHost;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 using Xunit;
 
@@ -41,6 +43,24 @@ public abstract class BlockStoreContract : IAsyncLifetime
         Assert.Empty(await Store.GetRunsAsync(Everything, TrustRank.None, Token));
         Assert.Empty(await Store.ReadAsync(Everything, TrustRank.None, 10, 1000, Token));
         Assert.Equal(0, await Store.PruneBelowAsync(ulong.MaxValue, Token));
+    }
+
+    [Fact]
+    public async Task Blocks_are_read_into_one_page_buffer_and_a_larger_block_gets_its_own()
+    {
+        const int pageBytes = 1 << 20;
+        StoredBlock[] blocks = [.. Enumerable.Range(1, 30).Select(n => Chain.Block((ulong)n, 200_000, signed: n % 2 == 0))];
+        StoredBlock large = Chain.Block(31) with { Wire = Enumerable.Range(0, pageBytes + 1).Select(n => (byte)n).ToArray() };
+        await Store.AppendAsync([.. blocks.Append(large).Select(static b => new AppendItem(b, TrustRank.Signed))], Token);
+        using BlockBufferScope first = new() { PageBytes = pageBytes }, second = new() { PageBytes = pageBytes };
+
+        IReadOnlyList<StoredBlock> page = await Store.ReadAsync(new(1, 31), TrustRank.Signed, 256, pageBytes, first, Token);
+        IReadOnlyList<StoredBlock> last = await Store.ReadAsync(new(31, 40), TrustRank.Signed, 256, pageBytes, second, Token);
+
+        Assert.InRange(page.Sum(static b => b.Wire.Length), pageBytes - blocks[page.Count].Wire.Length + 1, pageBytes);
+        Assert.All(page, (block, index) => Assert.True(TestChain.Same(blocks[index], block)));
+        Assert.Single(page.Select(static b => MemoryMarshal.TryGetArray(b.Wire, out var part) ? part.Array : []).Distinct());
+        Assert.True(TestChain.Same(large, Assert.Single(last)));
     }
 
     [Theory]

@@ -56,7 +56,7 @@ public interface IHeadGrain : IGrainWithIntegerKey
     /// </summary>
     /// <param name="after">Last sequence number known to the caller.</param>
     /// <param name="wait">Maximum wait, up to 1 s.</param>
-    [Alias("wait"), AlwaysInterleave, ResponseTimeout("00:00:30")]
+    [Alias("wait"), AlwaysInterleave]
     Task<HeadsReport> Wait(long after, TimeSpan wait);
 }
 

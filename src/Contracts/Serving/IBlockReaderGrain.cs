@@ -9,8 +9,8 @@ namespace OpSync.Contracts.Serving;
 public interface IBlockReaderGrain : IGrainWithIntegerKey
 {
     /// <summary>Canonical blocks in ascending order, ending at the first absent height or a limit. If even the first height is
-    /// absent, waits for it up to <see cref="BlockPageQuery.Wait"/>.</summary>
-    [Alias("read"), ResponseTimeout("00:00:30")]
+    /// absent, waits for it up to <see cref="BlockPageQuery.Wait"/>, which only gateways of 0.6.0 set.</summary>
+    [Alias("read")]
     Task<BlockPage> Read(BlockPageQuery query);
 
     /// <summary>The block with a hash, canonical or not, or null.</summary>

@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
@@ -55,12 +56,12 @@ internal static class BlockEndpoints
     private static async Task<IResult> ShowAsync(
         string chain, string block, [AllowedValues("ssz", "wire", "json", "header")] string? format,
         string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        BlockLoader loader, OnDemandBlocks onDemand)
+        PayloadSource payloads, BlockLoader loader, OnDemandBlocks onDemand)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format, stream: false) is not { } blockFormat) return UnsupportedFormat(format);
         IBlockReaderGrain reader = grains.GetReader(found.ChainId);
-        Func<Task<StoredPayload?>> read;
+        Func<Task<ServedBlock?>> read;
         bool byHash = block.StartsWith("0x", StringComparison.Ordinal);
         if (byHash)
         {
@@ -71,8 +72,8 @@ internal static class BlockEndpoints
             await onDemand.FetchAsync(found.Spec, hash);
 
             // Do not serve non-canonical blocks, or blocks trusted only by a caller, by hash either.
-            read =
-                async () => await reader.GetByHash(hash) is { } one && await reader.GetRank(one.Block) is not null ? one : null;
+            read = async () => await payloads.GetByHashAsync(found.ChainId, hash) is { } one
+                && await reader.GetRank(one.Block) is not null ? one : null;
         }
         else
         {
@@ -90,7 +91,7 @@ internal static class BlockEndpoints
             }
 
             await onDemand.FetchAsync(found.Spec, number);
-            read = async () => (await reader.Read(query)).Blocks is [{ } one] ? one : null;
+            read = async () => await payloads.ReadAsync(found.ChainId, query) is [{ } one] ? one : null;
         }
 
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(Caller.Of(context), blockFormat, read, context.RequestAborted);
@@ -105,7 +106,7 @@ internal static class BlockEndpoints
     }
 
     private static async Task<IResult> SendAsync(
-        HttpContext context, GatewayChain chain, StoredPayload stored, BlockFormat blockFormat, bool byHash)
+        HttpContext context, GatewayChain chain, ServedBlock stored, BlockFormat blockFormat, bool byHash)
     {
         string tag = TagOf(stored.Block.Hash, blockFormat);
         HttpResponse response = context.Response;
@@ -128,7 +129,7 @@ internal static class BlockEndpoints
     private static async Task<IResult> StreamAsync(
         string chain, ulong from, ulong? to, bool? follow, [AllowedValues("ssz", "wire", "json", "header")] string? format,
         string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        BlockStream stream, BlockLoader loader, OnDemandBlocks onDemand)
+        BlockStream stream, PayloadSource payloads, BlockLoader loader, OnDemandBlocks onDemand)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format, stream: true) is not { } blockFormat) return UnsupportedFormat(format);
@@ -144,7 +145,7 @@ internal static class BlockEndpoints
             if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
                 return RangeEndpoints.NoRange(range);
             if (to > owner.Last) return Problem.Bad("bad-range", $"to {to} is above the range, which ends at {owner.Last}.");
-            if (await FindRangeFaultAsync(owner, from, context, grains, loader) is { } fault) return fault;
+            if (await FindRangeFaultAsync(owner, from, context, payloads, loader) is { } fault) return fault;
             last ??= owner.Last;
             follow = false;   // a block that a complete range lacks will not arrive
             completed = owner;
@@ -183,7 +184,7 @@ internal static class BlockEndpoints
 
     /// <summary>Returns the reason why a range cannot be streamed from a height, or null.</summary>
     private static async Task<IResult?> FindRangeFaultAsync(
-        RangeReport range, ulong from, HttpContext context, IGrainFactory grains, BlockLoader loader)
+        RangeReport range, ulong from, HttpContext context, PayloadSource payloads, BlockLoader loader)
     {
         if (from < range.First) return Problem.Bad("bad-range", $"The range begins at {range.First}.");
         if (from > range.Last + 1) return Problem.Bad("bad-range", $"The range ends at {range.Last}.");
@@ -194,7 +195,7 @@ internal static class BlockEndpoints
         BlockPageQuery first = new BlockPageQuery(from, from, 1, 1, TimeSpan.Zero).Within(range);
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(
             Caller.Of(context), BlockFormat.Wire,
-            async () => (await grains.GetReader(range.ChainId).Read(first)).Blocks is [{ } one] ? one : null,
+            async () => await payloads.ReadAsync(range.ChainId, first) is [{ } one] ? one : null,
             context.RequestAborted);
         if (loaded is null) return Busy();
         if (loaded.Block is not null) return null;

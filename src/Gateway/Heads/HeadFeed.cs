@@ -5,6 +5,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Live;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Rpc;
 
 namespace OpSync.Gateway.Heads;
@@ -133,7 +134,7 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
         ulong next = _lastPublished is { } published ? published.Number + 1 : report.From ?? stored.Number;
         if (next > stored.Number) return;
         ulong first = Math.Max(next, stored.Number - Math.Min(stored.Number, (ulong)ReplayLimitOf(chain.Spec) - 1));
-        if (await ReadAsync(reader, first, stored) is not { } found) return;
+        if (await ReadAsync(first, stored) is not { } found) return;
         BlockId below = found[0].Below;
         if (first > next && _lastPublished is not null) Publish(Gap, new SkippedHeadsEvent(next, below).ToJson(), below);
         else if (_lastPublished is { } last && below != last) return;
@@ -152,7 +153,8 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
         List<byte[]> reorged = [];
         while (published is { } block && await reader.GetRank(block) is null)
         {
-            if (reorged.Count == ReorgDepthMax || await reader.GetByHash(block.Hash) is not { } stored) return null;
+            if (reorged.Count == ReorgDepthMax) return null;
+            if (await blocks.Payloads.GetByHashAsync(chain.ChainId, block.Hash) is not { } stored) return null;
             reorged.Add(await blocks.ReadHeaderAsync(chain, stored));
             published = block.Number == 0 ? null : new BlockId(block.Number - 1, stored.ParentHash);
         }
@@ -196,15 +198,15 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
     /// <summary>
     /// Reads the headers of a range. Returns null if the chain changed since the report, in which case another report follows.
     /// </summary>
-    private async Task<List<(BlockId Block, BlockId Below, byte[] Header)>?> ReadAsync(
-        IBlockReaderGrain reader, ulong first, BlockId last)
+    private async Task<List<(BlockId Block, BlockId Below, byte[] Header)>?> ReadAsync(ulong first, BlockId last)
     {
         List<(BlockId Block, BlockId Below, byte[] Header)> found = [];
         for (ulong next = first; next <= last.Number;)
         {
-            BlockPage page = await reader.Read(new BlockPageQuery(next, last.Number, PageCount, PageBytes, TimeSpan.Zero));
-            if (page.Blocks is []) return null;
-            foreach (StoredPayload block in page.Blocks)
+            BlockPageQuery query = new(next, last.Number, PageCount, PageBytes, TimeSpan.Zero);
+            ServedBlock[] page = await blocks.Payloads.ReadAsync(chain.ChainId, query);
+            if (page is []) return null;
+            foreach (ServedBlock block in page)
             {
                 if (found is [.., var below] && block.ParentHash != below.Block.Hash) return null;
                 BlockId parent = new(block.Block.Number - Math.Min(block.Block.Number, 1), block.ParentHash);

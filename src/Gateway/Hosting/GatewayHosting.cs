@@ -84,6 +84,7 @@ public static class GatewayHosting
         services.AddSingleton<LiveSource>();
         services.AddSingleton<LiveFeeds>();
         services.AddSingleton<BlockPages>();
+        services.AddSingleton<ChainTips>();
         services.AddSingleton<BlockStream>();
         services.AddSingleton<ChainStream>();
         services.AddSingleton<BlockLoader>();

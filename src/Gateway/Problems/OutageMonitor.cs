@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 
 namespace OpSync.Gateway.Problems;
 
@@ -10,9 +11,10 @@ namespace OpSync.Gateway.Problems;
 /// <remarks>
 /// One chain's tables may be damaged or locked, so the database counts as unavailable only if no chain can be read.
 /// </remarks>
+/// <param name="payloads">The gateway's own connection to the database, which can fail while those of the silos work.</param>
 internal sealed class OutageMonitor(
-    Outages outages, GatewayChains chains, IGrainFactory grains, TimeProvider time, ILogger<OutageMonitor> log)
-    : BackgroundService
+    Outages outages, GatewayChains chains, IGrainFactory grains, TimeProvider time, ILogger<OutageMonitor> log,
+    IPayloadReader? payloads = null) : BackgroundService
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
@@ -68,10 +70,15 @@ internal sealed class OutageMonitor(
         async Task<int?> ReadAsync(int index) => await CanReadAsync(all[index]) ? index : null;
     }
 
-    private Task<bool> CanReadAsync(GatewayChain chain)
+    private async Task<bool> CanReadAsync(GatewayChain chain)
     {
         BlockPageQuery query = new(chain.Spec.Genesis.Number, chain.Spec.Genesis.Number, 1, 1, TimeSpan.Zero);
-        return RespondsAsync(() => grains.GetReader(chain.ChainId).Read(query));
+        if (!await RespondsAsync(() => grains.GetReader(chain.ChainId).Read(query))) return false;
+        if (payloads is null) return true;
+        using CancellationTokenSource done = new();
+        bool canRead = await RespondsAsync(() => payloads.ReadAsync(chain.ChainId, query, isPooled: false, done.Token));
+        await done.CancelAsync();   // a late probe must not stay in the queue for a connection
+        return canRead;
     }
 
     private async Task FindSilosWithoutDatabaseAsync()

@@ -7,6 +7,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Heads;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Telemetry;
@@ -19,7 +20,7 @@ namespace OpSync.Gateway.Rpc;
 /// bounds the number of blocks in memory, apart from a cache of compressed blocks.
 /// </summary>
 internal sealed class BlockResolver(
-    IGrainFactory grains, HeadsReportCache heads, OnDemandBlocks onDemand,
+    IGrainFactory grains, PayloadSource payloads, HeadsReportCache heads, OnDemandBlocks onDemand,
     LatestBlocks latest, IOptionsMonitor<GatewaySettings> settings, TimeProvider time,
     CallerMetrics metrics) : IDisposable
 {
@@ -32,7 +33,7 @@ internal sealed class BlockResolver(
     private const int SmallBytes = 64 << 10;
 
     private readonly BlockThreads _threads = new(() => settings.CurrentValue.RpcLimits.BlocksMax);
-    private readonly SizedLruCache<StoredPayload> _cache = new(CacheBytes, static block => block.Wire.Length);
+    private readonly SizedLruCache<ServedBlock> _cache = new(CacheBytes, static block => block.Wire.Length);
     private readonly CallerBudget _slots = new(() => settings.CurrentValue.RpcLimits.Blocks);
 
     public delegate void Writer(Utf8JsonWriter result, ExecutionPayloadView payload);
@@ -131,18 +132,18 @@ internal sealed class BlockResolver(
     private async Task<(bool IsFound, T? Seen)> InspectInSlotAsync<T>(
         RpcCall call, BlockSelector name, StoredPayloads.Inspector<T> inspect, bool isQuick)
     {
-        if (await ReadAsync(grains.GetReader(call.Chain.ChainId), name) is not { } block) return (false, default);
+        if (await ReadAsync(call.Chain.ChainId, name) is not { } block) return (false, default);
         return isQuick && block.Wire.Length <= SmallBytes
             ? (true, StoredPayloads.Read(call.Chain.Spec, block, inspect))
             : (true, await InspectAsync(call.Chain.Spec, block, inspect));
     }
 
-    private async Task<StoredPayload?> ReadAsync(IBlockReaderGrain reader, BlockSelector name)
+    private async Task<ServedBlock?> ReadAsync(ulong chainId, BlockSelector name)
     {
         if (name.Number is { } number)
         {
-            BlockPage page = await reader.Read(new BlockPageQuery(number, number, 1, 1, TimeSpan.Zero));
-            StoredPayload? only = page.Blocks is [{ } read] ? read : null;
+            ServedBlock[] page = await payloads.ReadAsync(chainId, new BlockPageQuery(number, number, 1, 1, TimeSpan.Zero));
+            ServedBlock? only = page is [{ } read] ? read : null;
             if (only is not null) _cache.Add(only.Block.Hash, only);
             return name.Hash is { } expected && only?.Block.Hash != expected
                 ? throw Missing(name.Tag!, new BlockId(number, expected), only?.Block.Hash) : only;
@@ -150,12 +151,15 @@ internal sealed class BlockResolver(
 
         // Do not serve non-canonical blocks or blocks trusted only by a caller.
         Hash32 hash = name.Hash!.Value;
-        if ((_cache.Find(hash) ?? await reader.GetByHash(hash)) is not { } block) return null;
+        if ((_cache.Find(hash) ?? await payloads.GetByHashAsync(chainId, hash)) is not { } block) return null;
         _cache.Add(hash, block);
-        return name.IsKnown || await reader.GetRank(block.Block) is not null ? block : null;
+        return name.IsKnown || await grains.GetReader(chainId).GetRank(block.Block) is not null ? block : null;
     }
 
-    public Task<T> InspectAsync<T>(ChainSpec chain, StoredPayload block, StoredPayloads.Inspector<T> inspect) =>
+    /// <summary>The source of the blocks, for components that decode them with this resolver.</summary>
+    public PayloadSource Payloads => payloads;
+
+    public Task<T> InspectAsync<T>(ChainSpec chain, ServedBlock block, StoredPayloads.Inspector<T> inspect) =>
         _threads.RunAsync(() => StoredPayloads.Read(chain, block, inspect));
 
     /// <summary>
@@ -195,7 +199,7 @@ internal sealed class BlockResolver(
         return block;
     }
 
-    public Task<byte[]> ReadHeaderAsync(ChainSpec chain, StoredPayload block) => InspectAsync(chain, block, static payload =>
+    public Task<byte[]> ReadHeaderAsync(ChainSpec chain, ServedBlock block) => InspectAsync(chain, block, static payload =>
     {
         ArrayBufferWriter<byte> header = new();
         using (Utf8JsonWriter writer = new(header)) BlockJson.WriteHeader(writer, payload);

@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using OpSync.Codec.Receipts;
 using OpSync.Gateway.Heads;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Rpc.Filters;
 using OpSync.Gateway.Rpc.Logs;
 using OpSync.Gateway.Rpc.Methods;
@@ -30,6 +31,8 @@ public static class RpcHosting
         services.TryAddSingleton<CallerRateLimiter>();
         services.TryAddSingleton<GatewayChains>();
         services.AddNodeViews();
+        services.TryAddSingleton<IPayloadReader, GrainPayloadReader>();
+        services.AddSingleton<PayloadSource>();
         services.AddSingleton<HeadsReportCache>();
         services.AddSingleton<HeadFeeds>();
         services.AddSingleton<RpcBudgets>();

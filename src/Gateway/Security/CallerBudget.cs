@@ -35,6 +35,13 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
         lock (_lock) return _shares.GetValueOrDefault(caller)?.Held ?? 0;
     }
 
+    /// <summary>Returns how much more a caller may hold while half of the total stays free. It may be negative.</summary>
+    public long SpareOf(Caller caller)
+    {
+        (long total, long perCaller) = limits();
+        return Math.Min(perCaller - HeldBy(caller), (total / 2) - Used);
+    }
+
     /// <summary>Reserves an amount if it is available immediately.</summary>
     /// <returns>True on success. The caller must then call <see cref="Return"/>.</returns>
     public bool TryTake(Caller caller, long amount)

@@ -5,8 +5,8 @@ using OpSync.Codec.Archive;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Serving;
 using OpSync.Gateway.Json;
+using OpSync.Gateway.Payloads;
 
 namespace OpSync.Gateway.Streaming;
 
@@ -17,7 +17,7 @@ internal static class BlockFormatWriter
     public const int SszRecordSize = 12;
 
     /// <summary>Returns the maximum memory needed to encode a block in a format, including intermediate data.</summary>
-    public static long SentBytesMax(StoredPayload block, BlockFormat format) => format switch
+    public static long SentBytesMax(ServedBlock block, BlockFormat format) => format switch
     {
         BlockFormat.Wire => block.Wire.Length,
         BlockFormat.Ssz => StoredPayloads.Measure(block),
@@ -25,11 +25,11 @@ internal static class BlockFormatWriter
         _ => 3L * StoredPayloads.Measure(block) + (8 << 10),   // the SSZ plus two hex digits per byte
     };
 
-    public static void Write(IBufferWriter<byte> target, ChainSpec chain, StoredPayload block, BlockFormat format)
+    public static void Write(IBufferWriter<byte> target, ChainSpec chain, ServedBlock block, BlockFormat format)
     {
         if (format == BlockFormat.Wire)
         {
-            target.Write(block.Wire);
+            target.Write(block.Wire.Span);
             return;
         }
 
@@ -44,7 +44,7 @@ internal static class BlockFormatWriter
         target.Advance(length);
     }
 
-    public static void WriteRecord(IBufferWriter<byte> target, ChainSpec chain, StoredPayload block, BlockFormat format)
+    public static void WriteRecord(IBufferWriter<byte> target, ChainSpec chain, ServedBlock block, BlockFormat format)
     {
         switch (format)
         {
@@ -53,7 +53,7 @@ internal static class BlockFormatWriter
                     .Write(target.GetSpan(ArchiveRecord.Size)[..ArchiveRecord.Size]);
                 target.Advance(ArchiveRecord.Size);
                 if (block.Signature is { } signature) target.Write(signature);
-                target.Write(block.Wire);
+                target.Write(block.Wire.Span);
                 break;
             case BlockFormat.Ssz:
                 int length = StoredPayloads.Measure(block);
@@ -70,7 +70,7 @@ internal static class BlockFormatWriter
         }
     }
 
-    private static void WriteJson(IBufferWriter<byte> target, ChainSpec chain, StoredPayload block, BlockFormat format) =>
+    private static void WriteJson(IBufferWriter<byte> target, ChainSpec chain, ServedBlock block, BlockFormat format) =>
         StoredPayloads.Read(chain, block, payload =>
         {
             using Utf8JsonWriter json = new(target);
@@ -79,7 +79,7 @@ internal static class BlockFormatWriter
             return true;
         });
 
-    private static HeaderJson HeaderOf(ExecutionPayloadView view, StoredPayload block)
+    private static HeaderJson HeaderOf(ExecutionPayloadView view, ServedBlock block)
     {
         Hash32 root = view.Transactions.ComputeRoot();
         Span<byte> rlp = stackalloc byte[BlockHeaderView.SizeMax];

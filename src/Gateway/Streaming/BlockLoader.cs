@@ -1,4 +1,4 @@
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
 
@@ -20,7 +20,7 @@ internal sealed class BlockLoader(GatewaySettings settings, CallerBudget budget,
     /// <param name="read">Reads the block from the store; returns null if it is not stored.</param>
     /// <returns>The block and its reservation, to be disposed after sending; null if the store was too busy.</returns>
     public async Task<Loaded?> LoadAsync(
-        Caller caller, BlockFormat format, Func<Task<StoredPayload?>> read, CancellationToken aborted)
+        Caller caller, BlockFormat format, Func<Task<ServedBlock?>> read, CancellationToken aborted)
     {
         long reservedBytes = TypicalBytes;
         while (true)
@@ -29,7 +29,7 @@ internal sealed class BlockLoader(GatewaySettings settings, CallerBudget budget,
             bool isKept = false;
             try
             {
-                StoredPayload? block;
+                ServedBlock? block;
                 using (IDisposable? slot = await _slots.TakeAsync(caller, 1, settings.Limits.RequestTimeout, time, aborted))
                 {
                     if (slot is null)
@@ -54,9 +54,9 @@ internal sealed class BlockLoader(GatewaySettings settings, CallerBudget budget,
     }
 
     /// <summary>A block, or null if not found, and its memory reservation.</summary>
-    internal sealed class Loaded(StoredPayload? block, CallerBudget.Lease lease) : IDisposable
+    internal sealed class Loaded(ServedBlock? block, CallerBudget.Lease lease) : IDisposable
     {
-        public StoredPayload? Block => block;
+        public ServedBlock? Block => block;
 
         public void Dispose() => lease.Dispose();
     }

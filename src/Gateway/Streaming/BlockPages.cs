@@ -1,54 +1,52 @@
 using System.IO.Pipelines;
 using Microsoft.Extensions.Options;
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Streaming;
 
 /// <summary>
 /// Sends the blocks of both kinds of stream, page by page. The next page is read only after the previous one is consumed, so a
-/// slow caller holds one page of its own budget and delays no other caller.
+/// slow caller holds one page of its own budget and no database connection, and delays no other caller.
 /// </summary>
 internal sealed class BlockPages(
     IOptionsMonitor<GatewaySettings> settings, CallerBudget budget, CallerMetrics metrics, TimeProvider time)
 {
-    private const int PageCount = 256;
-    private const int PageBytes = 512 << 10;
-
     /// <summary>The limit on open streams, which both kinds share.</summary>
     public StreamSlots Slots { get; } = new(
         "streams", nameof(GatewayLimits.StreamsMax), () => settings.CurrentValue.Limits.Streams, metrics);
 
-    /// <summary>Returns the query for one page.</summary>
-    public static BlockPageQuery Query(ulong first, ulong last) => new(first, last, PageCount, PageBytes, TimeSpan.Zero);
-
     /// <summary>Reserves memory for a page, reads it, and releases the memory once the caller has consumed it.</summary>
+    /// <param name="wanted">The size that the previous page has returned.</param>
     /// <param name="write">Writes one block to <paramref name="target"/>, or returns false to omit the rest of the page.</param>
     /// <param name="whileReserving">Awaits a reservation that is not granted immediately, and may send records meanwhile.</param>
-    /// <returns>Whether any block was available.</returns>
+    /// <returns>Whether any block was available, and the size for the next page.</returns>
     /// <exception cref="BudgetTimeoutException">No memory became available within the request timeout.</exception>
-    public async Task<bool> SendAsync(
-        Caller caller, PipeWriter target, Func<Task<StoredPayload[]>> read, Func<StoredPayload, bool> write,
+    public async Task<(bool HasBlocks, PageSize Next)> SendAsync(
+        Caller caller, PipeWriter target, PageSize wanted, Func<PageSize, Task<ServedPage>> read, Func<ServedBlock, bool> write,
         CancellationToken cancellationToken, Func<Task, Task>? whileReserving = null)
     {
-        CallerBudget.Lease lease = await AwaitAsync(ReserveAsync(caller, PageBytes, cancellationToken), whileReserving);
+        PageSize size = wanted.Within(budget.SpareOf(caller));
+        CallerBudget.Lease lease = await AwaitAsync(ReserveAsync(caller, size.Bytes, cancellationToken), whileReserving);
         try
         {
-            StoredPayload[] page = await read();
-            if (page is [{ Wire.Length: > PageBytes } large])
+            using ServedPage page = await read(size);
+            if (page.Blocks is [var large] && large.Wire.Length > size.Bytes)
             {
                 lease.Dispose();
                 lease = await AwaitAsync(ReserveAsync(caller, large.Wire.Length, cancellationToken), whileReserving);
             }
 
-            foreach (StoredPayload block in page)
+            long started = time.GetTimestamp();
+            foreach (ServedBlock block in page.Blocks)
             {
                 if (!write(block)) break;
                 await FlushAsync(target, cancellationToken);
             }
 
-            return page.Length > 0;
+            return (page.Blocks.Length > 0, size.After(page.Blocks.Length, page.Bytes, time.GetElapsedTime(started)));
         }
         finally
         {

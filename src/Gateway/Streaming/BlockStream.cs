@@ -5,21 +5,25 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using OpSync.Codec.Archive;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Json;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Streaming;
 
 /// <summary>Streams stored blocks in ascending order. <see cref="ChainStream"/> also fetches missing ones.</summary>
 internal sealed class BlockStream(
-    BlockPages pages, IGrainFactory grains, HeadsReportCache heads, IHostApplicationLifetime lifetime, TimeProvider time)
+    BlockPages pages, PayloadSource payloads, ChainTips tips, IGrainFactory grains, HeadsReportCache heads,
+    IHostApplicationLifetime lifetime, TimeProvider time)
 {
-    /// <summary>Duration of one long poll for the next block, short enough to detect disconnected callers.</summary>
-    private static readonly TimeSpan WaitStep = TimeSpan.FromSeconds(5);
+    /// <summary>Interval at which a waiting stream checks that its next block can still arrive.</summary>
+    private static readonly TimeSpan ReachCheckInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Keep-alive interval. Proxies close connections that are idle for a minute.</summary>
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(15);
@@ -75,15 +79,22 @@ internal sealed class BlockStream(
         // With any Accept-Encoding, the writer wraps the body, and skips a flush without content.
         await target.FlushAsync(cancellationToken);
         await context.Response.Body.FlushAsync(cancellationToken);
-        IBlockReaderGrain reader = grains.GetReader(query.Chain.ChainId);
-        ReorgWatcher? reorgs = query.Follow ? new ReorgWatcher(grains, heads, query.Chain.ChainId) : null;
-        if (reorgs is not null) await reorgs.BeginAsync();
+        Following? following = null;
+        if (query.Follow)
+        {
+            ulong chainId = query.Chain.ChainId;
+            following = new Following(new StoredBlockFollower(tips, chainId), new ReorgWatcher(grains, heads, chainId));
+            await following.Reorgs.BeginAsync();
+        }
+
         StreamCursor cursor = new(query.First, canRewind: query.Follow);
+        PageSize size = PageSize.Smallest;
         long sentAt = time.GetTimestamp();
         while (cursor.Next <= query.Last)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            bool hasSent = await SendPageAsync(reader, target, caller, query, cursor, cancellationToken);
+            (bool hasSent, PageSize next) = await pages.SendAsync(caller, target, size, ReadAsync, Write, cancellationToken);
+            size = next;
             if (hasSent)
             {
                 sentAt = time.GetTimestamp();
@@ -97,32 +108,42 @@ internal sealed class BlockStream(
             }
 
             if (hasSent && !cursor.IsBroken) continue;
-            if (reorgs is null) return !cursor.IsBroken && query.To is null;
-            if (!await TryFollowAsync(reader, reorgs, target, query, cursor, cancellationToken)) return false;
+            if (following is null) return !cursor.IsBroken && query.To is null;
+            if (!await TryFollowAsync(following, target, query, cursor, cancellationToken)) return false;
         }
 
         return true;
+
+        Task<ServedPage> ReadAsync(PageSize limit) => following is { Tip.IsWaiting: true }
+            ? following.Tip.ReadAsync(cursor.Next, query.Last).WaitAsync(cancellationToken)
+            : payloads.ReadPooledAsync(
+                query.Chain.ChainId, limit.Query(cursor.Next, query.Last).Within(query.Range), cancellationToken);
+
+        // Stops at a block that does not link to its predecessor.
+        bool Write(ServedBlock block)
+        {
+            if (!cursor.Accepts(block)) return false;
+            BlockFormatWriter.WriteRecord(target, query.Chain.Spec, block, query.Format);
+            cursor.Advance(block);
+            return true;
+        }
     }
 
     /// <summary>Waits for the next block of a following stream, and rewinds the stream after a reorg.</summary>
     /// <returns>False if the stream cannot continue.</returns>
     private async Task<bool> TryFollowAsync(
-        IBlockReaderGrain reader, ReorgWatcher reorgs, PipeWriter target, BlockStreamQuery query, StreamCursor cursor,
-        CancellationToken cancellationToken)
+        Following following, PipeWriter target, BlockStreamQuery query, StreamCursor cursor, CancellationToken cancellationToken)
     {
         Reorg? found = null;
         if (cursor.IsBroken)
         {
-            found = await reorgs.FindAsync(cursor.Next - 1, cancellationToken);
+            found = await following.Reorgs.FindAsync(cursor.Next - 1, cancellationToken);
         }
         else
         {
-            if (query.To is not null && await IsPrunedAsync(reader, query, cursor).WaitAsync(cancellationToken)) return false;
-            if (await LowestBlockCheck.IsOutOfReachAsync(grains, query.Chain, cursor.Next).WaitAsync(cancellationToken))
-                return false;
-            Task<BlockPage> next = reader.Read(Page(query, cursor) with { CountMax = 1, BytesMax = 1, Wait = WaitStep });
-            if (cursor.IsNew) await next.WaitAsync(cancellationToken);
-            else found = await reorgs.WaitAsync(next, cursor.Next - 1, cancellationToken);
+            if (!await CanArriveAsync(following, query, cursor).WaitAsync(cancellationToken)) return false;
+            HeadsReport report = await following.Tip.WaitAsync().WaitAsync(cancellationToken);
+            if (!cursor.IsNew) found = following.Reorgs.Take(report, cursor.Next - 1);
         }
 
         // If no reorg explains a broken link, continuing would join two branches.
@@ -130,10 +151,21 @@ internal sealed class BlockStream(
 
         // An archive holds each height only once.
         if (query.Format == BlockFormat.Wire) return false;
+        following.Tip.Reset();
         bool isLinkKnown = cursor.Rewind(reorg.First);
         if (!isLinkKnown && query.To is not null) return false;
         WriteLine(target, query, reorg);
         return true;
+    }
+
+    /// <summary>Returns false if the next block will never be stored. At the tip, this reads nothing.</summary>
+    private async Task<bool> CanArriveAsync(Following following, BlockStreamQuery query, StreamCursor cursor)
+    {
+        if (following.Tip.IsWaiting && time.GetElapsedTime(following.CheckedAt) < ReachCheckInterval) return true;
+        following.CheckedAt = time.GetTimestamp();
+        if (following.Tip.IsNextBlock(cursor.Next)) return true;
+        if (query.To is not null && await IsPrunedAsync(grains.GetReader(query.Chain.ChainId), query, cursor)) return false;
+        return !await LowestBlockCheck.IsOutOfReachAsync(grains, query.Chain, cursor.Next);
     }
 
     /// <summary>True if pruning has overtaken a stream, so that its next block will not arrive.</summary>
@@ -152,27 +184,12 @@ internal sealed class BlockStream(
         target.Write("\n"u8);
     }
 
-    /// <summary>Sends the available blocks, stopping at one that does not link to its predecessor.</summary>
-    /// <returns>Whether any block was available.</returns>
-    private Task<bool> SendPageAsync(
-        IBlockReaderGrain reader, PipeWriter target, Caller caller, BlockStreamQuery query, StreamCursor cursor,
-        CancellationToken cancellationToken)
+    /// <summary>The state of a stream with <c>follow=true</c>.</summary>
+    private sealed record Following(StoredBlockFollower Tip, ReorgWatcher Reorgs)
     {
-        return pages.SendAsync(caller, target, ReadAsync, Write, cancellationToken);
-
-        async Task<StoredPayload[]> ReadAsync() => (await reader.Read(Page(query, cursor)).WaitAsync(cancellationToken)).Blocks;
-
-        bool Write(StoredPayload block)
-        {
-            if (!cursor.Accepts(block)) return false;
-            BlockFormatWriter.WriteRecord(target, query.Chain.Spec, block, query.Format);
-            cursor.Advance(block);
-            return true;
-        }
+        /// <summary>When the stream last checked that its next block can arrive.</summary>
+        public long CheckedAt { get; set; }
     }
-
-    private static BlockPageQuery Page(BlockStreamQuery query, StreamCursor cursor) =>
-        BlockPages.Query(cursor.Next, query.Last).Within(query.Range);
 }
 
 /// <summary>The parameters of a block stream.</summary>

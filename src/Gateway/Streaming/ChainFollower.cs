@@ -2,21 +2,27 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Streaming.Rules;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>Finds the steps of one stream of records. It calls only grains, so simulations run it unchanged.</summary>
+/// <summary>Finds the steps of one stream of records. It knows no HTTP, so simulations run it unchanged.</summary>
 /// <remarks>
 /// Every read names a trusted descendant, a head or a chunk's anchor, and returns only blocks that link to it. Reorgs are found
 /// from hashes alone, so it does not matter whether they happened before the request.
 /// </remarks>
-internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher, IGrainFactory grains, TimeProvider time)
+internal sealed class ChainFollower(
+    ChainStreamQuery query, ChunkFetcher fetcher, PayloadSource payloads, ChainTips tips, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>Maximum depth of an announced reorg. Interop replaces up to about 1,500 blocks.</summary>
     private const int ReorgDepthMax = 8_192;
 
-    /// <summary>Maximum age of the heads while the stream reads, and the longest wait for their change.</summary>
+    /// <summary>Within this distance of the unsafe head, the streams of a gateway share their reads.</summary>
+    private const ulong TipDistance = 8;
+
+    /// <summary>Maximum age of the heads while the stream reads.</summary>
     private static readonly TimeSpan HeadsLifetime = TimeSpan.FromSeconds(1);
 
     /// <summary>Initial polling interval for a missing block. The interval grows with each poll.</summary>
@@ -26,6 +32,9 @@ internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher
 
     private readonly StreamPosition _position = new(query);
     private readonly IBlockReaderGrain _reader = grains.GetReader(query.ChainId);
+    private readonly HeadWatch _watch = tips.HeadsOf(query.ChainId);
+    private PageSize _size;
+    private CancellationToken _aborted;
     private HeadsReport? _heads;
     private long _headsAt;
     private bool _awaitsHead;
@@ -36,8 +45,12 @@ internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher
     public ulong Next => _position.Next;
 
     /// <summary>Returns the next step. After a <see cref="StreamStep.Wait"/>, call <see cref="WaitAsync"/> first.</summary>
-    public async Task<StreamStep> StepAsync()
+    /// <param name="size">The limits of the step's blocks.</param>
+    /// <param name="aborted">Cancels a read that waits for a database connection.</param>
+    public async Task<StreamStep> StepAsync(PageSize size, CancellationToken aborted)
     {
+        _size = size;
+        _aborted = aborted;
         if (_position.End is { } reached) return new StreamStep.End(reached);
         StreamBounds bounds = await FindBoundsAsync();
         _position.CheckAgainst(bounds);
@@ -57,18 +70,22 @@ internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher
     {
         if (_awaitsHead)
         {
-            SetHeads(await grains.GetHeads(query.ChainId).Wait(_heads!.Sequence, HeadsLifetime));
+            SetHeads(await _watch.WaitAsync(_heads!));
             return;
         }
 
-        await Task.Delay(_pollInterval, time);
+        // A gap below the head is closed when the contiguous head advances. A chunk changes no head.
+        Task delay = Task.Delay(_pollInterval, time);
+        Task<HeadsReport>? change = fetcher.Plan.Current is null ? _watch.WaitAsync(_heads!) : null;
+        await Task.WhenAny(delay, change ?? delay);
+        if (change is { IsCompleted: true }) SetHeads(await change);
         _pollInterval = _pollInterval * 1.25 < PollIntervalMax ? _pollInterval * 1.25 : PollIntervalMax;
     }
 
     private async Task<StreamBounds> FindBoundsAsync()
     {
         if (_heads is null || time.GetElapsedTime(_headsAt) >= HeadsLifetime)
-            SetHeads(await grains.GetHeads(query.ChainId).GetReport());
+            SetHeads(await _watch.RefreshAsync());
         HeadsReport heads = _heads!;
         if (query.Head != HeadTag.Unsafe || !StreamBounds.IsUnfollowed(heads))
             return StreamBounds.Of(heads, query.Head, query.Genesis);
@@ -113,7 +130,7 @@ internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher
     {
         ulong last = wanted < Next ? wanted : Math.Min(ceiling, query.To ?? ceiling);
         if (fetcher.Plan is { Anchor: { } anchor, Current: { } chunk }
-            && await ReadAsync(wanted, Math.Min(last, chunk.Heights.Last), anchor) is [_, ..] fetched)
+            && await ReadAsync(wanted, Math.Min(last, chunk.Heights.Last), anchor) is { Blocks: [_, ..] } fetched)
         {
             return await AcceptAsync(fetched, anchor, hasSourceAnchor: chunk.SourceAnchor is not null, bounds);
         }
@@ -121,7 +138,12 @@ internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher
         BlockId[] heads = wanted == query.Genesis.Number ? [query.Genesis] : bounds.Heads;
         foreach (BlockId head in heads.Where(h => h.Number >= wanted))
         {
-            if (await ReadAsync(wanted, Math.Min(last, head.Number), head) is not [_, ..] page) continue;
+            // Only here does an empty page always lead to a wait, which makes an outdated one harmless.
+            bool isAtTip = bounds.IsBackfilledSoon(wanted) && wanted + TipDistance > bounds.Unsafe?.Number;
+            ServedPage page = await (isAtTip
+                ? tips.Read(query.ChainId, _heads!.Sequence, wanted, head).TakeAsync(last)
+                : ReadAsync(wanted, Math.Min(last, head.Number), head));
+            if (page.Blocks is []) continue;
             await fetcher.ReleaseAsync();
             return await AcceptAsync(page, head, hasSourceAnchor: false, bounds);
         }
@@ -129,10 +151,14 @@ internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher
         return null;
     }
 
-    private async Task<StreamStep> AcceptAsync(
-        StoredPayload[] page, BlockId descendant, bool hasSourceAnchor, StreamBounds bounds) =>
-        _position.Accept(page, hasSourceAnchor) ?? await FindReorgAsync(descendant, bounds)
+    private async Task<StreamStep> AcceptAsync(ServedPage page, BlockId descendant, bool hasSourceAnchor, StreamBounds bounds)
+    {
+        StreamStep? step = _position.Accept(page.Blocks, hasSourceAnchor);
+        if (step is StreamStep.Send send) return send with { Buffers = page };
+        page.Dispose();
+        return step ?? await FindReorgAsync(descendant, bounds)
             ?? new StreamStep.Wait("The blocks of a reorg are being backfilled.");
+    }
 
     /// <summary>Follows the parents of the caller's last block down to the common ancestor with a trusted block.</summary>
     /// <remarks>It uses one trusted block throughout. During a reorg, two would return the stream to the old branch.</remarks>
@@ -156,7 +182,7 @@ internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher
             }
 
             if (block.Number <= query.Genesis.Number) break;
-            if (await _reader.GetByHash(block.Hash) is not { } stored || stored.Block != block) break;
+            if (await payloads.GetByHashAsync(query.ChainId, block.Hash) is not { } stored || stored.Block != block) break;
             block = new BlockId(block.Number - 1, stored.ParentHash);
         }
 
@@ -169,9 +195,10 @@ internal sealed class ChainFollower(ChainStreamQuery query, ChunkFetcher fetcher
     private async Task<Hash32?> FindCanonicalAsync(ulong number, BlockId head)
     {
         if (number == head.Number) return head.Hash;
-        return await ReadAsync(number + 1, number + 1, head) is [var child] ? child.ParentHash : null;
+        using ServedPage page = await ReadAsync(number + 1, number + 1, head);
+        return page.Blocks is [var child] ? child.ParentHash : null;
     }
 
-    private async Task<StoredPayload[]> ReadAsync(ulong first, ulong last, BlockId descendant) =>
-        (await _reader.Read(BlockPages.Query(first, last) with { IncludeCallers = true, Descendant = descendant })).Blocks;
+    private Task<ServedPage> ReadAsync(ulong first, ulong last, BlockId descendant) => payloads.ReadPooledAsync(
+        query.ChainId, _size.Query(first, last) with { IncludeCallers = true, Descendant = descendant }, _aborted);
 }

@@ -2,23 +2,27 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming.Rules;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Streaming;
 
 /// <summary>Sends the steps of a <see cref="ChainFollower"/> as an HTTP response of records.</summary>
 internal sealed class ChainStream(
-    BlockPages pages, IGrainFactory grains, Outages outages, IHostApplicationLifetime lifetime, TimeProvider time,
-    ILogger<ChainStream> log)
+    BlockPages pages, PayloadSource payloads, ChainTips tips, IGrainFactory grains, Outages outages,
+    IHostApplicationLifetime lifetime, TimeProvider time, ILogger<ChainStream> log)
 {
     /// <summary>Interval for checking whether a progress record is due.</summary>
     private static readonly TimeSpan TickPeriod = TimeSpan.FromSeconds(2);
 
     /// <summary>Time without a record after which a progress record is sent. Callers may rely on one within 15 s.</summary>
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
+
+    /// <summary>A step or a wait normally ends within a second. After this time, the last wait's reason is outdated.</summary>
+    private static readonly TimeSpan ReasonLifetime = TimeSpan.FromSeconds(3);
 
     /// <param name="hasTags">True to begin with a progress record, which has the heights of the tags.</param>
     public async Task<IResult> RunAsync(
@@ -29,7 +33,7 @@ internal sealed class ChainStream(
         using CancellationTokenSource stop =
             CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping);
         ChunkFetcher fetcher = new(query, Guid.NewGuid().ToString("N"), grains, time);
-        ChainFollower follower = new(query, fetcher, grains, time);
+        ChainFollower follower = new(query, fetcher, payloads, tips, grains, time);
         RecordWriter records = new(context, chain, format, time);
 
         // Not awaited, because its last call may wait for a lost silo, and the response must end before that.
@@ -79,6 +83,10 @@ internal sealed class ChainStream(
         HttpContext context, BlockPages pages, ChainFollower follower, RecordWriter records, ulong? to, TimeProvider time,
         CancellationToken stop)
     {
+        private const string AwaitsResponse = "A silo or the database has not responded yet.";
+        private const string AwaitsMemory = "Other streams hold the gateway's memory for blocks.";
+
+        private PageSize _size = PageSize.Smallest;
         private StreamStep? _step;
         private ulong _next;
         private Task _tick = Task.CompletedTask;
@@ -88,9 +96,9 @@ internal sealed class ChainStream(
             while (true)
             {
                 _next = follower.Next;
-                await pages.SendAsync(
-                    Caller.Of(context), context.Response.BodyWriter, StepAsync, Write, context.RequestAborted,
-                    AwaitWithProgressAsync);
+                _size = (await pages.SendAsync(
+                    Caller.Of(context), context.Response.BodyWriter, _size, StepAsync, Write, context.RequestAborted,
+                    reserving => AwaitWithProgressAsync(reserving, AwaitsMemory))).Next;
                 switch (_step)
                 {
                     case StreamStep.Reorg reorg:
@@ -98,8 +106,8 @@ internal sealed class ChainStream(
                         break;
                     case StreamStep.Wait:
                         // The first record also shows the caller that its request was accepted.
-                        if (!records.HasStarted) await SendProgressAsync();
-                        await AwaitWithProgressAsync(follower.WaitAsync());
+                        if (!records.HasStarted) await SendProgressAsync(null);
+                        await AwaitWithProgressAsync(follower.WaitAsync(), AwaitsResponse);
                         break;
                     case StreamStep.End end:
                         await records.SendEndAsync(end.Last);
@@ -111,28 +119,32 @@ internal sealed class ChainStream(
             }
         }
 
-        private async Task<StoredPayload[]> StepAsync()
+        private async Task<ServedPage> StepAsync(PageSize size)
         {
             stop.ThrowIfCancellationRequested();
-            Task<StreamStep> stepping = follower.StepAsync();
-            await AwaitWithProgressAsync(stepping);
-            _step = await stepping;
-            return _step is StreamStep.Send send ? send.Blocks : [];
+            Task<StreamStep> stepping = follower.StepAsync(size, stop);
+            await AwaitWithProgressAsync(stepping, AwaitsResponse);
+            StreamStep step = await stepping;
+            _step = step is StreamStep.Send ? null : step;   // the blocks must not outlive their reservation
+            return step is StreamStep.Send send ? new ServedPage(send.Blocks, send.Buffers) : ServedPage.Empty;
         }
 
-        private bool Write(StoredPayload block)
+        private bool Write(ServedBlock block)
         {
             records.WriteBlock(block);
             return true;
         }
 
-        /// <summary>Sends progress records while a task runs, because a grain call can take 30 s.</summary>
-        private async Task AwaitWithProgressAsync(Task task)
+        /// <summary>Sends progress records while a task runs, because a read can take 30 s.</summary>
+        /// <param name="slowReason">What the stream waits for if the task is slow.</param>
+        private async Task AwaitWithProgressAsync(Task task, string slowReason)
         {
+            long started = time.GetTimestamp();
             task.Ignore();
             while (!task.IsCompleted)
             {
-                if (records.Silence >= SilenceMax) await SendProgressAsync();
+                bool isSlow = time.GetElapsedTime(started) >= ReasonLifetime;
+                if (records.Silence >= SilenceMax) await SendProgressAsync(isSlow ? slowReason : null);
                 if (_tick.IsCompleted) _tick = Task.Delay(TickPeriod, time, stop);
                 await Task.WhenAny(task, _tick);
                 stop.ThrowIfCancellationRequested();
@@ -141,6 +153,7 @@ internal sealed class ChainStream(
             await task;
         }
 
-        private ValueTask SendProgressAsync() => records.SendProgressAsync(_next, to, (_step as StreamStep.Wait)?.Reason);
+        private ValueTask SendProgressAsync(string? reason) =>
+            records.SendProgressAsync(_next, to, reason ?? (_step as StreamStep.Wait)?.Reason);
     }
 }

@@ -5,8 +5,8 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Serving;
 using OpSync.Gateway.Json;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Streaming.Rules;
 
@@ -34,7 +34,7 @@ internal sealed class RecordWriter(HttpContext context, GatewayChain chain, Bloc
     public static string TypeOf(BlockFormat format) => format == BlockFormat.Ssz ? BlockFormats.SszFrames : BlockFormats.Lines;
 
     /// <summary>Writes a block, which the caller must flush.</summary>
-    public void WriteBlock(StoredPayload block)
+    public void WriteBlock(ServedBlock block)
     {
         PipeWriter target = Begin();
         if (format == BlockFormat.Ssz)

@@ -45,29 +45,9 @@ internal sealed class ReorgWatcher(IGrainFactory grains, HeadsReportCache heads,
         }
     }
 
-    /// <summary>Waits until the next block is available or sent blocks are reorged out.</summary>
-    /// <param name="next">Completes when the next block is available, or after a timeout.</param>
-    /// <param name="last">Height of the last block sent.</param>
-    public async Task<Reorg?> WaitAsync(Task next, ulong last, CancellationToken cancellationToken)
-    {
-        IHeadGrain grain = grains.GetHeads(chainId);
-        HeadsReport report = await grain.GetReport().WaitAsync(cancellationToken);
-        while (true)
-        {
-            if (Take(report, last) is { } found) return found;
-            Task<HeadsReport> update = grain.Wait(report.Sequence, WaitStep);
-            if (await Task.WhenAny(next, update).WaitAsync(cancellationToken) == next)
-            {
-                await next;
-                return null;
-            }
-
-            report = await update;
-        }
-    }
-
     /// <summary>Merges a report's new reorgs that affect the sent blocks into one.</summary>
-    private Reorg? Take(HeadsReport report, ulong last)
+    /// <param name="last">Height of the last block sent.</param>
+    public Reorg? Take(HeadsReport report, ulong last)
     {
         Reorg[] found = [.. report.Reorganisations.Where(r => r.Sequence > _seen && r.First <= last)];
         if (found is not [var earliest, ..]) return null;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Snappy;
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 
 namespace OpSync.Gateway.Streaming;
 
@@ -15,26 +15,26 @@ internal static class StoredPayloads
     public delegate T Inspector<out T>(ExecutionPayloadView payload);
 
     /// <summary>Bytes of a block's SSZ.</summary>
-    public static int Measure(StoredPayload block)
+    public static int Measure(ServedBlock block)
     {
         SnappyFault fault = SnappyFraming.Measure(Content(block), PayloadByNumber.SizeMax, out int length);
         return fault == SnappyFault.None ? length : throw Damaged(block, fault.ToString());
     }
 
     /// <summary>Writes a block's SSZ.</summary>
-    public static void Unpack(StoredPayload block, Span<byte> target)
+    public static void Unpack(ServedBlock block, Span<byte> target)
     {
         SnappyFault fault = SnappyFraming.Decode(Content(block), target, out int written, out _);
         if (fault != SnappyFault.None || written != target.Length) throw Damaged(block, fault.ToString());
     }
 
-    public static T Read<T>(ChainSpec chain, StoredPayload block, Inspector<T> inspect)
+    public static T Read<T>(ChainSpec chain, ServedBlock block, Inspector<T> inspect)
     {
         byte[] ssz = [];
         try
         {
             return PayloadResponse.TryUnpack(
-                block.Wire, chain.VersionAt(block.Timestamp), out ExecutionPayloadView payload, out ssz)
+                block.Wire.Span, chain.VersionAt(block.Timestamp), out ExecutionPayloadView payload, out ssz)
                 ? inspect(payload) : throw Damaged(block, "its payload cannot be read");
         }
         finally
@@ -43,10 +43,10 @@ internal static class StoredPayloads
         }
     }
 
-    private static ReadOnlySpan<byte> Content(StoredPayload block) => block.Wire.Length > PayloadByNumber.ResponseHeaderSize
-        ? block.Wire.AsSpan(PayloadByNumber.ResponseHeaderSize)
+    private static ReadOnlySpan<byte> Content(ServedBlock block) => block.Wire.Length > PayloadByNumber.ResponseHeaderSize
+        ? block.Wire.Span[PayloadByNumber.ResponseHeaderSize..]
         : throw Damaged(block, "too short");
 
-    private static InvalidDataException Damaged(StoredPayload block, string problem) =>
+    private static InvalidDataException Damaged(ServedBlock block, string problem) =>
         new($"The stored block {block.Block} cannot be unpacked: {problem}.");
 }

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 
 namespace OpSync.Gateway.Streaming;
 
@@ -24,13 +24,13 @@ internal sealed class StreamCursor(ulong first, bool canRewind)
     /// <summary>The hash that the next block must have as its parent; null if it is unknown.</summary>
     private Hash32? Parent => Next > _first && _sent[IndexOf(Next - 1)] is { } last && last.Number == Next - 1 ? last.Hash : null;
 
-    public bool Accepts(StoredPayload block)
+    public bool Accepts(ServedBlock block)
     {
         IsBroken = Parent is { } parent && block.ParentHash != parent;
         return !IsBroken;
     }
 
-    public void Advance(StoredPayload block)
+    public void Advance(ServedBlock block)
     {
         _sent[IndexOf(block.Block.Number)] = block.Block;
         Next = block.Block.Number + 1;

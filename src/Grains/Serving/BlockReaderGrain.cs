@@ -15,8 +15,6 @@ namespace OpSync.Grains.Serving;
 [GrainType("blockreader")]
 internal sealed class BlockReaderGrain(IBlockStores stores, TimeProvider time) : Grain, IBlockReaderGrain
 {
-    private const int CountMax = 1_024;
-    private const int BytesMax = 4 << 20;
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(20);
 
     /// <summary>Initial polling interval of a read that waits for a block. The interval grows with each poll.</summary>
@@ -34,15 +32,9 @@ internal sealed class BlockReaderGrain(IBlockStores stores, TimeProvider time) :
         long started = time.GetTimestamp();
         TimeSpan wait = query.Wait < WaitMax ? query.Wait : WaitMax;
         TimeSpan step = WaitStepFirst;
-        BlockRange range = new(query.First, query.Last);
-        TrustRank rankMin = query.IncludeCallers ? TrustRank.Caller : TrustRank.Signed;
         while (true)
         {
-            IReadOnlyList<StoredBlock> blocks = await store.ReadAsync(
-                range, rankMin, Math.Clamp(query.CountMax, 1, CountMax),
-                Math.Clamp(query.BytesMax, 1, BytesMax), CancellationToken.None);
-            if (query.Descendant is { } descendant && blocks is [.., var top] && !await store.LinksAsync(top.Id, descendant))
-                blocks = [];
+            IReadOnlyList<StoredBlock> blocks = await BlockPageReader.ReadAsync(store, query, null, CancellationToken.None);
             if (blocks.Count > 0 || time.GetElapsedTime(started) >= wait) return new BlockPage([.. blocks.Select(ToPayload)]);
             await Task.Delay(step, time);
             step = step * 1.5 < WaitStepMax ? step * 1.5 : WaitStepMax;

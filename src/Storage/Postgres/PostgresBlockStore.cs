@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Npgsql;
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
@@ -183,34 +184,20 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         return null;
     }
 
+    public ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, CancellationToken cancellationToken) =>
+        ReadAsync(range, rankMin, countMax, bytesMax, buffers: null, cancellationToken);
+
     public async ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
-        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, CancellationToken cancellationToken)
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax,
+        BlockBufferScope? buffers, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(countMax);
         if (!StoreRules.TryClip(range, out range)) return [];
         ulong last = range.Last - range.First < (ulong)countMax ? range.Last : range.First + (ulong)countMax - 1;
-
-        // The index has each block's length, so only the blocks that fit are read.
-        List<StoredBlock> blocks = await ListAsync($"""
-            WITH page AS MATERIALIZED (
-              SELECT number, hash, row_number() OVER w AS nth, sum(length) OVER w AS bytes FROM opsync_canonical
-              WHERE chain_id = $1 AND number BETWEEN $2 AND $3 AND rank >= $4 WINDOW w AS (ORDER BY number))
-            SELECT {Columns} FROM page p JOIN opsync_blocks b ON b.number = p.number AND b.hash = p.hash
-            WHERE b.chain_id = $1 AND b.number BETWEEN $2 AND $3 AND p.number - p.nth = $2 - 1 AND (p.nth = 1 OR p.bytes <= $5)
-            ORDER BY b.number
-            """, Read, cancellationToken, _chain, (long)range.First, (long)last, (short)rankMin, bytesMax).ConfigureAwait(false);
-
-        // A block that was stored twice with different framings may be longer than its indexed length.
-        long bytes = 0;
-        int count = 0;
-        foreach (StoredBlock block in blocks)
-        {
-            bytes += block.Wire.Length;
-            if (count > 0 && (bytes > bytesMax || block.ParentHash != blocks[count - 1].Hash)) break;
-            count++;
-        }
-
-        return blocks[..count];
+        BlockRange page = new(range.First, last);
+        return await ReadAsync(c => PostgresPageQuery.ReadAsync(c, _chain, page, rankMin, bytesMax, buffers), cancellationToken)
+            .ConfigureAwait(false);
     }
 
     public async ValueTask<IReadOnlyList<BlockLink>> ReadLinksAsync(

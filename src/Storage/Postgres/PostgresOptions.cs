@@ -6,7 +6,7 @@ namespace OpSync.Storage.Postgres;
 /// <summary>PostgreSQL connection settings and store limits.</summary>
 public sealed record PostgresOptions
 {
-    /// <summary>Default pool size of a silo. Seven silos and four gateways then fit in PostgreSQL's default limit.</summary>
+    /// <summary>Default pool size of a silo. Five silos and three gateways then fit in PostgreSQL's default limit.</summary>
     public const int SiloConnectionsMax = 12;
 
     /// <summary>

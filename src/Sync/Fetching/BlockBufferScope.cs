@@ -12,12 +12,20 @@ namespace OpSync.Sync.Fetching;
 public sealed class BlockBufferScope(Func<int, bool>? reserve = null) : IDisposable
 {
     private readonly List<byte[]> _rented = new(1);
+    private Memory<byte> _pageRest;
+
+    /// <summary>
+    /// If set, the blocks share one pooled buffer of this size, and one that does not fit is allocated. A buffer for each block
+    /// would be rounded up to a power of two.
+    /// </summary>
+    public int PageBytes { get; init; }
 
     /// <summary>Rents a buffer for one block.</summary>
     /// <exception cref="MemoryBudgetExceededException">The memory budget is exhausted.</exception>
     public Memory<byte> Take(int length)
     {
         if (reserve?.Invoke(length) == false) throw new MemoryBudgetExceededException();
+        if (PageBytes > 0) return TakeFromPage(length);
         byte[] buffer = ArrayPool<byte>.Shared.Rent(length);
         _rented.Add(buffer);
         return buffer.AsMemory(0, length);
@@ -28,6 +36,21 @@ public sealed class BlockBufferScope(Func<int, bool>? reserve = null) : IDisposa
     {
         foreach (byte[] buffer in _rented) ArrayPool<byte>.Shared.Return(buffer);
         _rented.Clear();
+        _pageRest = default;
+    }
+
+    private Memory<byte> TakeFromPage(int length)
+    {
+        if (_rented.Count == 0 && length <= PageBytes)
+        {
+            _rented.Add(ArrayPool<byte>.Shared.Rent(PageBytes));
+            _pageRest = _rented[0];
+        }
+
+        if (length > _pageRest.Length) return GC.AllocateUninitializedArray<byte>(length);
+        Memory<byte> taken = _pageRest[..length];
+        _pageRest = _pageRest[length..];
+        return taken;
     }
 }
 

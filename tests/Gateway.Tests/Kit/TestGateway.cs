@@ -10,10 +10,13 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Json;
 using OpSync.Gateway.Hosting;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
+using OpSync.Hosting.Stores;
 using OpSync.SiloKit;
+using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
 
@@ -86,6 +89,14 @@ internal sealed class TestGateway : IAsyncDisposable
         IGrainFactory lasting = silo.Silos.LastingGrains;
         builder.Services.AddSingleton(grains?.Invoke(lasting) ?? lasting);
         builder.Services.AddSingleton(time ?? PatientTime.ForAllWaits);
+
+        // As in the program, payloads come from the store, unless the test replaces the grains.
+        if (grains is null && others is null)
+        {
+            builder.Services.AddSingleton<IPayloadReader>(
+                new StorePayloadReader((_, _) => ValueTask.FromResult<IBlockStore?>(silo.Store)));
+        }
+
         builder.AddOpSyncGateway(new GatewaySettings
         {
             Chains = [new GatewayChain(ChainName, TestChain.Right.Spec), .. others ?? []],

@@ -1,8 +1,10 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
+using OpSync.Gateway.Problems;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Streaming.Rules;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Simulation.Ranges;
 
@@ -56,7 +58,12 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
         ChunkFetcher fetcher = new(resumed, $"{name}/{++_connections}", world.World.Silo.Grains, Time);
         _connection = fetcher;
         _ = RenewAsync(fetcher);
-        _ = ReadAsync(fetcher, new ChainFollower(resumed, fetcher, world.World.Silo.Grains, Time));
+
+        // Each connection has its own gateway, because all but one waiter of a shared task would continue on the thread pool.
+        IGrainFactory grains = world.World.Silo.Grains;
+        PayloadSource payloads = new(new GrainPayloadReader(grains), new Outages(Time), Time);
+        ChainTips tips = new(grains, payloads, Time);
+        _ = ReadAsync(fetcher, new ChainFollower(resumed, fetcher, payloads, tips, grains, Time));
     }
 
     public void Disconnect()
@@ -86,7 +93,7 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
         {
             while (_connection == connection && Violation is null)
             {
-                StreamStep step = await follower.StepAsync();
+                StreamStep step = await follower.StepAsync(PageSize.Smallest, CancellationToken.None);
                 if (_connection != connection) return;
                 Apply(step);
                 if (step is StreamStep.Wait) await follower.WaitAsync();
@@ -115,7 +122,7 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
         switch (step)
         {
             case StreamStep.Send send:
-                foreach (StoredPayload block in send.Blocks) Receive(block);
+                foreach (ServedBlock block in send.Blocks) Receive(block);
                 break;
             case StreamStep.Reorg reorg:
                 Rewind(reorg.Ancestor);
@@ -140,7 +147,7 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
         }
     }
 
-    private void Receive(StoredPayload payload)
+    private void Receive(ServedBlock payload)
     {
         BlockId block = payload.Block;
         bool isChild = block.Number == Next && payload.ParentHash == (Last?.Hash ?? payload.ParentHash);

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using OpSync.Storage.Postgres;
 using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
@@ -19,6 +20,38 @@ public sealed class PostgresBlockStoreTests : BlockStoreContract
 
         Assert.Equal(chain.Block(10).Id, await Store.GetHeadAsync(TrustRank.Safe, Token));
         Assert.Equal(chain.Block(200).Id, await Store.GetHeadAsync(TrustRank.Signed, Token));
+    }
+
+    [Fact]
+    public async Task Page_query_looks_up_each_block_once_before_the_tables_are_analyzed()
+    {
+        await Store.AppendAsync(new TestChain(1).Items(1, 1_000), Token);
+
+        object? text = await _database!.RunAsync(_database.StateGate, connection => connection.ScalarAsync(
+            $"EXPLAIN (ANALYZE, FORMAT JSON) {PostgresPageQuery.Sql}", (long)TestChain.Identity.ChainId, 1L, 256L,
+            (short)TrustRank.Signed, long.MaxValue), Token);
+
+        JsonNode plan = JsonNode.Parse((string)text!)![0]!["Plan"]!;
+        Assert.Equal(256, (double)plan["Actual Rows"]!);
+        Assert.InRange(CountScannedRows(plan), 2 * 256, 2_000 + 256);
+
+        static double CountScannedRows(JsonNode node) => node["Relation Name"] is null
+            ? node["Plans"]?.AsArray().Sum(static child => CountScannedRows(child!)) ?? 0
+            : ((double)node["Actual Rows"]! + ((double?)node["Rows Removed by Filter"] ?? 0)) * (double)node["Actual Loops"]!;
+    }
+
+    [Fact]
+    public async Task Gateway_finds_only_the_chains_that_a_silo_has_created()
+    {
+        TestChain chain = new(1);
+        await Store.AppendAsync(chain.Items(1, 3), Token);
+        await using PostgresGatewayStores gateway = new(_options!);
+
+        IBlockStore? found = await gateway.FindAsync(TestChain.Identity, Token);
+
+        Assert.True(TestChain.Same(chain.Block(2), await found!.GetAsync(2, TrustRank.Signed, Token)));
+        Assert.Null(await gateway.FindAsync(new ChainIdentity(902, TestChain.Identity.GenesisHash), Token));
+        Assert.Equal([TestChain.Identity], await PostgresChains.ListAsync(_options!, Token));
     }
 
     protected override async ValueTask<IBlockStore> OpenAsync()

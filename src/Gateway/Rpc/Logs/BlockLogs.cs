@@ -145,7 +145,7 @@ internal sealed class BlockLogs(
     public async Task<List<byte[]>?> FindAsync(GatewayChain chain, BlockId block, Receipt[] receipts, LogFilter filter)
     {
         if (!Array.Exists(receipts, r => HasAny(r, filter))) return [];
-        return await grains.GetReader(chain.ChainId).GetByHash(block.Hash) is { } stored
+        return await blocks.Payloads.GetByHashAsync(chain.ChainId, block.Hash) is { } stored
             ? await blocks.InspectAsync(chain.Spec, stored, payload => Write(payload, receipts, filter)) : null;
     }
 

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 
 namespace OpSync.Gateway.Streaming.Rules;
 
@@ -34,9 +34,9 @@ internal sealed class StreamPosition(ChainStreamQuery query)
     /// <summary>Advances over verified blocks that start at the wanted height.</summary>
     /// <param name="hasSourceAnchor">True if they were verified by a source's anchor.</param>
     /// <returns>Null if they do not link to the caller's block, which a reorg must then explain.</returns>
-    public StreamStep? Accept(StoredPayload[] page, bool hasSourceAnchor)
+    public StreamStep? Accept(ServedBlock[] page, bool hasSourceAnchor)
     {
-        StoredPayload first = page[0];
+        ServedBlock first = page[0];
         bool isOwn = first.Block.Number < Next;
         Hash32 canonical = isOwn ? first.Block.Hash : first.ParentHash;
         if (Tip is { } tip && tip.Hash != canonical)

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
 
 namespace OpSync.Gateway.Streaming.Rules;
 
@@ -7,7 +7,11 @@ namespace OpSync.Gateway.Streaming.Rules;
 internal abstract record StreamStep
 {
     /// <summary>Send blocks. Each is the child of the previous one. There are none if only the parent was checked.</summary>
-    internal sealed record Send(StoredPayload[] Blocks) : StreamStep;
+    internal sealed record Send(ServedBlock[] Blocks) : StreamStep
+    {
+        /// <summary>The memory of the payloads, to be disposed after sending them.</summary>
+        public IDisposable? Buffers { get; init; }
+    }
 
     /// <summary>Announce that all blocks above the common ancestor were reorged out.</summary>
     internal sealed record Reorg(BlockId Ancestor) : StreamStep;

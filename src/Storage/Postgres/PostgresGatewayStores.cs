@@ -1,0 +1,31 @@
+using System.Collections.Concurrent;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Storage.Postgres;
+
+/// <summary>The block stores from which a gateway reads. It connects on demand, and never creates a chain.</summary>
+/// <remarks>Thread-safe. A read holds a connection only while it copies one page into memory.</remarks>
+public sealed class PostgresGatewayStores(PostgresOptions options, TimeProvider? time = null) : IAsyncDisposable
+{
+    /// <summary>Default pool size. Half of it reads blocks, and the rest is rarely opened.</summary>
+    private const int ConnectionsMax = 8;
+
+    private readonly PostgresDatabase _database = PostgresDatabase.Create(options with { ConnectionsMax = ConnectionsMax }, time);
+    private readonly ConcurrentDictionary<ulong, PostgresBlockStore> _stores = [];
+
+    /// <summary>Returns a chain's store, or null if no silo has created it yet.</summary>
+    /// <exception cref="DatabaseRefusedException">The chain ID is bound to another genesis.</exception>
+    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
+    public async ValueTask<IBlockStore?> FindAsync(ChainIdentity chain, CancellationToken cancellationToken)
+    {
+        if (_stores.TryGetValue(chain.ChainId, out PostgresBlockStore? known)) return known;
+        object? isBound = await _database.RunAsync(
+            _database.StateGate,
+            c => c.ScalarAsync("SELECT EXISTS (SELECT 1 FROM opsync_chains WHERE chain_id = $1)", unchecked((long)chain.ChainId)),
+            cancellationToken).ConfigureAwait(false);
+        if (isBound is not true) return null;
+        return _stores.GetOrAdd(chain.ChainId, await _database.OpenBlocksAsync(chain, cancellationToken).ConfigureAwait(false));
+    }
+
+    public ValueTask DisposeAsync() => _database.DisposeAsync();
+}
