@@ -133,6 +133,27 @@ public sealed class LiveTests
 
     [Long]
     [Fact]
+    public async Task Outage_is_reported_in_heartbeats_and_in_the_events_for_subscribers_that_ignore_them()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        string id = await gateway.PostRangeAsync(1, 300);
+        await using Subscriber subscriber = await Subscriber.OpenAsync(gateway, "/v1/events");
+        JsonNode first = await subscriber.NextAsync("heartbeat");
+        Assert.Contains(subscriber.Seen, static e => e.Type == "verdict");
+        Assert.Equal((null, 0), ((string?)first["problem"], first["stale"]!.AsArray().Count));
+
+        await gateway.World.KillAsync();
+
+        await subscriber.UntilAsync("verdict", static v => !(bool)v["ok"]! && (long)v["troubles"]![0]!["id"]! == 0);
+        await subscriber.UntilAsync("heartbeat", h => h["problem"] is not null
+            && h["stale"]!.AsArray().Any(s => (string)s!["id"]! == id && (long?)s["ageSeconds"] >= 5));
+        JsonNode range = subscriber.Seen.Last(static e => e.Type == "range").Data;
+        Assert.Equal((300UL, "running"), ((ulong)range["total"]!, (string)range["state"]!));
+        Assert.DoesNotContain(subscriber.Seen, static e => e.Type == "gone");
+    }
+
+    [Long]
+    [Fact]
     public async Task Thousand_idle_subscribers_use_at_most_200_MiB_and_one_above_the_limit_gets_429()
     {
         GatewayLimits limits = new() { CallerSubscribersMax = 1_000, TokenRate = 100_000 };

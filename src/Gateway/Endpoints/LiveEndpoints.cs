@@ -14,7 +14,7 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>
 /// Server-sent event routes. A new subscriber first receives the full state, preceded by a <c>reset</c> event. One that
 /// reconnects with Last-Event-ID receives only the changes. EventSource polyfills cannot set that header and pass the ID in the
-/// query instead.
+/// query instead. A subscriber that has received all events gets a <c>heartbeat</c> about once per second.
 /// </summary>
 internal static class LiveEndpoints
 {
@@ -92,9 +92,11 @@ internal static class LiveEndpoints
         await target.WriteAsync("retry: 2000\n\n"u8.ToArray(), cancellationToken);
         long cursor = feed.Log.CursorOf(lastEventId);
         if (cursor == 0) await target.WriteAsync(LiveEvent.Reset, cancellationToken);
+        byte[]? sentHeartbeat = null;
         while (!feed.HasFailed)
         {
             Task changed = feed.Log.Changed;   // capture before reading, so that no change is missed
+            byte[]? heartbeat = feed.Heartbeat;   // also before reading, so that it follows the events that it describes
             LiveEvent[] events = feed.Log.After(cursor, BatchMax);
             foreach (LiveEvent one in events)
             {
@@ -104,8 +106,9 @@ internal static class LiveEndpoints
             }
 
             if (events.Length > 0) continue;
+            if (heartbeat is not null && heartbeat != sentHeartbeat) await target.WriteAsync(heartbeat, cancellationToken);
+            sentHeartbeat = heartbeat;
             await changed.WaitAsync(cancellationToken);
-            if (feed.Log.After(cursor, 1) is []) await target.WriteAsync(":\n\n"u8.ToArray(), cancellationToken);
         }
     }
 }

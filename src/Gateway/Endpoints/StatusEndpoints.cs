@@ -18,7 +18,7 @@ internal static class StatusEndpoints
             .WithSummary("Returns the version, uptime, chain summaries, nodes and health status, optionally of one chain.");
 
     private static async Task<IResult> ShowAsync(
-        string? chain, GatewaySettings settings, GatewayChains chains, ChainViewCache views,
+        string? chain, HttpContext context, GatewaySettings settings, GatewayChains chains, ChainViewCache views,
         GrainReportReader reports, HealthSummaryCache healthCache, GatewayClock clock, IGrainFactory grains)
     {
         GatewayChain? selected = chain is null ? null : chains.Find(chain);
@@ -53,6 +53,9 @@ internal static class StatusEndpoints
                 { OpenRead: true } => "read",
                 _ => "none",
             },
+            Access = new AccessJson(
+                context.User.FindFirst(BearerHandler.NameClaim)?.Value,
+                [.. context.User.FindAll(BearerHandler.ScopeClaim).Select(static scope => scope.Value)]),
             Chains = await summaries,
             Nodes = (await nodes).Where(n => selected is null || n.ChainId == selected.ChainId).ToArray(),
             Verdict = verdict,

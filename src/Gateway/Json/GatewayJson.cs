@@ -54,6 +54,7 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(PairSyncMessage))]
 [JsonSerializable(typeof(PairHeartbeat))]
 [JsonSerializable(typeof(GoneJson))]
+[JsonSerializable(typeof(HeartbeatJson))]
 [JsonSerializable(typeof(StatusJson))]
 [JsonSerializable(typeof(HealthJson))]
 [JsonSerializable(typeof(HeaderJson))]

@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Serialization;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 
@@ -108,6 +109,9 @@ internal sealed record StatusJson
     [AllowedValues("none", "read", "sync", "all")]
     public required string Anonymous { get; init; }
 
+    /// <summary>What the caller of this request may do. Absent up to 0.6.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public AccessJson? Access { get; init; }
+
     public required ChainJson[] Chains { get; init; }
 
     /// <summary>Nodes that are kept at the tip, by name; null if the service does not include them in its status.</summary>
@@ -116,6 +120,11 @@ internal sealed record StatusJson
     /// <summary>The health status, or null if unavailable.</summary>
     public HealthSummary? Verdict { get; init; }
 }
+
+/// <summary>The permissions of a caller.</summary>
+/// <param name="Name">The name of its token; null without a token.</param>
+/// <param name="Scopes">Its scopes, from read, stream, sync and admin.</param>
+internal sealed record AccessJson(string? Name, string[] Scopes);
 
 /// <summary>Health for probes.</summary>
 internal sealed record HealthJson

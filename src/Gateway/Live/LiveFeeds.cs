@@ -25,5 +25,5 @@ internal sealed class LiveFeeds(
     public LiveFeed Enter(LiveSubject subject) => Enter(
         subject,
         () => new LiveFeed(
-            subject, string.Create(CultureInfo.InvariantCulture, $"{_epoch}.{++_feedNumber}"), source, time, Logger));
+            subject, string.Create(CultureInfo.InvariantCulture, $"{_epoch}.{++_feedNumber}"), source, time));
 }

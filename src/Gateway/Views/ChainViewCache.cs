@@ -15,8 +15,12 @@ namespace OpSync.Gateway.Views;
 
 /// <summary>A chain's report and its contiguous runs.</summary>
 /// <param name="Heads">The head grain's report, or null if unavailable.</param>
-/// <param name="IsStale">True if the report or the runs are the last known ones. Other grains may then hang too.</param>
-internal sealed record ChainView(ChainReport Report, BlockRun[] Runs, HeadsReport? Heads, ChainJson Chain, bool IsStale);
+/// <param name="StaleFor">Age of the report or the runs if they are the last known ones; otherwise null.</param>
+internal sealed record ChainView(ChainReport Report, BlockRun[] Runs, HeadsReport? Heads, ChainJson Chain, TimeSpan? StaleFor)
+{
+    /// <summary>True if a part is the last known one. Other grains may then hang too.</summary>
+    public bool IsStale => StaleFor is not null;
+}
 
 /// <summary>
 /// Caches chain snapshots, refreshing each at most once per second. Every wait is bounded, so that the status works while the
@@ -68,12 +72,12 @@ internal sealed class ChainViewCache(
         (ChainReport report, TimeSpan? reportAge) = await reading;
         (BlockRun[] runs, TimeSpan? runsAge) = await readingRuns;
         ChainJson shown = Summarize(chain, report, runs, tip) with { Store = await store, StateSync = await state };
-        if ((runsAge ?? reportAge) is not { } age) return new ChainView(report, runs, tip, shown, IsStale: false);
+        if ((runsAge ?? reportAge) is not { } age) return new ChainView(report, runs, tip, shown, StaleFor: null);
 
         // Replace the head grain's note, which attributes the lack of stored blocks to the chain.
         string cause = outages.Current?.Text ?? "The store or a silo is not responding.";
         string note = string.Create(CultureInfo.InvariantCulture, $"{cause} These figures are {age.TotalSeconds:F0} s old.");
-        return new ChainView(report, runs, tip, shown with { Note = note }, IsStale: true);
+        return new ChainView(report, runs, tip, shown with { Note = note }, age);
     }
 
     private ChainJson Summarize(GatewayChain chain, ChainReport report, BlockRun[] runs, HeadsReport? tip)

@@ -17,7 +17,9 @@ namespace OpSync.Gateway.Views;
 internal sealed class GrainReportReader(
     IGrainFactory grains, NodeStatusCache statusCache, Outages outages, TimeProvider time, ILogger<GrainReportReader> log)
 {
-    private const string Problem = "Status is unavailable. See the gateway log for the cause.";
+    /// <summary>The text of every placeholder.</summary>
+    public const string Problem = "Status is unavailable. See the gateway log for the cause.";
+
     private const int LoggedMax = 1_024;
 
     /// <summary>
@@ -50,7 +52,11 @@ internal sealed class GrainReportReader(
         }, chainId: chainId, rangeId: id);
 
     /// <summary>The nodes of a chain, or all of them, by name.</summary>
-    public async Task<IReadOnlyList<NodeReport>> OfNodesAsync(ulong? chainId)
+    public async Task<IReadOnlyList<NodeReport>> OfNodesAsync(ulong? chainId) =>
+        [.. (await ReadNodesAsync(chainId)).Select(static n => n.Value)];
+
+    /// <summary>Like <see cref="OfNodesAsync"/>, with the age of each report that is only the last known one.</summary>
+    public async Task<IReadOnlyList<Reading<NodeReport>>> ReadNodesAsync(ulong? chainId)
     {
         outages.ThrowIfNoSiloResponds();
         Task<RollingRestartReport?> fleet = FindFleetAsync();
@@ -64,11 +70,26 @@ internal sealed class GrainReportReader(
         [
             .. from node in all.OfType<NodeReading>()
                where chainId is null || node.Shown.ChainId == chainId
-               select node.Shown.ChainId == 0 && node.Current is null
+               let shown = node.Shown.ChainId == 0 && node.Current is null
                    ? node.Shown
-                   : WithServing(node, current[node.Shown.ChainId], decisions),
+                   : WithServing(node, current[node.Shown.ChainId], decisions)
+               select new Reading<NodeReport>(shown, node.StaleFor),
         ];
     }
+
+    /// <summary>Returns a last known report with its head, but without the values that would make it look current.</summary>
+    public static NodeReport AsUnavailable(NodeReport report, DateTimeOffset since) => report with
+    {
+        RpcPort = RpcPortStatus.Unknown,
+        State = NodeState.Starting,
+        Text = "Status is unavailable, because the node's silo is not responding. The head is the last known one.",
+        Since = since,
+        Top = null,
+        HeadAt = null,
+        LagSeconds = null,
+        LateSeconds = null,
+        BlocksPerSecond = 0,
+    };
 
     /// <summary>Returns a chain's states, highest first, or none if they are unavailable.</summary>
     public Task<StateReport[]> OfStatesAsync(ulong chainId) =>
@@ -119,19 +140,8 @@ internal sealed class GrainReportReader(
         if (report is null) return null;
         if (staleFor is not { } age) return new NodeReading(report, await FindCurrentAsync(report));
         NodeReport? polled = (await statusCache.PollAsync(name))?.Value;
-        NodeReport shown = report with
-        {
-            RpcPort = polled?.RpcPort ?? RpcPortStatus.Unknown,
-            State = NodeState.Starting,
-            Text = "Status is unavailable, because the node's silo is not responding. The head is the last known one.",
-            Since = time.GetUtcNow() - age,
-            Top = null,
-            HeadAt = null,
-            LagSeconds = null,
-            LateSeconds = null,
-            BlocksPerSecond = 0,
-        };
-        return new NodeReading(shown, polled);
+        NodeReport shown = AsUnavailable(report, time.GetUtcNow() - age);
+        return new NodeReading(shown with { RpcPort = polled?.RpcPort ?? RpcPortStatus.Unknown }, polled, age);
     }
 
     /// <summary>A grain that has not polled its node yet has only a stored head, which the health check does not use.</summary>
@@ -169,5 +179,6 @@ internal sealed class GrainReportReader(
 
     /// <param name="Shown">The report for display.</param>
     /// <param name="Current">The report from which the serving status is decided; null if there is no recent one.</param>
-    private sealed record NodeReading(NodeReport Shown, NodeReport? Current);
+    /// <param name="StaleFor">Age of <paramref name="Shown"/> if it is the last known report.</param>
+    private sealed record NodeReading(NodeReport Shown, NodeReport? Current, TimeSpan? StaleFor = null);
 }

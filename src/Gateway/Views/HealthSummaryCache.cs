@@ -19,18 +19,22 @@ internal sealed class HealthSummaryCache(IGrainFactory grains, GrainReportReader
         DescribeOutage, catchesTimeout: true);
 
     /// <summary>A health monitor that ends during a database outage cannot restart, so the gateway reports the outage.</summary>
-    private HealthSummary? DescribeOutage()
+    private HealthSummary? DescribeOutage() =>
+        outages.Current is { What: UnavailableComponent.Database, IsConfirmed: true } outage
+            ? Substitute(Conditions.DatabaseUnavailable, outage.Text, outage.Since)
+            : null;
+
+    /// <summary>Returns a status that stands in for that of the health monitor. Its only incident has the ID 0.</summary>
+    public static HealthSummary Substitute(Condition condition, string cause, DateTimeOffset since)
     {
-        if (outages.Current is not { What: UnavailableComponent.Database, IsConfirmed: true } outage) return null;
-        Condition condition = Conditions.DatabaseUnavailable;
         Incident incident = new()
         {
             Id = 0,
             Code = condition.Code,
             Level = Severity.Critical,
-            Text = $"{outage.Text} Other problems are unknown until then.",
+            Text = $"{cause} Other problems are unknown meanwhile.",
             Advice = condition.Advice,
-            Began = outage.Since,
+            Began = since,
         };
         return new HealthSummary { Count = 1, Troubles = [incident] };
     }

@@ -1,0 +1,127 @@
+using OpSync.Gateway.Json;
+
+namespace OpSync.Gateway.Live;
+
+/// <summary>
+/// Runs a feed's reads, publishes their results, and tracks the age of each. A read that fails or hangs keeps its last result,
+/// and does not hold up the others.
+/// </summary>
+/// <remarks>Not thread-safe: one pass runs at a time.</remarks>
+internal sealed class LivePoller(LiveLog log, TimeProvider time)
+{
+    /// <summary>An item is stale after this time without a successful read, so that a single failure is harmless.</summary>
+    public static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(5);
+
+    /// <summary>Maximum wait for a new read. A later pass publishes a later result.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
+
+    private ReadState[] _roots = [];
+
+    /// <summary>Runs one pass, and returns the items that are stale after it.</summary>
+    public async Task<StaleItemJson[]> PollAsync(IEnumerable<LiveRead> reads)
+    {
+        _roots = await RefreshAsync(_roots, reads);
+        HashSet<string> known = [];
+        List<StaleItemJson> stale = [];
+        foreach (ReadState root in _roots) Publish(root, known, stale);
+        log.Retain(known);
+        return [.. stale.Distinct()];
+    }
+
+    private Task<ReadState[]> RefreshAsync(ReadState[] previous, IEnumerable<LiveRead> reads)
+    {
+        Dictionary<string, ReadState> states = previous.ToDictionary(static s => s.Read.Key);
+        return Task.WhenAll(reads.DistinctBy(static r => r.Key).Select(read =>
+            RefreshAsync(states.GetValueOrDefault(read.Key) ?? new ReadState(read, new Response(null, time)))));
+    }
+
+    private async Task<ReadState> RefreshAsync(ReadState state)
+    {
+        if (state.Pending is null)
+        {
+            state.AskedAt ??= time.GetTimestamp();
+            state.Pending = RunAsync(state.Read);
+            Task waiting = state.Pending.WaitAsync(WaitMax, time);
+            await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        if (state.Pending.IsCompleted)
+        {
+            Response response = await state.Pending;
+            state.Pending = null;
+            state.HasFailed = response.Result is null;
+            if (!state.HasFailed)
+            {
+                state.Last = response;
+                state.AskedAt = null;
+            }
+        }
+
+        state.Children = await RefreshAsync(state.Children, state.Last.Result?.Children ?? []);
+        return state;
+    }
+
+    private async Task<Response> RunAsync(LiveRead read) => new(await read.RunAsync(), time);
+
+    private void Publish(ReadState state, HashSet<string> known, List<StaleItemJson> stale)
+    {
+        TimeSpan age = time.GetElapsedTime(state.Last.Timestamp);
+
+        // A result is also old after a time without subscribers, which is no reason to publish a failure.
+        bool isOverdue = state.AskedAt is { } askedAt && time.GetElapsedTime(askedAt) > AgeMax;
+        if (state.Last.Result is not { } result)
+        {
+            known.Add(state.Read.Key);
+            if (!isOverdue && !state.HasFailed) return;
+            stale.Add(StaleItemJson.Of(state.Read.Key, age: null));
+            if (isOverdue && state.Read.Substitute is { } substitute) Set(state.Read.Key, substitute(state.Last.At));
+            return;
+        }
+
+        known.UnionWith(result.UnreadKeys);
+        foreach (LiveItem item in result.Items)
+        {
+            known.Add(item.Key);
+            if (item.Json is null)
+            {
+                stale.Add(StaleItemJson.Of(item.Key, age: null));
+                continue;
+            }
+
+            TimeSpan before = item.StaleFor.GetValueOrDefault();
+            Set(item.Key, isOverdue && item.WhenStale is { } whenStale ? whenStale(state.Last.At - before) : item.Json);
+            bool isStale = age > AgeMax || item.StaleFor is not null;
+            if (isStale && TypeOf(item.Key) != LiveEvent.Reorg) stale.Add(StaleItemJson.Of(item.Key, age + before));
+        }
+
+        foreach (ReadState child in state.Children) Publish(child, known, stale);
+    }
+
+    private void Set(string key, byte[] json) => log.Set(key, TypeOf(key), json);
+
+    private static string TypeOf(string key) => key[..key.IndexOf('/', StringComparison.Ordinal)];
+
+    private sealed record Response(LiveResult? Result, long Timestamp, DateTimeOffset At)
+    {
+        public Response(LiveResult? result, TimeProvider time) : this(result, time.GetTimestamp(), time.GetUtcNow())
+        {
+        }
+    }
+
+    private sealed class ReadState(LiveRead read, Response start)
+    {
+        public LiveRead Read => read;
+
+        /// <summary>The last successful response. Before it: no result, and the time of the first attempt.</summary>
+        public Response Last { get; set; } = start;
+
+        public Task<Response>? Pending { get; set; }
+
+        /// <summary>When the first attempt since the last successful response started.</summary>
+        public long? AskedAt { get; set; }
+
+        public bool HasFailed { get; set; }
+
+        public ReadState[] Children { get; set; } = [];
+    }
+}
