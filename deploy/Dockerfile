@@ -16,6 +16,7 @@ COPY global.json Directory.Build.props Directory.Build.targets Directory.Package
 COPY --from=projects src src
 RUN dotnet restore src/Cli -p:_IsPublishing=true
 COPY BannedSymbols.txt CodeMetricsConfig.txt .editorconfig ./
+COPY docs/runbooks docs/runbooks
 COPY src src
 # The commit that "opsync version" reports. The build context has no .git directory.
 ARG COMMIT=

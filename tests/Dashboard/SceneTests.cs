@@ -30,6 +30,9 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
     [InlineData("empty", "Unhealthy: 1 problem.", "#troubles button:visible", "Add a peer")]
     [InlineData("odd", "Unhealthy: 1 problem.", "[data-node=x]", "<img src=x onerror=alert(1)>")]
     [InlineData("old", "status is unavailable", "#nodes", "reth-1")]
+    [InlineData("stale", "No silo has responded since", ".range.old .as-of", "as of 42 s ago")]
+    [InlineData("outage", "No silo has responded since", "#peers-unknown:visible", "unavailable")]
+    [InlineData("wide", "Catching up: 16Ui…", "[data-node=x]", "refusing")]
     [InlineData("lost", "The connection is lost.", "#link-text", "no connection")]
     public async Task Each_mocked_service_status_is_displayed_fits_the_viewport_and_has_enough_contrast(
         string scene, string verdict, string place, string text)
@@ -54,6 +57,23 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
         await tab.ShootAsync($"{scene}-dark");
         Assert.Empty(await tab.Page.EvaluateAsync<string[]>(faint));
         Assert.Equal(0, await tab["#content img, #verdict img"].CountAsync());
+        Assert.Empty(tab.Complaints);
+    }
+
+    [Fact]
+    public async Task Open_connection_without_heartbeats_is_shown_as_old_and_without_a_speed()
+    {
+        Skip.Unless(scenes.Address is not null, "'node' is not installed.");
+        await using Tab tab = await browser.OpenAsync();
+        await tab.Page.Clock.InstallAsync();
+        await tab.Page.GotoAsync($"{scenes.Address}mute/");
+        await tab.SeeAsync(".range header", "41.2 blocks/s");
+
+        await tab.Page.Clock.FastForwardAsync(11_000);
+
+        await tab.SeeAsync("#verdict-title", "The gateway sends no updates.");
+        await tab.SeeAsync(".range.old .as-of", "as of");
+        Assert.DoesNotMatch("blocks/s| left", await tab[".range header"].InnerTextAsync());
         Assert.Empty(tab.Complaints);
     }
 

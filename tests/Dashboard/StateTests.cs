@@ -63,7 +63,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SeeAsync("#locked-why", "not known");
         Assert.Null(await StoredAsync(tab, "sessionStorage"));
 
-        await tab.Page.FillAsync("#locked-token", token);
+        await tab.Page.FillAsync("#locked-token", $"\u201C{token}\u200B\u201D");   // as pasted from a chat
         await tab.Page.PressAsync("#locked-token", "Enter");
         await tab.SeeAsync("#nodes-empty");
         await tab.SeeAsync("#link-text", "connected");
@@ -74,6 +74,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.Page.ReloadAsync();
         await tab.SeeAsync("#link-text", "connected");
         await tab.Page.ClickAsync("#open-token");
+        await tab.SeeAsync("#token-state", "with the scopes read, sync and admin");
         await tab.ShootAsync("access");
         await tab.Page.ClickAsync("#forget");
         await tab.SeeAsync("#locked", "needs a token");
@@ -90,7 +91,8 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await other.SeeAsync("#link-text", "connected");
         await other.Page.ClickAsync("#open-token");
         await other.Page.ClickAsync("#forget");
-        await other.SeeAsync("#locked", "needs a token");
+        await other.SeeAsync("#locked:visible", "needs a token");
+        await tab.SeeAsync("#link-text", "not signed in");
         Assert.Null(await StoredAsync(tab, "localStorage"));
         Assert.Empty(tab.Complaints);
     }
@@ -144,7 +146,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
 
         await first.KillAsync();
         await tab.SeeAsync("#verdict-title", "The connection is lost.");
-        await tab.SeeAsync("#verdict-more", "Showing data from");
+        await tab.SeeAsync(".range.old .as-of", "as of");
         await tab.SeeAsync("#retry");
         Assert.Contains("lost", await tab["#alarm"].TextContentAsync(), StringComparison.Ordinal);
         await tab.SeeAsync(".range");
@@ -156,7 +158,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
 
         await using Service second = await demo.StartServiceAsync(temp["data"], first.EndPoint);
         await tab.SeeAsync("#link-text", "connected");
-        await tab.SeeAsync(".range .chip", "stalled");
+        await tab.SeeAsync(".range:not(.old) .chip", "stalled");
         await tab.SeeNotAsync("#retry");
 
         // The first request asked for all events, and the later one only for missed events.
@@ -218,6 +220,9 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SeeAsync("#ask-text", "Stored blocks are kept");
         await tab.AgreeAsync();
         await tab.SeeAsync(".range .chip", "cancelled");
+        await tab.SeeAsync("#result", "ended: cancelled");
+        await tab.Page.ClickAsync(".range button:has-text('Fetch again')");
+        Assert.Equal($"{demo.First:N0}", await tab["#w-first"].InputValueAsync());
         Assert.Empty(tab.Complaints);
     }
 

@@ -70,6 +70,11 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
         await tab.Page.ClickAsync(".gaps li:first-child button");
         await tab.SeeAsync(".chain .whole", $"{DemoChain.Blocks:N0} blocks without a gap");
         await tab.ShootAsync("filled");
+
+        await tab.FillAsync("anchor", ("number", $"{middle}"), ("hash", await demo.HashAsync(middle)));
+        await tab.SendAsync();
+        await tab.SeeAsync("#result", $"Block {middle:N0} is trusted.");
+        await tab.SeeAsync(".chain .facts", $"{middle:N0} (0x");
         await ShootOthersAsync(service, malicious);
         Assert.Empty(tab.Complaints);
     }

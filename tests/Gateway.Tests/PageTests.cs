@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.RegularExpressions;
+using OpSync.Contracts.Monitoring;
 using OpSync.Gateway.Dashboard;
 using OpSync.Gateway.Tests.Kit;
 using Xunit;
@@ -45,6 +46,18 @@ public sealed partial class PageTests
 
         Assert.Equal(HttpStatusCode.NotModified, second.StatusCode);
         Assert.Equal("no-such-file", (string)(await gateway.GetAsync("/page/secret.js", HttpStatusCode.NotFound))["code"]!);
+    }
+
+    [Fact]
+    public async Task Every_incident_code_has_a_runbook_that_names_it()
+    {
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+
+        foreach (string code in Conditions.All.Select(static c => c.Code))
+        {
+            string runbook = await gateway.Client.GetStringAsync($"/page/runbook-{code}", Token);
+            Assert.Contains($"- `{code}`", runbook, StringComparison.Ordinal);
+        }
     }
 
     [Fact]

@@ -35,7 +35,7 @@ public static class DashboardEndpoints
 
     private static IResult Send(HttpContext context, string name)
     {
-        if (!DashboardAssets.All.TryGetValue(name, out DashboardAsset? asset))
+        if ((DashboardAssets.All.GetValueOrDefault(name) ?? DashboardAssets.Runbooks.GetValueOrDefault(name)) is not { } asset)
             return Problem.NotFound("no-such-file", $"Dashboard file '{CallerText.Short(name)}' not found.");
         IHeaderDictionary headers = context.Response.Headers;
         headers.ContentSecurityPolicy = ContentPolicy;

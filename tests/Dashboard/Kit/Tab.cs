@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Playwright;
+using Xunit;
 
 namespace OpSync.Dashboard.Kit;
 
@@ -109,6 +110,17 @@ internal sealed class Tab : IAsyncDisposable
         if (Environment.GetEnvironmentVariable("PAGE_SCREENSHOTS") is not { Length: > 0 } directory) return;
         await Page.EvaluateAsync("scrollTo(0, 0)");
         await Page.ScreenshotAsync(new PageScreenshotOptions { Path = Path.Combine(directory, name + ".png"), FullPage = true });
+    }
+
+    /// <summary>Checks that the page fits a phone and a desktop, and saves a screenshot of each.</summary>
+    public async Task FitAndShootAsync(string name)
+    {
+        foreach (int width in (int[])[390, 1_280])
+        {
+            await Page.SetViewportSizeAsync(width, 900);
+            await ShootAsync($"{name}-{width}");
+            Assert.Equal(width, await Page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
+        }
     }
 
     public async ValueTask DisposeAsync() => await _context.CloseAsync();

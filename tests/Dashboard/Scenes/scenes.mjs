@@ -374,7 +374,24 @@ function odd(now) {
   });
 }
 
+/** The gateway has read nothing for 42 s. */
+function stale(now) {
+  const all = { ...first(now), incidents: [], verdict: verdict([]) };
+  const ids = { verdict: ['all'], chain: ['10'], range: all.ranges.map(r => r.id), peer: all.peers.map(p => p.peerId),
+    node: all.nodes.map(n => n.name) };
+  return {
+    ...all, problem: 'No silo has responded since 2026-12-01 09:00:00Z. Service resumes automatically when it does.',
+    stale: Object.entries(ids).flatMap(([kind, own]) => own.map(id => ({ kind, id, ageSeconds: 42 }))),
+  };
+}
+
 export const scenes = {
+  stale,
+  outage: now => ({ ...stale(now), unavailable: /^v1\// }),
+  mute: now => ({ ...first(now), silent: true }),
+  wide: now => ({ ...odd(now), verdict: verdict([], `Catching up: ${peers(now)[0].peerId} and ${'n'.repeat(64)}.`) }),
+  reader: now => ({ ...gaps(now), nodes: fleet(now), access: { name: 'grafana', scopes: ['read'] } }),
+  syncer: now => ({ ...gaps(now), access: { name: 'indexer', scopes: ['read', 'sync'] } }),
   healthy, picture, empty, first, forty, rollout, large, database, reorging, cut, down, silent, full, alone, gaps, unread, odd,
   lost: now => ({ ...healthy(now), lost: true }),
   locked: now => ({ ...scene(now, {}), locked: true }),

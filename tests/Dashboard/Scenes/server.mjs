@@ -36,7 +36,7 @@ function answer(scene, path, query) {
   switch (kind) {
     case 'status': return {
       version: scene.version ?? '0.4.0', now: new Date(scene.now).toISOString(), uptimeSeconds: scene.uptime,
-      anonymous: scene.anonymous, chains: scene.chains.map(c => c.chain), verdict: scene.verdict,
+      anonymous: scene.anonymous, access: scene.access, chains: scene.chains.map(c => c.chain), verdict: scene.verdict,
     };
     case 'incidents': return list(scene.incidents);
     case 'nodes': return list(scene.nodes);
@@ -68,7 +68,13 @@ const server = createServer(async (request, response) => {
     if (path === 'v1/events') {
       response.writeHead(200, { 'Content-Type': 'text/event-stream' });
       response.write('retry: 2000\n\nevent: reset\ndata: {}\n\n');
+      const { problem = null, stale = [] } = scene;
+      const beat = () => response.write(`event: heartbeat\ndata: ${JSON.stringify({ at: new Date(), problem, stale })}\n\n`);
+      beat();
       if (scene.lost) response.end();
+      if (scene.lost || scene.silent) return;
+      const timer = setInterval(beat, 1_000);
+      response.on('close', () => clearInterval(timer));
       return;
     }
 

@@ -75,7 +75,13 @@ test("A sole driver's takeover from an op-node is not shown as a failover", () =
 test('The Serves column follows the health check, and shows no verdict for a node that takes no traffic', () => {
   const nodes = [{ serving: 'serving' }, { serving: 'behind' }, { serving: 'drained' }, { serving: 'unknown' }, {},
     { serving: 'serving', takesNoTraffic: true }];
-  assert.deepEqual(nodes.map(servesOf), ['yes', 'no', 'no', 'unknown', 'unknown', '–']);
+  assert.deepEqual(nodes.map(node => servesOf(node)), ['yes', 'no', 'no', 'unknown', 'unknown', '–']);
+});
+
+test('An op-node counts as a replica only if its chain has no client that takes traffic', () => {
+  const opNode = { kind: 'opNode', chainId: 1, serving: 'serving' }, client = { kind: 'engine', chainId: 1 };
+  assert.equal(servesOf(opNode, [opNode, client]), '–');
+  assert.equal(servesOf(opNode, [opNode, { ...client, chainId: 2 }, { ...client, takesNoTraffic: true }]), 'yes');
 });
 
 test('A node at the tip that fails its health check shows the reason, and is not folded away as healthy', () => {

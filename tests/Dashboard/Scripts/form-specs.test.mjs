@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formSpecs } from '../../../src/Gateway/Dashboard/Assets/form-specs.js';
+import { readToken } from '../../../src/Gateway/Dashboard/Assets/format.js';
 
 const hash = `0x${'ab'.repeat(32)}`;
 const range = given => formSpecs.range.read({ chain: 'a', first: '', last: '', hash: '', number: '', priority: '', peer: '',
@@ -16,6 +17,12 @@ test('A range takes numbers with or without separators, and NUMBER:HASH in one f
   assert.deepEqual(range({ first: '1', hash: `2,005:${hash}`, priority: '−5', peer: ' p ' }).body,
     { chain: 'a', first: 1, last: null, anchor: { number: 2_005, hash }, priority: -5, preferredPeer: 'p' });
   assert.deepEqual(range({ first: '1' }).body, { chain: 'a', first: 1, last: null });
+});
+
+test('A pasted token loses its quotes and invisible characters, and any other foreign character is named', () => {
+  assert.equal(readToken(' “opsync_a\u200b-b” \n'), 'opsync_a-b');
+  assert.throws(() => readToken('opsync_a–b'), /contains '–'/);
+  assert.throws(() => readToken('\u200b'), /is missing/);
 });
 
 test('A faulty range is explained', () => {

@@ -12,7 +12,7 @@ import { chainState, headline, describeFacts, nodeState, peerState, summarizePee
 import { ago, chain, incident, node, peer, range, verdict } from '../Scenes/answers.mjs';
 import { scenes } from '../Scenes/scenes.mjs';
 
-const now = Date.parse('2026-12-01T09:00:00Z'), live = { state: 'live', since: null, wait: 0 };
+const now = Date.parse('2026-12-01T09:00:00Z'), live = { state: 'live', wait: 0 };
 const chains = names => names.map((name, i) => chain(now, { name, chainId: i + 1 }).chain);
 
 test('The header shows the health status, the highest severity, and how much of the fleet is at the tip', () => {
@@ -85,8 +85,13 @@ test('The speed of a chain is that of the last seconds', () => {
 test('A service that is unreachable or reports no status is never shown as healthy', () => {
   const nothing = { verdict: null, nodes: [], chains: [] }, well = { ...nothing, verdict: verdict([]) };
   assert.match(headline(nothing, live).title, /health status is unavailable/);
-  assert.match(headline(well, { state: 'lost', since: '09:00:00', wait: 3 }).more, /from 09:00:00\. Retrying in 3 s/);
-  assert.equal(headline(well, { state: 'lost', since: null, wait: 0 }).title, 'The service is unreachable.');
+  assert.match(headline(well, { state: 'lost', wait: 3 }).more, /not current\. Retrying in 3 s/);
+  assert.equal(headline(nothing, { state: 'lost', wait: 0 }).title, 'The service is unreachable.');
+  assert.equal(headline(nothing, { state: 'lost', refusal: 'Too many streams. Close one.' }).title, 'Too many streams.');
+  assert.equal(headline(well, { ...live, isSilent: true }).title, 'The gateway sends no updates.');
+  assert.deepEqual(headline(well, { ...live, age: 9, problem: 'No silo responds. Wait.' }),
+    { tone: 'bad', title: 'No silo responds.', more: 'Wait. Dimmed values are not current.' });
+  assert.equal(headline(well, { ...live, problem: 'A range cannot be read.' }).tone, 'warn');
 });
 
 test('Disk space is shown only when it is running out', () => {
@@ -229,6 +234,16 @@ test('Events that overtake a response are kept', async () => {
   give(old);
   await taken;
   assert.equal(model.nodes[0].state, 'atTip');
+});
+
+test('A long range that ends after nine newer ones is listed first, and pruning does not change its history', () => {
+  const model = new Model();
+  const ended = (id, given) => range(now, { id: `10-${id}`, first: id, last: id, state: 'complete', ...given });
+  for (let id = 1; id <= 9; id++) model.setRange(ended(id, { ended: 100 - id }));
+  model.setRange(ended(0, { ended: 1, stall: { code: 'pruned', text: 'Its blocks were pruned.' } }));
+  assert.deepEqual(model.ranges.map(r => r.first), [0, 9, 8, 7, 6, 5, 4, 3]);
+  const timeline = buildTimeline({ incidents: [], details: [], ranges: model.endedRanges, peers: [] });
+  assert.deepEqual([timeline.length, timeline[0].tone, timeline[0].text], [10, 'good', 'Range 0 – 0 ended: complete.']);
 });
 
 test('Hashes and peer ids in a sentence are cut short', () => {

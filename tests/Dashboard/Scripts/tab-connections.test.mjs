@@ -22,9 +22,8 @@ const seated = tabs => tabs.map((tab, i) => tab.hasOne ? i : null).filter(i => i
 
 test('The first three visible tabs get a connection, and the next one takes a released slot', t => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_000 });
-  const tabs = open(5), lost = [];
+  const tabs = open(5);
   for (const tab of tabs) {
-    tab.lost = () => lost.push(tabs.indexOf(tab));
     tab.show(true);
     t.mock.timers.tick(10);
   }
@@ -34,21 +33,15 @@ test('The first three visible tabs get a connection, and the next one takes a re
   assert.deepEqual(seated(tabs.filter(tab => tab !== tabs[1])), [0, 1, 2]);
   tabs[1].show(true);   // behind all that were seen meanwhile
   assert.deepEqual(seated(tabs), [0, 2, 3]);
-  assert.deepEqual(lost, []);
 });
 
 test('Tabs that open simultaneously release excess slots, and a crashed tab is not waited for', t => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_000 });
   const tabs = open(5);
-  let lost = 0;
-  for (const tab of tabs) {
-    tab.lost = () => lost++;
-    tab.show(true);
-  }
+  for (const tab of tabs) tab.show(true);
 
   const first = seated(tabs);
   assert.equal(first.length, 3);
-  assert.ok(lost <= 2);
   const alive = tabs.filter((_, i) => i !== first[0]);
   for (let second = 0; second < 20; second += 5) {
     t.mock.timers.tick(5_000);

@@ -1,17 +1,22 @@
-// Button actions: the request, and a confirmation before anything destructive.
+// Button actions: a confirmation before anything destructive, the request, and a sentence that states its result.
 
+import { isAllowed } from './access.js';
 import { count, short } from './format.js';
 import { ask } from './forms.js';
 import { call, get } from './gateway.js';
-import { peerName, rangeName } from './labels.js';
+import { describeRangeResult, nodeState, peerName, rangeName } from './labels.js';
+import { perform } from './perform.js';
+
+const peerResults = { block: 'is blocked', unblock: 'may be used again', protect: 'is protected from bans',
+  unprotect: 'is no longer protected from bans' };
 
 /** model() and draw() belong to the page; open(form, values) shows a form. */
 export function actions({ model, draw, open, reload }) {
-  async function runAction(action) {
+  async function run(subject, action) {
     try {
-      await action();
+      await perform(subject, action);
     } catch (error) {
-      await ask('The action failed', error.message);
+      await ask(error.isOutcomeUnknown ? 'The result is unknown' : 'The action failed', error.message);
     }
 
     draw();
@@ -19,103 +24,88 @@ export function actions({ model, draw, open, reload }) {
 
   const take = (request, set) => model().answer(request, thing => model()[set](thing));
 
-  /** Pauses or cancels a range with send(query). If other owners keep it open, offers to stop it for all of them. */
+  /** Pauses or cancels a range with send(query). If other owners keep it open, an administrator may stop it for all. */
   async function stopRange(verb, range, send) {
-    let reason = 'You have withdrawn from';
+    let result;
     try {
-      const request = send('');
-      await take(request, 'setRange');
-      if ((await request).outcome !== 'withdrawn') return;
+      const after = await take(send(''), 'setRange');
+      result = describeRangeResult(after);
+      if (after.outcome !== 'withdrawn' || !isAllowed(model().status, 'admin')) return result;
     } catch (error) {
-      if (error.code !== 'range-shared') throw error;
-      reason = 'Several callers have posted';
+      if (error.code !== 'range-shared' || !isAllowed(model().status, 'admin')) throw error;
+      result = `Range ${rangeName(range)} was not stopped, because it has several owners.`;
     }
 
-    const what = `${reason} ${rangeName(range)}. It was not stopped, because other owners need it. `
-      + 'Only an administrator can stop it for all of them.';
-    if (await ask('The range is shared', what, `${verb} for all owners`)) await take(send('?force=true'), 'setRange');
+    if (!await ask('The range is shared', `${result} You can stop it for all of them.`, `${verb} for all owners`)) return result;
+    return describeRangeResult(await take(send('?force=true'), 'setRange'));
   }
 
   return {
-    node: (verb, node) => runAction(async () => {
+    node: (verb, node) => run(`node/${node.name}`, async () => {
       if (verb === 'pause') return open('pause', { node: node.name });
       const path = `v1/nodes/${encodeURIComponent(node.name)}`;
-      if (verb !== 'remove') return take(call('POST', `${path}/${verb}`), 'setNode');
-      if (
-        !(await ask(
-          `Remove ${node.name}?`,
-          'OpSync stops sending it blocks and deletes its address and secret. Its data is not affected.',
-          'Remove',
-        ))
-      ) {
-        return undefined;
+      if (verb === 'resume') {
+        const [, state] = nodeState(await take(call('POST', `${path}/resume`), 'setNode'));
+        return `Resumed ${node.name}. Its state is "${state}".`;
       }
+
+      const what = 'OpSync stops sending it blocks and deletes its address and secret. Its data is not affected.';
+      if (!await ask(`Remove ${node.name}?`, what, 'Remove')) return undefined;
       await call('DELETE', path);
-      return model().remove('node', node.name);
+      model().remove('node', node.name);
+      return `Removed ${node.name}.`;
     }),
-    range: (verb, range) => runAction(async () => {
+    range: (verb, range) => run(`range/${range.id}`, async () => {
       const path = `v1/ranges/${range.id}`;
-      if (verb === 'resume') return take(call('POST', `${path}/resume`), 'setRange');
+      const chain = model().nameOfChain(range.chainId);
+      if (verb === 'peer') return open('peer', { chain });
+      if (verb === 'again') return open('range', { chain, first: count(range.first), last: count(range.last) });
+      if (verb === 'resume') return describeRangeResult(await take(call('POST', `${path}/resume`), 'setRange'));
       if (verb === 'pause') return stopRange('Pause', range, query => call('POST', `${path}/pause${query}`));
-      if (
-        !(await ask(
-          'Cancel this range?',
-          `Stops fetching ${rangeName(range)}, unless it has other owners. Stored blocks are kept.`,
-          'Cancel the range',
-        ))
-      ) {
-        return undefined;
-      }
+      const what = `Stops fetching ${rangeName(range)}, unless it has other owners. Stored blocks are kept.`;
+      if (!await ask('Cancel this range?', what, 'Cancel the range')) return undefined;
       return stopRange('Cancel', range, query => call('DELETE', `${path}${query}`));
     }),
-    peer: (verb, peer) => runAction(async () => {
+    peer: (verb, peer) => run(`peer/${peer.peerId}`, async () => {
       const path = `v1/peers/${encodeURIComponent(peer.peerId)}`;
-      if (verb !== 'remove') return take(call('POST', `${path}/${verb}`), 'setPeer');
-      if (
-        !(await ask(
-          `Remove ${peerName(peer.peerId)}?`,
-          'Its score and addresses are deleted. An existing ban remains.',
-          'Remove',
-        ))
-      ) {
-        return undefined;
+      const name = peerName(peer.peerId);
+      if (verb !== 'remove') {
+        await take(call('POST', `${path}/${verb}`), 'setPeer');
+        return `Peer ${name} ${peerResults[verb]}.`;
       }
+
+      const what = 'Its score and addresses are deleted. An existing ban remains.';
+      if (!await ask(`Remove ${name}?`, what, 'Remove')) return undefined;
       await call('DELETE', path);
-      return model().remove('peer', peer.peerId);
+      model().remove('peer', peer.peerId);
+      return `Removed peer ${name}.`;
     }),
-    state: ({ chainId, job }) => runAction(async () => {
-      const running = job.state === 'running';
+    state: ({ chainId, job }) => run(`state/${job.hash}`, async () => {
       const name = job.number === null ? short(job.hash) : count(job.number);
-      const what = running
-        ? 'Fetched data is deleted, unless another state needs it.'
-        : 'Its accounts, storage and code are deleted, except what other states share.';
-      if (
-        !(await ask(
-          `${running ? 'Cancel' : 'Remove'} the state of block ${name}?`,
-          what,
-          running ? 'Cancel the fetch' : 'Remove',
-        ))
-      ) {
-        return;
-      }
+      const [verb, what, yes] = job.state === 'running'
+        ? ['Cancel', 'Fetched data is deleted, unless another state needs it.', 'Cancel the fetch']
+        : ['Remove', 'Its accounts, storage and code are deleted, except what other states share.', 'Remove'];
+      if (!await ask(`${verb} the state of block ${name}?`, what, yes)) return undefined;
       await call('DELETE', `v1/chains/${chainId}/states/${job.hash}`);
       await reload();
+      return `Removed the state of block ${name}.`;
     }),
-    unblock: network => runAction(async () => {
+    unblock: network => run(`network/${network}`, async () => {
       await call('DELETE', `v1/blocked?network=${encodeURIComponent(network)}`);
       await reload();
+      return `Unblocked ${network}.`;
     }),
 
     /**
      * The block above a gap contains the hash of the gap's highest block, so no other anchor is needed. For the lowest
-     * gap, the user chooses the first block.
+     * gap, the user chooses the first block. The form names the anchor's number, so that it stays when "Last block" is edited.
      */
-    chain: (verb, chain, gap) => runAction(async () => {
+    chain: (verb, chain, gap) => run(`chain/${chain.chainId}`, async () => {
       if (verb !== 'fetch') return open(verb, { chain: chain.name });
-      const above = await get(`v1/chains/${chain.chainId}/blocks/${gap.last + 1}?format=header`);
-      if (gap.isLowest) return open('range', { chain: chain.name, last: count(gap.last), hash: above.parentHash });
-      const range = { chain: chain.name, first: gap.first, last: gap.last, anchor: { number: gap.last, hash: above.parentHash } };
-      return take(call('POST', 'v1/ranges', range), 'setRange');
+      const { parentHash: hash } = await get(`v1/chains/${chain.chainId}/blocks/${gap.last + 1}?format=header`);
+      if (gap.isLowest) return open('range', { chain: chain.name, last: count(gap.last), number: count(gap.last), hash });
+      const range = { chain: chain.name, first: gap.first, last: gap.last, anchor: { number: gap.last, hash } };
+      return describeRangeResult(await take(call('POST', 'v1/ranges', range), 'setRange'));
     }),
   };
 }

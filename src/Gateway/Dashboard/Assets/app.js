@@ -1,14 +1,16 @@
 // Dashboard entry point: loads a snapshot, follows live events, and renders changes.
 
+import { missingScopes } from './access.js';
 import { actions } from './actions.js';
 import { byId, attribute, text } from './dom.js';
+import { focusKeeper } from './focus.js';
 import { clock, span } from './format.js';
 import { forms, showExpiredLink } from './forms.js';
-import { Live, token } from './gateway.js';
+import { Live, Refused, token } from './gateway.js';
 import { lists } from './lists.js';
 import { Refresher, loadHistories, loadSnapshot, loadRest, loadRollout } from './loading.js';
 import { Model, areMany } from './model.js';
-import { dropExpiredToken, followLink, hasLinkToken } from './sign-in.js';
+import { dropExpiredToken, followLink, hasLinkToken, onSignOut } from './sign-in.js';
 import { ConnectionSlots } from './tab-connections.js';
 import { healthView } from './health.js';
 
@@ -16,46 +18,47 @@ const restPeriod = 15;
 const historyPeriod = 60;   // seconds; the first hour of a service is drawn more often
 const rolloutPeriod = 3;    // seconds; a node drains for 10 by default
 const heartbeatPeriod = 5;
+const firstHeartbeatWaitMax = 10;
+const peersInEvents = 128;  // per chain; from LiveSource.cs
+const listsWaitMax = 3_000; // ms; in an outage, the events arrive sooner than the lists
 const slots = new ConnectionSlots(globalThis.BroadcastChannel ? new BroadcastChannel('opsync') : null);
 
 let model = new Model();
 let live = null;
 let link = 'connecting';
-let lostAt = null;
+let refusal = null;         // the gateway's reason for rejecting the connection
 let retryAt = 0;
 let drawing = false;
 let isPollingRollout = false;
 let isLoadingView = false;
 let loadedView = '';        // the chains that were on the screen at the last load
 let seconds = 0;
+let openedAt = null;        // in seconds, until the connection has its first heartbeat
 
 const reload = async () => {
   const own = model;
-  // A failure is retried periodically.
-  if (own.unavailable.length > 0) await loadSnapshot(own.chainsWithPanel).then(snapshot => own.load(snapshot), () => {});
+  // A failure is retried periodically, and so are the peers that events do not cover.
+  const needsLists = own.unavailable.length > 0 || own.peers.length > peersInEvents;
+  if (needsLists) await loadSnapshot(own).then(({ lists }) => lists, () => {});
   await loadRest(own);
   draw();
 };
-const refresher = new Refresher(detail => {
-  model.setDetail(detail);
-  draw();
-});
+const refresher = new Refresher(() => model, draw);
 const open = forms({
   chains: () => model.chains.map(c => c.name),
   nodeNames: () => model.nodes.map(n => n.name),
   status: () => model.status,
   async done(form, answer, values) {
     const set = { node: 'setNode', pause: 'setNode', range: 'setRange', peer: 'setPeer' }[form];
-    if (set) await model.answer(answer, thing => model[set](thing));
-    else await answer;
+    const result = await (set ? model.answer(answer, thing => model[set](thing)) : answer);
     if (values.chain) refresher.ask(values.chain);
-    await reload();
+    reload();
+    draw();
+    return result;
   },
-  tokenChanged() {
-    start();
-    byId('main').focus();
-  },
+  tokenChanged,
 });
+const restoreFocus = focusKeeper();
 const act = actions({ model: () => model, draw, open, reload });
 const showLists = lists(act, () => model, draw);
 const showHealth = healthView((remedy, incident) => {
@@ -74,6 +77,7 @@ function draw() {
     drawing = false;
     if (document.body.dataset.state === 'ready') showLists();
     showHead();
+    restoreFocus();
     loadView();
   });
 }
@@ -91,19 +95,26 @@ async function loadView() {
   draw();
 }
 
+function describeLink() {
+  if (link === 'live' && model.ageOf('verdict') !== null) return ['old', 'not current'];
+  return [link, { connecting: 'connecting', live: 'connected', lost: 'no connection', locked: 'not signed in' }[link]];
+}
+
 function showHead() {
   const state = document.body.dataset.state;
-  attribute(byId('link'), 'data-link', link);
-  document.body.classList.toggle('stale', link === 'lost');
-  text(byId('link-text'), { connecting: 'connecting', live: 'connected', lost: 'no connection', locked: 'not signed in' }[link]);
+  const [linkState, label] = describeLink();
+  attribute(byId('link'), 'data-link', linkState);
+  text(byId('link-text'), label);
+  attribute(document.body, 'data-lacks', state === 'ready' ? missingScopes(model.status).join(' ') : null);
   byId('retry').hidden = link !== 'lost';
   byId('verdict').hidden = state === 'locked';
   text(byId('version'), model.status?.version ?? '');
   if (link === 'lost' || state === 'ready') {
-    showHealth(model, { state: link, since: lostAt && clock(new Date(lostAt)), wait: Math.ceil((retryAt - Date.now()) / 1000) });
+    showHealth(model, { state: link, refusal, wait: Math.ceil((retryAt - Date.now()) / 1000) });
   }
 
-  const uptime = link === 'live' ? model.status.uptimeSeconds + (model.now() - Date.parse(model.status.now)) / 1000 : null;
+  const { status } = model;
+  const uptime = linkState === 'live' && status ? status.uptimeSeconds + (model.now() - Date.parse(status.now)) / 1000 : null;
   text(byId('clock'), uptime === null ? '' : `${clock(new Date(model.now()))}, up ${span(uptime)}`);
 }
 
@@ -118,13 +129,38 @@ function setState(state) {
 
 const namesOf = verdict => `${verdict?.state} ${verdict?.troubles.map(t => t.id).join()}`;
 
+/** Shows the content. Only a heartbeat, or its absence, tells whether the loaded values are current. */
+function becomeReady() {
+  if (document.body.dataset.state === 'loading') setState('ready');
+}
+
+function takeHeartbeat(heartbeat) {
+  const hadProblem = model.freshness.problem !== null;
+  model.receive('heartbeat', heartbeat);
+  link = 'live';
+  openedAt = null;
+  text(byId('alarm'), heartbeat.problem ?? '');
+  becomeReady();
+  if (hadProblem && heartbeat.problem === null) reload().then(() => loadHistories(model)).then(draw);
+  draw();
+}
+
 function take(type, data) {
-  const hasChanged = type === 'verdict' && namesOf(data) !== namesOf(model.verdict);   // ignores changing numbers
+  if (type === 'heartbeat') {
+    takeHeartbeat(data);
+    return;
+  }
+
+  const names = namesOf(model.verdict);   // ignores changing numbers
   const isFolded = areMany(model.chains) && model.details.has(data.chainId) && !model.chainsWithPanel.has(data.chainId);
+
+  // A chain's panel is updated from its details, which agree with each other, and which have what its event omits.
+  const hasDetails = type === 'chain' && !isFolded && model.details.has(data.chainId)
+    && !model.details.get(data.chainId).isPlaceholder;
+  if (!hasDetails) model.receive(type, data);
   if ((type === 'chain' && !isFolded) || type === 'reorganisation') refresher.ask(data.name ?? data.chain);
-  else model.receive(type, data);
-  if (type === 'range' && !isFolded) refresher.ask(model.nameOfChain(data.chainId));   // the chain panel shows its blocks
-  if (hasChanged) {
+  if (type === 'range' && !isFolded && model.details.has(data.chainId)) refresher.ask(model.nameOfChain(data.chainId));
+  if (namesOf(model.verdict) !== names) {
     text(byId('announcer'), data.text);
     reload();
   }
@@ -146,7 +182,7 @@ function start() {
   refresher.stop();
   const own = model = new Model();
   link = 'connecting';
-  lostAt = null;
+  openedAt = null;
   loadedView = '';
   setState('loading');
   text(byId('verdict-title'), 'Loading …');
@@ -155,27 +191,22 @@ function start() {
   draw();
   const mine = live = new Live({
     async begin() {
-      own.load(await loadSnapshot(own.chainsWithPanel));
-      await Promise.all([loadRest(own), loadHistories(own), loadRollout(own)]);
-      if (live !== mine) return;
-      setState('ready');
-      draw();
+      const { lists } = await loadSnapshot(own);
+      const loading = Promise.all([lists, loadRest(own), loadHistories(own), loadRollout(own)]).then(draw);
+      await Promise.race([loading, new Promise(resolve => setTimeout(resolve, listsWaitMax))]);
     },
     open() {
-      link = 'live';
-      lostAt = null;
-      text(byId('alarm'), '');
-      draw();
+      openedAt = seconds;
     },
     event: take,
     lost(error, delay) {
-      if (link !== 'lost') {
-        lostAt = link === 'live' ? model.now() : null;
-        text(byId('alarm'), 'The connection to the service is lost.');
-      }
-
+      text(byId('alarm'), 'The connection to the service is lost.');
       link = 'lost';
+      openedAt = null;
+      refusal = error instanceof Refused ? error.message : null;
       retryAt = Date.now() + delay;
+      own.freshness.disconnect();
+      if (own.status) becomeReady();
       draw();
     },
     async refused(error) {
@@ -187,6 +218,8 @@ function start() {
       }
 
       link = 'locked';
+      openedAt = null;
+      refresher.stop();
       model = new Model();
       setState('locked');
       text(byId('locked-why'), token.get() || error.code !== 'unauthorized' ? error.message : 'Nothing is shown without one.');
@@ -198,10 +231,20 @@ function start() {
   mine.run();
 }
 
+function tokenChanged() {
+  start();
+  byId('main').focus();
+}
+
 async function signIn() {
   if (await followLink()) start();
   else showExpiredLink();
 }
+
+onSignOut(() => {
+  for (const dialog of document.querySelectorAll('dialog[open]')) dialog.close();
+  tokenChanged();
+});
 
 // A new link to a page that is already open changes only the fragment.
 addEventListener('hashchange', () => hasLinkToken() && signIn());
@@ -210,6 +253,8 @@ addEventListener('online', () => live.retryNow());
 document.addEventListener('visibilitychange', () => {
   slots.show(!document.hidden);
   live.rest(document.hidden);
+  if (document.hidden && link === 'live') link = 'connecting';
+  if (document.hidden) openedAt = null;
   if (!document.hidden && link === 'lost') live.retryNow();
 });
 addEventListener('pagehide', () => slots.show(false));
@@ -223,7 +268,13 @@ setInterval(() => {
     if (seconds % (model.hours === 1 ? restPeriod : historyPeriod) === 0) loadHistories(model).then(draw);
   }
 
-  if (link === 'live' || link === 'lost') draw();
+  // A proxy that buffers the stream accepts the connection, but passes on no heartbeat.
+  if (openedAt !== null && seconds - openedAt >= firstHeartbeatWaitMax) {
+    link = 'live';
+    becomeReady();
+  }
+
+  if (link !== 'locked') draw();
 }, 1_000);
 slots.show(!document.hidden);
 start();

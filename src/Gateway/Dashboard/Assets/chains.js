@@ -1,14 +1,15 @@
 // One panel per chain: its tip, sync rate and stored blocks.
 
-import { summary } from './curve.js';
+import { periodOf, summary } from './curve.js';
 import { attribute, make, text } from './dom.js';
-import { about, bytes, count, plural, rate } from './format.js';
+import { about, bytes, count, hour, plural, rate, short } from './format.js';
 import { lagChart, rateChart } from './charts.js';
-import { chip, showFacts, unfold } from './row.js';
+import { actionButton, ageLabel, chip, showFacts, unfold } from './row.js';
 import { gapsOf, countMissing, pieces, stretches } from './scale.js';
 import { chainState, isEnded, describeHeads, describePeers } from './labels.js';
 
 const gapsListed = 20;
+const anchorsListed = 10;
 const onlyMissing = /^(\S+ )?blocks? (is|are) missing up to block [0-9]+\.$/i;   // from FollowStatus.cs; the strip shows it
 const kinds = { stored: 'stored', missing: 'missing', running: 'being fetched', stalled: 'stalled', paused: 'paused' };
 
@@ -20,8 +21,9 @@ const gapLabels = {
 };
 
 /** Returns the tone and a one-sentence summary of the block strip. */
-function describeCoverage(lack, chain) {
-  if (lack.total === 0) return [null, 'Nothing is stored yet.'];
+function describeCoverage(lack, chain, isCurrent) {
+  if (lack.total === 0) return [null, isCurrent ? 'Nothing is stored yet.' : 'Nothing was stored.'];
+  if (!isCurrent) return [null, `${count(lack.total - lack.blocks)} of ${plural(lack.total, 'block')} were stored.`];
   if (lack.blocks === 0 && chain.state === 'behind' && chain.missing > 0) {
     // The strip shows heights, and a height can hold a block of another branch.
     return ['warn', `${plural(lack.total, 'block')} stored, but the tip needs ${count(chain.missing)} more.`];
@@ -43,7 +45,14 @@ function describeCoverage(lack, chain) {
 function formatCurrentAndPeak(present, values, words) {
   const { last, most } = summary(values) ?? { last: null, most: 0 };
   const now = present ?? last;
-  return now === null ? 'not known yet' : `${words(now)} now${most > now * 2 + 1 ? `, ${words(most)} at most` : ''}`;
+  if (now === null) return 'not known yet';
+  return `${words(now)} ${present === null ? 'recently' : 'now'}${most > now * 2 + 1 ? `, ${words(most)} at most` : ''}`;
+}
+
+/** Lists the highest anchors, so that the result of "Trust a block" is visible. total: the number of all anchors. */
+function describeAnchors(anchors, total) {
+  const shown = anchors.slice(0, anchorsListed).map(({ number, hash }) => `${count(number)} (${short(hash, 10, 6)})`);
+  return shown.join(', ') + (shown.length > 0 && total > shown.length ? ` and ${count(total - shown.length)} more` : '');
 }
 
 function describeSigner({ address, from }) {
@@ -88,6 +97,7 @@ export function chainView(act, model) {
   let detail = null;
   let drawn = null;
   const word = chip();
+  const asOf = ageLabel();
   const name = make('h3');
   const tip = make('b.tip');
   const age = make('span.quiet');
@@ -96,6 +106,7 @@ export function chainView(act, model) {
   const speed = rateChart();
   const lag = lagChart();
   const begin = make('span');
+  const end = make('span');
   const speedNow = make('span.quiet');
   const lagNow = make('span.quiet');
   const strip = make('div.strip', { role: 'img' });
@@ -105,8 +116,8 @@ export function chainView(act, model) {
   const whole = make('p.whole');
   const gaps = make('ol.gaps');
   const facts = make('dl.facts');
-  const prune = make('button.small', { type: 'button' }, 'Delete old blocks');
-  const anchor = make('button.small', { type: 'button' }, 'Trust a block');
+  const prune = actionButton('admin', 'Delete old blocks');
+  const anchor = actionButton('admin', 'Trust a block');
   const box = make('div.fold', {}, gaps, facts, make('p.buttons', {}, anchor, prune));
   const more = unfold(box, () => {
     drawn = null;
@@ -127,7 +138,7 @@ export function chainView(act, model) {
       if (!gap.isBelowStored) return item;
       const button = make(
         'button.small',
-        { type: 'button', ariaLabel: `Fetch blocks ${place}` },
+        { type: 'button', ariaLabel: `Fetch blocks ${place}`, 'data-needs': 'sync' },
         gap.isLowest ? 'Fetch …' : 'Fetch',
       );
       button.addEventListener('click', () => act('fetch', detail.chain, gap));
@@ -137,15 +148,16 @@ export function chainView(act, model) {
     if (all.length > gapsListed) gaps.append(make('li.quiet', {}, `and ${plural(all.length - gapsListed, 'gap')} more below`));
   }
 
-  function showStrip(ranges) {
-    const open = ranges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r));
+  /** isCurrent: false if the chain or one of its ranges is not current. */
+  function showStrip(ranges, isCurrent) {
+    const open = ranges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r) && r.state !== 'unknown');
     const all = stretches(detail, open);
-    const state = JSON.stringify([all, detail.chain.state, detail.chain.missing, box.hidden]);
+    const state = JSON.stringify([all, detail.chain.state, detail.chain.missing, box.hidden, isCurrent]);
     if (state === drawn) return;
     drawn = state;
     const parts = pieces(all);
     const lack = countMissing(all);
-    const [tone, sentence] = describeCoverage(lack, detail.chain);
+    const [tone, sentence] = describeCoverage(lack, detail.chain, isCurrent);
     strip.replaceChildren(...parts.map(part => {
       const what =
         part.isMixed || (part.isBreak && part.lacking > 0)
@@ -164,20 +176,30 @@ export function chainView(act, model) {
     text(whole, sentence);
     attribute(whole, 'data-tone', tone);
     const used = Object.keys(kinds).filter(kind => all.some(one => one.kind === kind));
-    legend.hidden = used.length < 2;
+    legend.hidden = used.length < 2 || !isCurrent;
     legend.replaceChildren(...used.map(kind => make('span', {}, make(`i.${kind}`), kinds[kind])));
     if (!box.hidden) showGaps(detail.islands.length > 0 ? gapsOf(detail, open) : []);
   }
 
-  function showStore({ store, blocks, signer, usablePeers, peers, gossipOnlyPeers }) {
+  /** The charts end now only while they are reloaded. Otherwise their axis shows the times. */
+  function showPeriod(history, hours, isCurrent) {
+    const period = history && periodOf(history);
+    const at = time => (period ? hour(new Date(period[time])) : '');
+    if (isCurrent) text(begin, hours === 1 ? 'an hour ago' : `${hours} hours ago`);
+    else text(begin, at('from'));
+    text(end, isCurrent ? 'now' : at('to'));
+  }
+
+  function showStore({ anchors, store, blocks, signer, usablePeers, peers, gossipOnlyPeers }) {
     const free = store?.freeBytes != null && `${bytes(store.freeBytes)} free`;
     const lasts = store?.daysLeft != null && `for about ${plural(Math.floor(store.daysLeft), 'day')}`;
     showFacts(facts, [
       ['Stored', `${plural(blocks, 'block')}${store ? `, ${bytes(store.bytes)}` : ''}`],
-      ['Retention', store?.keep ? `the newest ${store.keep}` : 'all'],
+      ['Retention', store && (store.keep ? `the newest ${store.keep}` : 'all')],
       ['Disk space', store?.problem ?? [free, lasts].filter(Boolean).join(', ')],
       ['Pruning', store?.pruning ? `blocks below ${count(store.pruning)}` : null],
       ['Peers', describePeers(usablePeers, peers, gossipOnlyPeers)],
+      ['Trusted blocks', describeAnchors(detail.anchors, anchors)],
       ['Signer', signer && describeSigner(signer)],
     ]);
   }
@@ -185,10 +207,11 @@ export function chainView(act, model) {
   const titled = (name, value) => make('p', {}, make('span', {}, name), value);
   const stock = make('div.stock', {}, whole, strip, make('p.axis', {}, low, high), legend);
   const days = make('div.days', {}, titled('Blocks per second', speedNow), speed.root, titled('Lag', lagNow), lag.root,
-    make('p.axis', {}, begin, make('span', {}, 'now')));
+    make('p.axis', {}, begin, end));
   const newest = make('p.newest', {}, tip, age);
   const parts = make('div.parts', {}, make('div', {}, heads.root, stock), days);
-  const root = make('article.panel.chain', {}, make('header', {}, name, word, make('span.grow'), newest), note, parts, more, box);
+  const header = make('header', {}, name, word, asOf, make('span.grow'), newest);
+  const root = make('article.panel.chain', {}, header, note, parts, more, box);
 
   return {
     root,
@@ -198,6 +221,9 @@ export function chainView(act, model) {
       const now = known.now();
       const { chain } = detail;
       const [tone, label] = chainState(chain, known.problemOf(chain, false));
+      const readAge = known.ageOf('chain', chain.chainId);
+      const isOld = readAge !== null;
+      asOf.show(root, readAge);
       attribute(root, 'id', `chain-${chain.chainId}`);
       attribute(root, 'data-chain', chain.name);
       text(name, chain.name);
@@ -207,7 +233,8 @@ export function chainView(act, model) {
       else text(age, chain.stored ? 'the highest stored' : '');
       age.hidden = !age.textContent;
       text(note, chain.problem ?? chain.note ?? '');
-      note.hidden = !note.textContent || onlyMissing.test(note.textContent) || known.isShown(note.textContent);
+      note.hidden = (isOld && !chain.problem) || !note.textContent
+        || onlyMissing.test(note.textContent) || known.isShown(note.textContent);
       newest.hidden = parts.hidden = more.hidden = Boolean(chain.problem);
       if (chain.problem) return;
       heads.update(detail);
@@ -215,12 +242,14 @@ export function chainView(act, model) {
       const own = known.incidents.filter(i => i.chainId === chain.chainId && !i.node);
       if (history) speed.show(history, chain.name);
       lag.show(history, history?.lag, own, chain.name);
-      text(begin, known.hours === 1 ? 'an hour ago' : `${known.hours} hours ago`);
-      text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate));
+      showPeriod(history, known.hours, !isOld && known.ageOf('history', chain.chainId) === null);
+      const hasOldRange = known.ranges.some(r => r.chainId === chain.chainId && known.ageOf('range', r.id) !== null);
+      if (isOld || hasOldRange) text(speedNow, 'unknown');
+      else text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate));
       const storedAge = chain.storedAt ? Math.max(0, now - Date.parse(chain.storedAt)) / 1000 : null;
-      text(lagNow, formatCurrentAndPeak(storedAge, history?.lag ?? [], about));
+      text(lagNow, isOld ? 'unknown' : formatCurrentAndPeak(storedAge, history?.lag ?? [], about));
       stock.hidden = Boolean(detail.isPlaceholder);
-      showStrip(known.ranges);
+      showStrip(known.ranges, !isOld && !hasOldRange);
       showStore(chain);
     },
   };

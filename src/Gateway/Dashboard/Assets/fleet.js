@@ -21,9 +21,13 @@ export function healthCheckOf(node) {
   return node.serving === 'serving' ? 'passes' : 'fails';
 }
 
-/** Returns whether a replica serves its users, or a dash for a node that takes no traffic. */
-export function servesOf(node) {
-  if (node.takesNoTraffic) return '–';
+/**
+ * Returns whether a replica serves its users, or a dash for another node. As in ServingPolicy.cs, an op-node stands for its
+ * client only if its chain has no client that takes traffic.
+ */
+export function servesOf(node, nodes = []) {
+  const isClient = other => other.chainId === node.chainId && other.kind !== 'opNode' && !other.takesNoTraffic;
+  if (node.takesNoTraffic || (node.kind === 'opNode' && nodes.some(isClient))) return '–';
   if (node.passesByFailOpen) return node.serving === 'unreachable' ? 'fail-open' : 'old blocks';
   return { passes: 'yes', fails: 'no' }[healthCheckOf(node)] ?? 'unknown';
 }
@@ -68,18 +72,23 @@ function statusOf(node, problem, stage, isRolloutActive) {
 /** Returns one row per node, the most urgent first. */
 export function fleetRows(model) {
   const stages = new Map(model.rollout?.nodes.map(n => [n.name, n.stage]));
-  const rows = model.nodes.map(node => {
+  const nodes = model.nodes;
+  const rows = nodes.map(node => {
     const problem = model.problemOf(node, true);
-    const status = model.rollout?.restartedByPair?.includes(node.name)
+    const age = model.ageOf('node', node.name);
+    let status = model.rollout?.restartedByPair?.includes(node.name)
       ? statusOf(node, problem, 'away', true)
       : statusOf(node, problem, stages.get(node.name), model.rollout?.held);
+
+    // The API has no state for a node whose grain does not respond, and reports it as starting.
+    if (age !== null && node.state === 'starting') status = { tone: 'plain', label: 'unknown', detail: '' };
     const lag = model.lagOf(node);
 
     // A node at the tip is briefly busy with each block, which must not move its row.
     const isInSync = status.tone === 'good' || (status.tone === 'busy' && lag !== null && lag < atTipLagMax);
-    const isHealthy = isInSync && !problem && !status.detail;
+    const isHealthy = age === null && isInSync && !problem && !status.detail;
     const chain = model.nameOfChain(node.chainId);
-    return { node, problem, ...status, isHealthy, chain, driver: driverOf(node), lag };
+    return { node, problem, ...status, isHealthy, chain, driver: driverOf(node), lag, age, serves: servesOf(node, nodes) };
   });
   const urgency = row => row.isHealthy ? tonesByUrgency.length : tonesByUrgency.indexOf(row.tone);
   return rows.sort((a, b) => urgency(a) - urgency(b));
@@ -116,6 +125,7 @@ export function sortRows(rows, column, isDescending) {
 /** Summarizes the rows that are folded away. */
 export function describeFolded(rows) {
   if (rows.length === 0) return '';
+  if (rows.some(row => (row.age ?? null) !== null)) return `${count(rows.length)} more`;
   const healthy = rows.filter(row => row.isHealthy).length;
   return `${count(rows.length)} more, ${healthy === rows.length ? 'all' : `${count(healthy)} of them`} healthy`;
 }

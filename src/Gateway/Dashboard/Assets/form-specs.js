@@ -1,6 +1,7 @@
 // Form definitions: the fields of each form, and the request built from them.
 
-import { count, readHash, readNumber } from './format.js';
+import { count, plural, readHash, readNumber, short, words } from './format.js';
+import { describeRangeResult, nodeState, peerName, targetState } from './labels.js';
 
 const chain = { name: 'chain', label: 'Chain', kind: 'chain' };
 const hashOf = (name, label) => ({ name, label, mono: true, placeholder: '0x and 64 digits' });
@@ -20,14 +21,17 @@ function readBlock(number, hash, otherwise = null) {
 }
 
 /**
- * Forms by name: title, why (description), verb (button label), fields, and read(values), which returns the path and
- * body or throws a validation error. Destructive forms also have a confirmation question.
+ * Forms by name: title, why (description), verb (button label), the scope that it needs, fields, read(values), which returns
+ * the path and body or throws a validation error, and result(response), which states what happened. Destructive forms also
+ * have a confirmation question.
  */
 export const formSpecs = {
   node: {
     title: 'Add a node',
     why: 'An execution client or op-node that OpSync brings to the tip and keeps there.',
     verb: 'Add',
+    scope: 'admin',
+    result: node => `Saved node ${node.name}.`,
     inMenu: true,
     fields: [
       { name: 'name', label: 'Name', placeholder: 'replica-1', required: true, maxLength: 64 },
@@ -101,6 +105,8 @@ export const formSpecs = {
     title: 'Pause a node',
     why: 'Stops sending blocks to the node. Its status shows the reason and the end time.',
     verb: 'Pause',
+    scope: 'admin',
+    result: node => `Node ${node.name} is ${nodeState(node)[1]}.`,
     fields: [
       { name: 'node', label: 'Node', isFixed: true },
       {
@@ -128,6 +134,8 @@ export const formSpecs = {
     title: 'Fetch a range',
     why: 'Backfills missing blocks. They are verified downward from a trusted block.',
     verb: 'Fetch',
+    scope: 'sync',
+    result: describeRangeResult,
     inMenu: true,
     fields: [
       chain,
@@ -162,6 +170,8 @@ export const formSpecs = {
     title: 'Add a peer',
     why: 'An op-node, an execution client or another OpSync to fetch blocks from.',
     verb: 'Add',
+    scope: 'admin',
+    result: peer => `Added peer ${peerName(peer.peerId)}.`,
     inMenu: true,
     fields: [
       chain,
@@ -181,6 +191,8 @@ export const formSpecs = {
     title: 'Sync to a block',
     why: 'Fetches all blocks between the stored ones and a target block.',
     verb: 'Sync',
+    scope: 'sync',
+    result: target => `The sync to ${short(target.hash, 10, 6)} has the state "${targetState(target)[1]}".`,
     inMenu: true,
     fields: [
       chain,
@@ -215,6 +227,8 @@ export const formSpecs = {
     title: 'Fetch a state',
     why: 'Downloads the accounts, storage and code after a block. Replaces an older fetch.',
     verb: 'Fetch',
+    scope: 'sync',
+    result: state => `The state fetch for ${short(state.hash, 10, 6)} is ${words(state.state)}.`,
     inMenu: true,
     fields: [
       chain,
@@ -240,6 +254,8 @@ export const formSpecs = {
     title: 'Trust a block',
     why: 'Adds an anchor: all lower blocks are verified against it. Compare the hash with a node that you trust.',
     verb: 'Trust it',
+    scope: 'admin',
+    result: anchor => `Block ${count(anchor.number)} is trusted. Its chain lists it under "Gaps and store".`,
     inMenu: true,
     fields: [
       chain,
@@ -256,6 +272,8 @@ export const formSpecs = {
     title: 'Block an address',
     why: 'Rejects connections from an address or a subnet. Open connections are closed immediately.',
     verb: 'Block',
+    scope: 'admin',
+    result: entry => `Blocked ${entry.subject}.`,
     inMenu: true,
     fields: [
       { name: 'network', label: 'Address or subnet', mono: true, required: true, placeholder: '198.51.100.0/24' },
@@ -271,6 +289,8 @@ export const formSpecs = {
     title: 'Delete old blocks',
     why: 'Frees space immediately. Deleted blocks must be fetched again if they are needed later.',
     verb: 'Delete',
+    scope: 'admin',
+    result: ({ blocks }) => blocks > 0 ? `Deleting ${plural(blocks, 'block')}.` : 'No stored block is below that height.',
     fields: [
       chain,
       { name: 'below', label: 'Delete everything below block', kind: 'number', required: true },

@@ -123,3 +123,15 @@ export function readHash(text) {
   if (digits.length !== 64) throw new Error(`A hash has 64 digits; this one has ${digits.length}.`);
   return `0x${digits.toLowerCase()}`;
 }
+
+/** Parses a pasted token. Chats and documents add quotes and invisible characters, which a header cannot carry. */
+export function readToken(text) {
+  const token = text.replace(/\p{Cf}/gu, '').replace(/^[\s'"`\p{Pi}\p{Pf}„]+|[\s'"`\p{Pi}\p{Pf}]+$/gu, '');
+  const [invalid] = token.match(/[^!-~]/u) ?? [];
+  if (invalid) throw new Error(`Invalid token: it contains '${invalid}'. Copy it again from where it was created.`);
+  if (!token) throw new Error('The token is missing.');
+  return token;
+}
+
+/** Formats the age of a value that is not current. */
+export const asOf = age => age === Infinity ? 'not current' : `as of ${about(age)} ago`;

@@ -1,26 +1,34 @@
 // Dialogs: the Add menu, the forms, confirmations, and the token.
 
+import { describeAccess } from './access.js';
 import { attribute, byId, make, text } from './dom.js';
 import { call, newKey, token } from './gateway.js';
 import { formSpecs } from './form-specs.js';
+import { readToken } from './format.js';
+import { perform } from './perform.js';
+import { signOut } from './sign-in.js';
 
 for (const box of document.querySelectorAll('dialog')) box.querySelector('.cancel')?.addEventListener('click', () => box.close());
 
-/** Submits a form. The dialog stays open if send() returns false or throws; an error is shown in it. */
+/** Submits a form. send() closes the dialog when it succeeds; an error is shown in the dialog. */
 function onSubmit(form, send) {
   const fault = form.querySelector('.fault');
   const button = form.querySelector('button.primary');
-  form.addEventListener('submit', async event => {
+  form.addEventListener('submit', event => {
     event.preventDefault();
-    button.disabled = true;
-    text(fault, '');
-    try {
-      if (await send() !== false) form.closest('dialog').close();
-    } catch (error) {
-      text(fault, error.message);
-    } finally {
-      button.disabled = false;
-    }
+    perform(form, async () => {
+      attribute(button, 'aria-disabled', 'true');   // a disabled button would lose the focus
+      text(fault, '');
+      try {
+        return await send();
+      } catch (error) {
+        // The user may have closed the dialog while it waited.
+        if (!form.closest('dialog').open) return error.message;
+        return text(fault, error.message);
+      } finally {
+        attribute(button, 'aria-disabled', null);
+      }
+    });
   });
 }
 
@@ -62,7 +70,7 @@ function field(given, chains, change) {
   return { given, input, root, hint };
 }
 
-/** The shared form, rebuilt for each spec. done(name, answer) receives the response promise; chains() lists the chains. */
+/** The shared form, rebuilt for each spec. done(name, answer) awaits and returns the response; chains() lists the chains. */
 function actionForm({ chains, nodeNames, done }) {
   const form = byId('action-form');
   const place = byId('action-fields');
@@ -97,12 +105,15 @@ function actionForm({ chains, nodeNames, done }) {
     const { path, body } = spec.read(values());
     const content = path + JSON.stringify(body);
     const question = spec.question?.(body, nodeNames());
-    if (question && !await ask(`${spec.title}?`, question, spec.verb)) return false;
+    if (question && !await ask(`${spec.title}?`, question, spec.verb)) return undefined;
     if (content !== sent) key = newKey();
     sent = content;
-    await done(name, call('POST', path, body, { key }), values());
+    const submitted = fields;
+    const { result } = spec;
+    const answer = await done(name, call('POST', path, body, { key }), values());
     sent = '';
-    return true;
+    if (fields === submitted) box.close();   // otherwise the user has opened another form meanwhile
+    return result(answer);
   });
 
   return (wanted, given = {}) => {
@@ -125,10 +136,16 @@ function actionForm({ chains, nodeNames, done }) {
 
 /** A wrong token is not kept. */
 async function adopt(form, changed) {
-  const given = form.elements.token.value.trim();
-  await call('GET', 'v1/status', undefined, { withToken: given });
+  const given = readToken(form.elements.token.value);
+  try {
+    await call('GET', 'v1/status', undefined, { withToken: given });
+  } catch (error) {
+    if (error.code !== 'unavailable') throw error;   // the gateway reports an outage only after it has accepted the token
+  }
+
   token.take(given, form.elements.keep.checked);
   form.reset();
+  form.closest('dialog')?.close();
   changed();
 }
 
@@ -137,7 +154,7 @@ function accessForm(status, changed) {
   const form = byId('token-form');
   onSubmit(form, () => adopt(form, changed));
   forget.addEventListener('click', () => {
-    token.forget();
+    signOut();
     byId('token-dialog').close();
     changed();
   });
@@ -152,12 +169,7 @@ function accessForm(status, changed) {
   byId('open-token').addEventListener('click', () => {
     const held = token.get() !== null;
     forget.hidden = !held;
-    text(byId('token-state'), held ? 'A token is in use.' : {
-      all: 'http.openAdmin is set: requests from this machine have full access.',
-      sync: 'You can read and post ranges. To administer, open the link that "opsync up" printed, or enter the token from the '
-        + 'file that its log names.',
-      read: 'Anonymous read access is enabled; changes need a token.',
-    }[status()?.anonymous] ?? 'This gateway needs a token.');
+    text(byId('token-state'), describeAccess(status(), held));
     text(form.querySelector('.fault'), '');
     byId('token-dialog').showModal();
   });
@@ -180,10 +192,14 @@ export function forms(hooks) {
       menu.close();
       open(name);
     });
-    return make('li', {}, button);
+    return make('li', { 'data-needs': spec.scope }, button);
   }));
   byId('open-add').addEventListener('click', () => menu.showModal());
-  for (const button of document.querySelectorAll('[data-add]')) button.addEventListener('click', () => open(button.dataset.add));
+  for (const button of document.querySelectorAll('[data-add]')) {
+    attribute(button, 'data-needs', formSpecs[button.dataset.add].scope);
+    button.addEventListener('click', () => open(button.dataset.add));
+  }
+
   accessForm(hooks.status, hooks.tokenChanged);
   return open;
 }

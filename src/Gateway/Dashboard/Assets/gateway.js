@@ -1,17 +1,22 @@
 // API client: authenticated requests, and the resumable live event stream.
 
 const tokenKey = 'opsync.token';
-const silenceMax = 40_000;        // the service sends a heartbeat every 15 s
+const silenceMax = 20_000;        // a connection without data for this long is replaced
 const retryMax = 15_000;
 const requestMax = 15_000;
 const bufferMax = 4 << 20;        // characters of one event
-const lookPeriod = 4_000;         // polling period of a tab without a connection slot
+const pollPeriod = 2_000;         // polling period of a tab without a connection slot
 
 export class Refused extends Error {
   constructor(status, code, detail) {
     super(detail);
     this.status = status;
     this.code = code;
+  }
+
+  /** A change that timed out may still take effect. */
+  get isOutcomeUnknown() {
+    return this.status >= 500;
   }
 }
 
@@ -51,7 +56,11 @@ export async function call(method, path, body, { key, withToken } = {}) {
       cache: 'no-store', credentials: 'omit', redirect: 'error', signal: AbortSignal.timeout(requestMax),
     });
   } catch {
-    throw new Error('The gateway cannot be reached.');   // the browser's message is not useful to users
+    // The browser's message is not useful to users.
+    if (method === 'GET') throw new Error('The gateway cannot be reached.');
+    throw Object.assign(
+      new Error('The gateway cannot be reached, or did not respond. The change may have taken effect.'),
+      { isOutcomeUnknown: true });
   }
 
   if (!response.ok) throw await refusal(response);
@@ -81,13 +90,12 @@ export class Live {
   #wake = () => {};
 
   /**
-   * handlers: begin() before each connection, open(), event(type, data), lost(error, delay), refused(error).
-   * slots: decides whether this tab may hold a connection; if not, the tab polls every few seconds.
+   * handlers: begin() at the start and after each interruption, open(), event(type, data), lost(error, delay), refused(error).
+   * slots: decides whether this tab may hold a connection; if not, the tab reads up to a heartbeat every few seconds.
    */
   constructor(handlers, slots = { hasOne: true }) {
     this.#handlers = handlers;
     this.#slots = slots;
-    slots.lost = () => this.#connection?.abort();
   }
 
   close() {
@@ -122,20 +130,13 @@ export class Live {
       let error = null;
       try {
         await this.#handlers.begin();
-        if (!this.#rests && !this.#slots.hasOne) {
-          this.#failures = 0;
-          this.#handlers.open();
-          await this.#pause(lookPeriod);
-          continue;
-        }
-
-        if (!this.#rests) await this.#read();
+        while (!this.#rests && !this.#stop.signal.aborted && await this.#read()) await this.#pause(pollPeriod);
       } catch (e) {
         error = e;
       }
 
       if (this.#stop.signal.aborted) return;
-      if (this.#rests || (error?.name === 'AbortError' && !this.#slots.hasOne)) continue;
+      if (this.#rests) continue;
       if (error instanceof Refused && (error.status === 401 || error.status === 403)) {
         this.#handlers.refused(error);
         return;
@@ -156,6 +157,7 @@ export class Live {
     });
   }
 
+  /** Returns true if it released the connection for other tabs, and false if the gateway ended the stream. */
   async #read() {
     const connection = this.#connection = new AbortController();
     const stop = () => connection.abort();
@@ -175,12 +177,13 @@ export class Live {
       for (;;) {
         const { value, done } = await reader.read();
         clearTimeout(watchdog);
-        if (done) return;
+        if (done) return false;
         watchdog = setTimeout(stop, silenceMax);
         rest += value;
         const end = rest.lastIndexOf('\n\n');
         if (end >= 0) {
-          for (const frame of rest.slice(0, end).split('\n\n')) this.#take(frame);
+          const types = rest.slice(0, end).split('\n\n').map(frame => this.#take(frame));
+          if (!this.#slots.hasOne && types.includes('heartbeat')) return true;
           rest = rest.slice(end + 2);
         } else if (rest.length > bufferMax) {
           throw new Error('An event is too long.');
@@ -193,6 +196,7 @@ export class Live {
     }
   }
 
+  /** Handles one event, and returns its type. */
   #take(frame) {
     let type = 'message';
     let id = null;
@@ -211,5 +215,6 @@ export class Live {
 
     if (data) this.#handlers.event(type, JSON.parse(data));
     if (id) this.#lastId = id;
+    return type;
   }
 }

@@ -3,7 +3,7 @@
 import { attribute, byId, Keyed, make, text } from './dom.js';
 import { about, abbreviateIds, count } from './format.js';
 import { describeHidden, isCatchingUp, namesOf, linkOf, remedyOf, groupByCause } from './incidents.js';
-import { shorten } from './row.js';
+import { actionButton, ageLabel, runbookLink, shorten } from './row.js';
 import { headline, levelTone } from './labels.js';
 
 const problemsShown = 5;          // more would hide the fleet
@@ -19,19 +19,27 @@ export function healthView(remedy, redraw) {
   const few = shorten(byId('troubles-rest'), byId('troubles-all'), problemsShown, redraw);
 
   return (model, connection) => {
-    const summary = headline(
-      { verdict: model.verdict, nodes: model.nodes, chains: model.chains, lagOf: node => model.lagOf(node) }, connection);
+    const age = model.ageOf('verdict');
+    const { isSilent, problem } = model.freshness;
+    const areNodesCurrent = model.nodes.every(node => model.ageOf('node', node.name) === null);
+    const summary = headline({
+      verdict: model.verdict,
+      nodes: areNodesCurrent ? model.nodes : [],
+      chains: model.chains.filter(chain => model.ageOf('chain', chain.chainId) === null),
+      lagOf: node => model.lagOf(node),
+    }, { ...connection, isSilent, age, problem });
     attribute(root, 'data-tone', summary.tone);
     text(title, summary.title);
     text(more, summary.more);
     const { state, troubles: known = [] } = model.verdict ?? {};
-    const all = connection.state === 'lost' ? [] : groupByCause(known.filter(t => state !== 'catchingUp' || !isCatchingUp(t)));
+    const all = groupByCause(known.filter(t => state !== 'catchingUp' || !isCatchingUp(t)));
     const shown = few(all);
     const problemCount = model.verdict?.count ?? 0;
     byId('troubles-box').hidden = all.length === 0;
-    troubles.show(shown.map(group => ({ group, model })), item => item.group[0].id);
+    troubles.show(shown.map(group => ({ group, model, age })), item => item.group[0].id);
     text(byId('troubles-hidden'), describeHidden(all.slice(shown.length)));
     if (connection.state === 'lost') document.title = 'OpSync: no connection';
+    else if (age !== null || (problem && problemCount === 0)) document.title = 'OpSync: not current';
     else document.title = problemCount > 0 ? `(${problemCount}) OpSync` : 'OpSync';
   };
 }
@@ -44,9 +52,11 @@ function problemView(remedy) {
   const what = make('span');
   const code = make('code.quiet');
   const advice = make('p.quiet');
-  const age = make('span.age');
-  const button = make('button.small', { type: 'button' });
-  const said = make('p', {}, who, what, ' ', code);
+  const length = make('span');
+  const asOf = ageLabel();
+  const button = actionButton('admin');
+  const runbook = runbookLink();
+  const said = make('p', {}, who, what, ' ', code, ' ', runbook);
   button.addEventListener('click', () => remedy(remedyOf(incident), incident));
 
   function showNames(group, chains) {
@@ -59,8 +69,10 @@ function problemView(remedy) {
   }
 
   return {
-    root: make('li', {}, make('span.mark', { 'aria-hidden': 'true' }), make('div', {}, said, advice), button, age),
-    update({ group, model }) {
+    root: make(
+      'li', {}, make('span.mark', { 'aria-hidden': 'true' }), make('div', {}, said, advice), button,
+      make('span.age', {}, length, asOf)),
+    update({ group, model, age }) {
       [incident] = group;
       const way = remedyOf(incident);
       attribute(this.root, 'data-tone', levelTone[incident.level] ?? 'warn');
@@ -71,7 +83,9 @@ function problemView(remedy) {
       text(code, incident.code);
       text(advice, incident.advice ?? '');
       advice.hidden = !incident.advice;
-      text(age, `for ${about((model.now() - Date.parse(incident.began)) / 1000)}`);
+      runbook.show(incident.code);
+      asOf.show(this.root, age);
+      text(length, age === null ? `for ${about((model.now() - Date.parse(incident.began)) / 1000)}` : '');
       text(button, way ? remedies[way] : '');
       button.hidden = !way;
     },

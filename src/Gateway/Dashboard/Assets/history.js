@@ -3,21 +3,27 @@
 import { attribute, byId, make } from './dom.js';
 import { abbreviateIds, day, hour, moment } from './format.js';
 import { buildTimeline } from './incidents.js';
+import { ageLabel } from './row.js';
 
 const shownMax = 40;
 
 /** Returns update(model), which renders only if something changed. */
 export function historyView() {
   const list = byId('past');
+  const asOf = ageLabel();
   let drawn = null;
+  byId('past-title').after(asOf);
   return model => {
+    const age = model.ageOf('incidents') ?? model.ageOf('verdict');
+    asOf.show(list, age);
     const all = buildTimeline({
       incidents: model.incidents,
       details: [...model.details.values()],
-      ranges: model.ranges,
+      ranges: model.endedRanges,
       peers: model.peers,
     }).slice(0, shownMax);
-    const state = JSON.stringify(all);
+    const empty = age === Infinity ? 'The history is unavailable.' : 'Nothing happened within the last week.';
+    const state = JSON.stringify([all, empty]);
     if (state === drawn) return;
     drawn = state;
     let date = null;
@@ -38,6 +44,6 @@ export function historyView() {
       items.push(item);
     }
 
-    list.replaceChildren(...(items.length > 0 ? items : [make('li.quiet', {}, 'Nothing happened within the last week.')]));
+    list.replaceChildren(...(items.length > 0 ? items : [make('li.quiet', {}, empty)]));
   };
 }

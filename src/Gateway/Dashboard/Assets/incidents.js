@@ -116,8 +116,9 @@ export function buildTimeline({ incidents, details, ranges, peers }) {
 
   for (const range of ranges) {
     if (!isEnded(range)) continue;
-    const [tone, name] = rangeState(range);
-    add(range.ended, tone, null, `Range ${rangeName(range)} ended: ${range.stall?.text ?? `${name}.`}`);
+    const atEnd = range.stall?.code === 'pruned' ? { ...range, stall: null } : range;   // pruning comes later
+    const [tone, name] = rangeState(atEnd);
+    add(range.ended, tone, null, `Range ${rangeName(range)} ended: ${atEnd.stall?.text ?? `${name}.`}`);
   }
 
   for (const peer of peers) {

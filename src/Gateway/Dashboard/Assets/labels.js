@@ -1,14 +1,19 @@
 // Tones and labels for the dashboard. No DOM access, so that tests can call these functions.
 
-import { about, count, left, moment, percent, plural, short, words } from './format.js';
+import { abbreviateIds, about, count, left, moment, percent, plural, short, words } from './format.js';
 
-export const isEnded = range => range.state !== 'running' && range.state !== 'paused';
+export const isEnded = range => !['running', 'paused', 'unknown'].includes(range.state);
 
 export const isStalled = range => range.state === 'running' && range.stall !== null;
 
 export const peerName = id => /^(rpc|eth|node):/.test(id) ? id : short(id, 4, 8);
 
-export const rangeName = range => `${count(range.first)} – ${count(range.last)}`;
+/** A range whose grain did not respond has only its ID. */
+export const rangeName = range =>
+  range.state === 'unknown' ? short(range.id, 8, 6) : `${count(range.first)} – ${count(range.last)}`;
+
+/** True for the placeholder of a peer whose grain did not respond. The text is from GrainReportReader.cs. */
+export const isUnread = peer => peer.state.startsWith('Status is unavailable');
 
 export const isProblem = incident => incident.level !== 'notice';
 
@@ -73,9 +78,8 @@ export function rangeState(range) {
   const shown = range.stall?.code === 'pruned' ? 'pruned' : range.state;
   const name = isStalled(range) ? 'stalled' : words(shown);
   const tone =
-    { running: isStalled(range) ? 'warn' : 'busy', paused: 'plain', cancelled: 'plain', complete: range.stall ? 'warn' : 'good' }[
-      range.state
-    ] ?? 'bad';
+    { running: isStalled(range) ? 'warn' : 'busy', paused: 'plain', cancelled: 'plain', unknown: 'plain',
+      complete: range.stall ? 'warn' : 'good' }[range.state] ?? 'bad';
   const sentence =
     range.stall?.text
     ?? {
@@ -86,6 +90,19 @@ export function rangeState(range) {
     }[range.state]
     ?? `Ended: ${words(range.state)}.`;
   return [tone, name, sentence];
+}
+
+/** States the result of an action on a range, from the response. */
+export function describeRangeResult(range) {
+  const name = rangeName(range);
+  if (range.outcome === 'withdrawn') return `You have withdrawn from range ${name}. It continues for its other owners.`;
+  return `Range ${name} ${isEnded(range) ? 'ended:' : 'is'} ${rangeState(range)[1]}.`;
+}
+
+/** Returns the next step for a range that will not complete by itself: 'peer', 'again' or null. */
+export function nextStepOf(range) {
+  if (isStalled(range)) return ['noPeers', 'nobodyHasHeight', 'rateLimited'].includes(range.stall.code) ? 'peer' : null;
+  return isEnded(range) && (range.state !== 'complete' || range.stall?.code === 'pruned') ? 'again' : null;
 }
 
 /** Marks the ranges whose stall reason an earlier range already shows, because many ranges often share one. */
@@ -139,6 +156,7 @@ export function peerState(peer, now) {
     const seconds = date ? (Date.parse(date) - now) / 1000 : Infinity;
     return seconds > forever ? 'until lifted' : `for ${about(seconds)}`;
   };
+  if (isUnread(peer)) return ['plain', 'unknown', ''];
   if (peerStatus(peer) === 'out') return ['bad', peer.state, during(peer.bannedUntil)];
   if (peer.gossipOnly && peer.connected) return ['good', 'gossip only', 'does not serve missing blocks'];
   if (peer.restingUntil && Date.parse(peer.restingUntil) > now) return ['warn', 'cooldown', during(peer.restingUntil)];
@@ -220,15 +238,35 @@ function healthTone({ state, ok, troubles }) {
   return troubles.some(t => t.level === 'critical') ? 'bad' : 'warn';
 }
 
-/** Returns the headline. connection: its state (live, connecting or lost), since when, and seconds until the retry. */
-export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, connection) {
-  if (connection.state === 'lost') {
-    const next = connection.wait > 0 ? `Retrying in ${about(connection.wait)}.` : 'Reconnecting …';
-    return connection.since
-      ? { tone: 'bad', title: 'The connection is lost.', more: `Showing data from ${connection.since}. ${next}` }
-      : { tone: 'bad', title: 'The service is unreachable.', more: next };
+const dimmed = 'Dimmed values are not current.';
+
+/** Splits the gateway's explanation into a title and the rest. */
+function explain(tone, explanation, ...more) {
+  const [title, ...rest] = explanation.split(/(?<=\.) /);
+  return { tone, title, more: [...rest, ...more].filter(Boolean).join(' ') };
+}
+
+/** Returns the headline while the health status is not current, or is healthy despite a problem; otherwise null. */
+function doubtfulHeadline(verdict, { state, refusal, wait, isSilent, age = null, problem }) {
+  if (state === 'lost') {
+    const next = wait > 0 ? `Retrying in ${about(wait)}.` : 'Reconnecting …';
+    if (refusal) return explain('bad', refusal, verdict && dimmed, next);
+    return explain('bad', verdict ? 'The connection is lost.' : 'The service is unreachable.', verdict && dimmed, next);
   }
 
+  if (isSilent && state === 'connecting') return explain('plain', 'Updating …', dimmed);
+  if (isSilent) return explain('warn', 'The gateway sends no updates.', dimmed);
+  if (age !== null) return explain('bad', problem ?? 'The health status is unavailable.', dimmed);
+  return problem && verdict?.ok ? explain('warn', problem, dimmed) : null;
+}
+
+/**
+ * Returns the headline. nodes and chains: those to summarize. feed: its state (live, connecting or lost), the gateway's refusal
+ * and the seconds until the retry, whether it is silent, the age of the health status, and the heartbeat's problem.
+ */
+export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, feed) {
+  const doubtful = doubtfulHeadline(verdict, feed);
+  if (doubtful) return doubtful;
   const more = [];
   if (nodes.length > 0) more.push(fleetSentence(nodes, lagOf));
   const live = chains.filter(c => c.state === 'live').map(c => c.name);
@@ -246,5 +284,6 @@ export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, c
       more: `The service did not report it. ${more.join(' ')}`.trim(),
     };
   }
-  return { tone: healthTone(verdict), title: verdict.text, more: more.join(' ') };
+  if (feed.problem) more.push(dimmed);
+  return { tone: healthTone(verdict), title: abbreviateIds(verdict.text), more: more.join(' ') };
 }

@@ -9,23 +9,25 @@ import { nodeTable } from './node-table.js';
 import { historyView } from './history.js';
 import { peerView } from './peers.js';
 import { jobView, rangeView } from './ranges.js';
-import { shorten } from './row.js';
+import { actionButton, ageLabel, shorten } from './row.js';
 import { siloTable } from './silos.js';
 import { sourceTable } from './sources.js';
-import { isEnded, isStalled, listed, summarizePeers, withReasons } from './labels.js';
+import { isEnded, isStalled, isUnread, listed, summarizePeers, withReasons } from './labels.js';
 
 const rangesShown = 8;
 const peersShown = 8;
 const jobsShown = 6;
 
-function blockedView(act) {
+function blockedView(act, model) {
+  const asOf = ageLabel();
   const subject = make('code');
   const until = make('span.quiet');
-  const button = make('button.small', { type: 'button' }, 'Unblock');
+  const button = actionButton('admin', 'Unblock');
   button.addEventListener('click', () => act.unblock(subject.textContent));
   return {
-    root: make('li', {}, subject, until, button),
+    root: make('li', {}, subject, until, asOf, button),
     update(entry) {
+      asOf.show(this.root, model().ageOf('blocked'));
       text(subject, entry.subject);
       text(
         until,
@@ -45,7 +47,7 @@ export function lists(act, model, redraw) {
   const ranges = new Keyed(byId('ranges'), () => rangeView(act.range, model));
   const jobs = new Keyed(byId('jobs'), () => jobView(act.state, model));
   const peers = new Keyed(byId('peers'), () => peerView(act.peer, model), byId('peer-head'));
-  const blocked = new Keyed(byId('blocked-list'), () => blockedView(act));
+  const blocked = new Keyed(byId('blocked-list'), () => blockedView(act, model));
   const fewRanges = shorten(byId('ranges-rest'), byId('ranges-all'), rangesShown, redraw);
   const fewPeers = shorten(byId('peers-rest'), byId('peers-all'), peersShown, redraw);
   const fewChains = shorten(byId('chains-rest'), byId('chains-all'), chainsShown, redraw);
@@ -56,7 +58,10 @@ export function lists(act, model, redraw) {
     const shown = fewChains(all, all.filter(chain => !known.isHealthy(chain)).length);
     known.chainsWithPanel = new Set(shown.map(chain => chain.chainId));
     chains.show(shown.map(chain => known.details.get(chain.chainId)), detail => detail.chain.chainId);
-    text(byId('chains-hidden'), describeFolded(all.slice(shown.length).map(chain => ({ isHealthy: known.isHealthy(chain) }))));
+    const folded = all.slice(shown.length)
+      .map(chain => ({ isHealthy: known.isHealthy(chain), age: known.ageOf('chain', chain.chainId) }));
+    text(byId('chains-hidden'), describeFolded(folded));
+    byId('chains-unknown').hidden = all.length > 0;
   }
 
   function showRanges(known) {
@@ -76,9 +81,10 @@ export function lists(act, model, redraw) {
     byId('ranges-box').hidden = all.length === 0;
     byId('jobs').hidden = work.length === 0;
     byId('ranges-section').hidden = all.length === 0 && work.length === 0;
+    const isCurrent = open.every(range => range.state !== 'unknown' && known.ageOf('range', range.id) === null);
     text(
       byId('ranges-sum'),
-      open.length === 0 ? '' : `${count(open.length)} open${stalled > 0 ? `, ${count(stalled)} stalled` : ''}`,
+      open.length === 0 || !isCurrent ? '' : `${count(open.length)} open${stalled > 0 ? `, ${count(stalled)} stalled` : ''}`,
     );
   }
 
@@ -88,9 +94,12 @@ export function lists(act, model, redraw) {
     const shown = fewPeers(all);
     peers.show(shown.map(peer => ({ peer, most })), item => item.peer.peerId);
     byId('peers').hidden = all.length === 0;
-    byId('peers-empty').hidden = all.length > 0 || known.unavailable.includes('peers');
+    const isUnknown = known.unavailable.includes('peers') || known.chains.some(c => known.ageOf('chain', c.chainId) !== null);
+    byId('peers-empty').hidden = all.length > 0 || isUnknown;
+    byId('peers-unknown').hidden = all.length > 0 || !isUnknown;
     text(byId('peers-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
-    text(byId('peers-sum'), summarizePeers(all));
+    const isCurrent = all.every(peer => !isUnread(peer) && known.ageOf('peer', peer.peerId) === null);
+    text(byId('peers-sum'), isCurrent ? summarizePeers(all) : '');
     const networks = known.blocked.filter(b => b.kind !== 'peer' && b.byOperator);
     blocked.show(networks, entry => entry.subject);
     byId('blocked').hidden = networks.length === 0;
@@ -98,7 +107,8 @@ export function lists(act, model, redraw) {
 
   return () => {
     const known = model();
-    text(byId('unavailable'), known.unavailable.length > 0 ? `Failed to load ${listed(known.unavailable)}. Retrying.` : '');
+    const lacking = listed(known.unavailable);
+    text(byId('unavailable'), lacking && `Not loaded yet, so possibly incomplete: ${lacking}.`);
     showNodes();
     showChains(known);
     showSources(known);

@@ -2,12 +2,13 @@
 
 import { get } from './gateway.js';
 import { hoursKnown } from './curve.js';
-import { areMany, endedMax } from './model.js';
+import { allLists, endedMax, withoutDetails } from './model.js';
 
 const pageMax = 200;              // maximum page size of the API
 const nodesMax = 4_096;           // maximum number of nodes
 const incidentsMax = 200;
 const detailDelay = 400;          // ms between a chain's change and its reload; the service polls once per second
+const retryDelay = 3_000;
 
 const of = chain => `v1/chains/${encodeURIComponent(chain.name)}`;
 
@@ -23,69 +24,76 @@ async function all(path, most) {
   return items;
 }
 
-/**
- * Loads all items. During a database outage only the status may be available, so the result lists the parts that failed.
- * chainsWithPanel: among many chains, the ids of those whose details are needed.
- */
-export async function loadSnapshot(chainsWithPanel = new Set()) {
-  const status = await get('v1/status');
-  const needsDetails = chain => !chain.problem && (!areMany(status.chains) || chainsWithPanel.has(chain.chainId));
-  const unavailable = new Set();
-  const optional = (name, request, fallback) => request.catch(() => {
-    unavailable.add(name);
-    return fallback;
-  });
-  const [details, open, ended, peers, nodes] = await Promise.all([
-    Promise.all(status.chains.map(
-      c => needsDetails(c) ? optional('stored blocks', get(of(c)), withoutDetails(c)) : withoutDetails(c))),
-    optional('ranges', all('v1/ranges?state=open&', pageMax), []),
-    optional('ranges', get(`v1/ranges?state=ended&limit=${endedMax}`), { items: [] }),
-    optional('peers', all('v1/peers?', pageMax), []),
-    status.nodes ?? optional('nodes', all('v1/nodes?', nodesMax), []),
-  ]);
-  return { status, details, ranges: [...open, ...ended.items], peers, nodes, unavailable: [...unavailable].sort() };
+/** Loads the status. If the gateway responds but cannot read it, the result is empty, and the heartbeat has the cause. */
+async function loadStatus() {
+  try {
+    const status = await get('v1/status');
+    return { status, nodes: status.nodes, details: status.chains.map(withoutDetails) };
+  } catch (error) {
+    if (error.code !== 'unavailable' && error.status !== 504) throw error;
+    return {};
+  }
 }
 
-/** Placeholder details for a chain whose details are unavailable. */
-const withoutDetails = chain => ({
-  chain,
-  isPlaceholder: true,
-  genesis: { number: 0 },
-  anchors: [],
-  islands: [],
-  islandCount: 0,
-  sources: chain.sources ?? [],
-  reorganisations: [],
-});
+/** Loads the lists. A list that fails is absent from the result, and named in 'unavailable'. */
+async function loadLists(model, status) {
+  const unavailable = new Set();
+  const optional = (name, request) => request.catch(() => {
+    unavailable.add(name);
+  });
+  const chains = model.chainsIn(model.chainsWithPanel).filter(chain => !chain.problem);
+  const [details, open, ended, peers, nodes] = await Promise.all([
+    Promise.all(chains.map(chain => optional('stored blocks', loadDetail(model, chain)))),
+    optional('ranges', all('v1/ranges?state=open&', pageMax)),
+    optional('ranges', get(`v1/ranges?state=ended&limit=${endedMax}`)),
+    optional('peers', all('v1/peers?', pageMax)),
+    status.nodes ? undefined : optional('nodes', all('v1/nodes?', nodesMax)),
+  ]);
+
+  // The route lists the ranges that began last, and events add those that ended last.
+  const ranges = open && ended && [...model.endedRanges, ...open, ...ended.items];
+  return { details: details.filter(Boolean), ranges, peers, nodes, unavailable: [...unavailable].sort() };
+}
+
+const loadDetail = (model, chain) => model.freshness.track('chain', chain.chainId, get(of(chain)));
+
+/** Loads all items into the model. Resolves to { lists } once the status is loaded, where lists is the promise of the rest. */
+export async function loadSnapshot(model) {
+  const { status } = await model.loadFrom(loadStatus());
+  model.unavailable = status ? model.unavailable.filter(name => !['chains', 'nodes'].includes(name)) : allLists;
+  return { lists: status ? model.loadFrom(loadLists(model, status)) : null };
+}
 
 /** Loads incidents, the blocklist, syncs and states. A failed request leaves the previous data in place. */
 export async function loadRest(model) {
-  const keep = (request, take) => request.then(take, () => {});
+  const keep = (kind, id, request, take) => model.freshness.track(kind, id, request).then(take, () => {});
   const chains = model.chainsIn(model.chainsWithPanel);
   for (const id of model.jobs.keys()) {
     if (!chains.some(chain => chain.chainId === id)) model.jobs.delete(id);
   }
   await Promise.all([
-    keep(get(`v1/incidents?limit=${incidentsMax}`), page => {
+    keep('incidents', 'all', get(`v1/incidents?limit=${incidentsMax}`), page => {
       model.incidents = page.items;
     }),
-    keep(get(`v1/blocked?limit=${pageMax}`), page => {
+    keep('blocked', 'all', get(`v1/blocked?limit=${pageMax}`), page => {
       model.blocked = page.items;
     }),
-    ...chains.map(chain => keep(Promise.all([get(`${of(chain)}/targets`), get(`${of(chain)}/states`)]),
+    ...chains.map(chain => keep(
+      'jobs', chain.chainId, Promise.all([get(`${of(chain)}/targets`), get(`${of(chain)}/states`)]),
       ([targets, states]) => model.jobs.set(chain.chainId, { targets: targets.items, states: states.items }))),
   ]);
 }
 
 /** Loads the progress of the rolling restart, which has no live event. A failed request keeps the previous data. */
 export async function loadRollout(model) {
-  model.rollout = await get('v1/fleet/turn').catch(() => model.rollout);
+  model.rollout = await model.freshness.track('rollout', 'all', get('v1/fleet/turn')).catch(() => model.rollout);
 }
 
 /** Loads the rate and lag history: a day, or fewer hours if little is recorded, so that it fills the chart. */
 export async function loadHistories(model) {
   const chains = model.chainsIn(model.chainsWithPanel, model.chainsWithRow);
-  const load = hours => Promise.all(chains.map(chain => get(`${of(chain)}/history?hours=${hours}`).catch(() => null)));
+  const load = hours => Promise.all(chains.map(chain =>
+    model.freshness.track('history', chain.chainId, get(`${of(chain)}/history?hours=${hours}`)).catch(() => null)));
   let histories = (await load(24)).filter(Boolean);
   let hours = 24;
   const known = Math.max(0, ...histories.map(hoursKnown));
@@ -94,6 +102,7 @@ export async function loadHistories(model) {
     histories = (await load(hours)).filter(Boolean);
   }
 
+  if (histories.length === 0) return;   // keeps the previous charts
   model.hours = hours;
   model.histories = new Map(histories.map(h => [h.chainId, h]));
 }
@@ -101,13 +110,16 @@ export async function loadHistories(model) {
 /** Reloads a chain shortly after it changes. One request per chain at a time keeps responses in order. */
 export class Refresher {
   #due = new Map();               // chain name -> { timer, again }: whether it changed since it was asked for
-  #take;
+  #model;
+  #changed;
 
-  constructor(take) {
-    this.#take = take;
+  /** model() returns the page's model; changed() is called after each reload. */
+  constructor(model, changed) {
+    this.#model = model;
+    this.#changed = changed;
   }
 
-  ask(name) {
+  ask(name, delay = detailDelay) {
     if (this.#due.has(name)) {
       this.#due.get(name).again = true;
       return;
@@ -117,13 +129,16 @@ export class Refresher {
     this.#due.set(name, turn);
     turn.timer = setTimeout(async () => {
       turn.again = false;
-      // Errors are ignored: the event stream detects outages, and the next change retries.
-      const detail = await get(of({ name })).catch(() => null);
+      const model = this.#model();
+      const chain = model.chains.find(known => known.name === name) ?? { name };
+      const detail = await loadDetail(model, chain).catch(() => null);
       if (this.#due.get(name) !== turn) return;                   // the dashboard was restarted
       this.#due.delete(name);
-      if (detail) this.#take(detail);
-      if (turn.again) this.ask(name);
-    }, detailDelay);
+      if (detail) model.setDetail(detail);
+      this.#changed();
+      if (!detail && model.details.has(chain.chainId)) this.ask(name, retryDelay);
+      else if (turn.again) this.ask(name);
+    }, delay);
   }
 
   stop() {

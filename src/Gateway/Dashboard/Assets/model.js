@@ -1,25 +1,55 @@
 // The dashboard's data: the latest state of every item, as reported by the service.
 
+import { Freshness } from './freshness.js';
 import { withStatuses } from './incidents.js';
 import { RateMeter } from './rate.js';
-import { isEnded, isProblem, peerStatus } from './labels.js';
+import { isEnded, isProblem, isUnread, peerStatus } from './labels.js';
 
 export const endedMax = 8;        // ranges that ended, and are shown
 export const chainsShown = 6;     // panels of a folded list
+export const allLists = ['chains', 'nodes', 'peers', 'ranges'];
 
 /** True if the chains' panels are folded. Details are then loaded only for the chains on the screen. */
 export const areMany = chains => chains.length > chainsShown + 1;
 
 const byName = new Intl.Collator('en', { numeric: true });
 
+/** Placeholder details for a chain whose details are not loaded. */
+export const withoutDetails = chain => ({
+  chain,
+  isPlaceholder: true,
+  genesis: { number: 0 },
+  anchors: [],
+  islands: [],
+  islandCount: 0,
+  sources: chain.sources ?? [],
+  reorganisations: [],
+});
+
+const idOf = item => item.peerId ?? item.id ?? item.name;
+const newest = (a, b) => (a.id.split('-')[1] < b.id.split('-')[1] ? 1 : -1);
+const verdictId = Symbol('verdict');
+
+/** A health status whose incident has no ID stands in for one that the gateway cannot read. The heartbeat reports that too. */
+const isSubstitute = verdict => verdict.troubles[0]?.id === 0;
+
+/** Returns the items of a loaded list by ID. Newer events, and last known values where a grain did not respond, are kept. */
+function merge(known, loaded, updated, isPlaceholder) {
+  const merged = new Map(loaded.filter(item => !updated.has(idOf(item)))
+    .map(item => [idOf(item), isPlaceholder(item) ? known.get(idOf(item)) ?? item : item]));
+  for (const id of updated) if (known.has(id)) merged.set(id, known.get(id));
+  return merged;
+}
+
 export class Model {
-  status = null;
+  status = null;                  // null until the gateway has returned one
+  freshness = new Freshness();
   details = new Map();            // by chain id: { chain, genesis, anchors, islands, islandCount, sources, ... }
   histories = new Map();          // by chain id
   hours = 24;                     // period that the histories cover
   jobs = new Map();               // by chain id: { targets, states }
   blocked = [];
-  unavailable = [];               // names of the parts that the snapshot lacks
+  unavailable = allLists;         // names of the lists that are not loaded
   rollout = null;                 // progress of the latest rolling restart
   chainsWithPanel = new Set();    // ids of the chains whose panel is rendered
   chainsWithRow = new Set();      // ids of the chains of which a node is rendered
@@ -37,16 +67,29 @@ export class Model {
     return Date.now() + this.#clockOffset;
   }
 
-  /** Loads a full snapshot from the REST API. */
-  load({ status, details, ranges, peers, nodes, unavailable = [] }) {
+  /** Returns null if an item is current; otherwise its age in seconds, which is Infinity if unknown. */
+  ageOf(kind, id) {
+    return this.freshness.ageOf(kind, id) ?? (kind === 'node' ? this.freshness.ageOf('nodes') : null);
+  }
+
+  /** Applies responses of the REST API. A part that is absent keeps its last known state. updated: see answer(). */
+  load({ status, details = [], ranges, peers, nodes, unavailable = this.unavailable }, updated = new Set()) {
     this.unavailable = unavailable;
-    this.status = status;
-    this.verdict = status.verdict ?? null;
-    this.#clockOffset = Date.parse(status.now) - Date.now();
+    if (status) {
+      this.status = status;
+      this.#clockOffset = Date.parse(status.now) - Date.now();
+      if (status.verdict && !updated.has(verdictId)) this.verdict = status.verdict;
+    }
+
     for (const detail of details) this.setDetail(detail);
-    this.#ranges = new Map(ranges.map(r => [r.id, r]));
-    this.#peers = new Map(peers.map(p => [p.peerId, p]));
-    this.#nodes = new Map(nodes.map(n => [n.name, n]));
+    if (ranges) this.#ranges = merge(this.#ranges, ranges, updated, range => range.state === 'unknown');
+    if (peers) this.#peers = merge(this.#peers, peers, updated, isUnread);
+    if (nodes) this.#nodes = merge(this.#nodes, nodes, updated, node => node.chainId === 0);
+  }
+
+  /** Calls load() with the result of a request, and returns that result. */
+  loadFrom(request) {
+    return this.#watch(request, (parts, updated) => this.load(parts, updated));
   }
 
   get verdict() {
@@ -54,6 +97,7 @@ export class Model {
   }
 
   set verdict(verdict) {
+    if (verdict && isSubstitute(verdict)) return;
     this.#verdict = verdict;
     this.incidents = this.#incidents;
   }
@@ -97,8 +141,10 @@ export class Model {
 
   /** Stores a chain's details. Chain events omit the values that change constantly. */
   setDetail(detail) {
-    const { chainId, stored } = detail.chain;
-    this.details.set(chainId, detail);
+    const { chainId, stored, problem } = detail.chain;
+    const known = this.details.get(chainId);
+    if (problem && known) return;   // keeps the last known state
+    this.details.set(chainId, detail.isPlaceholder && known ? { ...known, chain: detail.chain } : detail);
     if (!this.#rates.has(chainId)) this.#rates.set(chainId, new RateMeter());
     if (stored) this.#rates.get(chainId).note(stored.number, this.now());
   }
@@ -125,6 +171,7 @@ export class Model {
 
   /** Age of a node's newest block in seconds, by the clock where the chain is followed; null if it is not known. */
   lagOf(node) {
+    if (this.ageOf('node', node.name) !== null) return null;
     return node.headAt ? Math.max(0, (this.now() - Date.parse(node.headAt)) / 1000) : node.lag;
   }
 
@@ -160,10 +207,15 @@ export class Model {
 
   /** Open ranges, the most urgent first, then the latest that ended. */
   get ranges() {
-    const newest = (a, b) => (a.id.split('-')[1] < b.id.split('-')[1] ? 1 : -1);
     const all = [...this.#ranges.values()];
     const open = all.filter(r => !isEnded(r)).sort((a, b) => b.priority - a.priority || newest(a, b));
-    return [...open, ...all.filter(isEnded).sort(newest).slice(0, endedMax)];
+    return [...open, ...this.endedRanges.slice(0, endedMax)];
+  }
+
+  /** All known ranges that have ended, the latest end first. */
+  get endedRanges() {
+    const endOf = range => Date.parse(range.ended) || 0;
+    return [...this.#ranges.values()].filter(isEnded).sort((a, b) => endOf(b) - endOf(a) || newest(a, b));
   }
 
   /** Usable peers first, and among them the configured ones. */
@@ -176,25 +228,34 @@ export class Model {
 
   /** Applies a live event. */
   receive(type, data) {
-    const id = data.peerId ?? data.id ?? data.name;
+    const id = type === 'verdict' ? verdictId : idOf(data);
     for (const updated of this.#pendingRequests) updated.add(id);
     switch (type) {
-      case 'chain': this.setDetail({ ...this.details.get(data.chainId), chain: data }); break;
+      case 'chain': this.setDetail(withoutDetails(data)); break;
       case 'range': this.setRange(data); break;
       case 'peer': this.setPeer(data); break;
       case 'node': this.setNode(data); break;
       case 'verdict': this.verdict = data; break;
       case 'gone': this.remove(data.kind, data.id); break;
+      case 'heartbeat':
+        this.freshness.receiveHeartbeat(data);
+        if (this.status === null) this.#clockOffset = Date.parse(data.at) - Date.now();
+        break;
     }
   }
 
-  /** Applies the response to a request, unless a live event has updated the same item in the meantime. */
-  async answer(request, take) {
+  /** Returns the response to a request, and applies it unless a live event has updated the same item in the meantime. */
+  answer(request, take) {
+    return this.#watch(request, (thing, updated) => updated.has(idOf(thing)) || take(thing));
+  }
+
+  async #watch(request, take) {
     const updated = new Set();
     this.#pendingRequests.add(updated);
     try {
-      const thing = await request;
-      if (!updated.has(thing.peerId ?? thing.id ?? thing.name)) take(thing);
+      const result = await request;
+      take(result, updated);
+      return result;
     } finally {
       this.#pendingRequests.delete(updated);
     }
@@ -202,6 +263,7 @@ export class Model {
 
   /** Removes an item that the service no longer has. */
   remove(kind, id) {
+    if (kind === 'chain') this.details.delete(Number(id));
     ({ range: this.#ranges, node: this.#nodes, peer: this.#peers })[kind]?.delete(id);
   }
 }

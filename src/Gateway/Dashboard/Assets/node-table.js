@@ -5,7 +5,7 @@ import { describeFolded, describeRollout, filterRows, fleetRows, sortRows } from
 import { count, plural } from './format.js';
 import { periodName } from './labels.js';
 import { nodeView } from './nodes.js';
-import { shorten } from './row.js';
+import { ageLabel, shorten } from './row.js';
 
 const rowsShown = 12;
 
@@ -13,15 +13,20 @@ const rowsShown = 12;
 function showFolded(rows) {
   text(byId('nodes-hidden'), describeFolded(rows));
   const tiles = byId('nodes-tiles');
-  const state = rows.map(row => row.tone).join();
+  const tones = rows.map(row => row.age === null ? row.tone : 'plain');
+  const state = tones.join();
   if (tiles.drawn === state) return;
   tiles.drawn = state;
-  tiles.replaceChildren(...rows.map(row => make('i', { 'data-tone': row.tone })));
+  tiles.replaceChildren(...tones.map(tone => make('i', { 'data-tone': tone })));
 }
 
-function showRollout(rollout) {
+const rolloutAge = ageLabel();
+byId('rollout-detail').after(' ', rolloutAge);
+
+function showRollout(rollout, age) {
   byId('rollout').hidden = !rollout;
   if (!rollout) return;
+  rolloutAge.show(byId('rollout'), age);
   attribute(byId('rollout'), 'data-tone', rollout.tone);
   text(byId('rollout-title'), rollout.title);
   text(byId('rollout-detail'), rollout.detail);
@@ -68,7 +73,7 @@ export function nodeTable(act, model, redraw) {
     views.show(shown, row => row.node.name);
     model().chainsWithRow = new Set(shown.map(row => row.node.chainId));
     showFolded(matching.slice(shown.length));
-    showRollout(describeRollout(model().rollout));
+    showRollout(describeRollout(model().rollout), model().ageOf('rollout'));
 
     const direction = isDescending ? 'descending' : 'ascending';
     for (const header of headers) {
@@ -79,7 +84,9 @@ export function nodeTable(act, model, redraw) {
     text(byId('nodes-sum'), matching.length < all.length ? `${count(matching.length)} of ${plural(all.length, 'node')}` : '');
     table.hidden = matching.length === 0;
     byId('nodes-tools').hidden = all.length < 2 && !filter.value;
-    byId('nodes-empty').hidden = all.length > 0 || model().unavailable.includes('nodes');
+    const isUnknown = model().ageOf('nodes') !== null || model().unavailable.includes('nodes');
+    byId('nodes-empty').hidden = all.length > 0 || isUnknown;
+    byId('nodes-unknown').hidden = all.length > 0 || !isUnknown;
     byId('nodes-no-match').hidden = all.length === 0 || matching.length > 0;
   }
 

@@ -2,12 +2,12 @@
 
 import { steadyLag } from './curve.js';
 import { attribute, make, text } from './dom.js';
-import { driverOf, healthCheckOf, servesOf } from './fleet.js';
-import { about, count, moment, rate } from './format.js';
+import { driverOf, healthCheckOf } from './fleet.js';
+import { about, asOf as formatAge, count, moment, rate, short } from './format.js';
 import { latestOf, describeIncident, formatIncidentTime } from './incidents.js';
 import { lagAxisBottom, lagAxisTop, lagChart } from './charts.js';
-import { chip, tableRow } from './row.js';
-import { describeFacts, levelTone, nodeState } from './labels.js';
+import { actionButton, ageLabel, chip, tableRow } from './row.js';
+import { describeFacts, levelTone } from './labels.js';
 
 const columns = ['Node', 'State', 'Serves', 'Lag', 'Head', 'Version', 'Driver', 'Lag history', 'Last incident'];
 const syncModes = {
@@ -18,8 +18,8 @@ const syncModes = {
 /** act(verb, node) carries out pause, resume and remove. model() is asked for what else is known. */
 export function nodeView(act, model) {
   let node = null;
-  const toggle = make('button.small', { type: 'button' });
-  const remove = make('button.small', { type: 'button' }, 'Remove');
+  const toggle = actionButton('admin');
+  const remove = actionButton('admin', 'Remove');
   const row = tableRow(columns, [3, 4], [toggle, remove], describe);
   const [, state, serves, lag, head, version, driver, day, last] = row.cells;
   const word = chip();
@@ -34,7 +34,8 @@ export function nodeView(act, model) {
   const versionText = make('span.clipped');
   const driverText = make('span.clipped');
   const silo = make('span.sub.clipped');
-  state.append(word, stateMore);
+  const asOf = ageLabel();
+  state.append(word, stateMore, asOf);
   lag.append(lagMain);
   head.append(headMain, headMore);
   version.append(versionText);
@@ -47,6 +48,7 @@ export function nodeView(act, model) {
 
   function describe({ facts }) {
     facts([
+      ['Name', node.name],
       ['Address', node.address],
       ['Kind', node.kind === 'opNode' ? 'an op-node' : 'an execution client'],
       ['Chain', model().nameOfChain(node.chainId)],
@@ -59,7 +61,7 @@ export function nodeView(act, model) {
       ['Held', node.keptAt ? `at ${node.keptAt}, on purpose` : null],
       ['Status', node.note],
       ['Health check', healthCheckOf(node)],
-      [nodeState(node)[1], `since ${moment(new Date(node.since))}`],
+      [word.textContent, `since ${moment(new Date(node.since))}`],
       ...describeFacts(node),
       ['Sync mode', node.kind === 'engine' && node.driver !== 'observe' ? syncModes[node.syncMode] : null],
       ['Added by', node.configured ? 'the configuration' : 'a command or the dashboard'],
@@ -69,15 +71,17 @@ export function nodeView(act, model) {
     attribute(remove, 'title', node.configured ? 'This node is defined in the configuration. Remove it there.' : null);
   }
 
-  function showLast(incidents, problem, now) {
+  function showLast(incidents, problem, now, age) {
     // The incident list holds only the newest entries, so in a large outage it lacks some active problems.
     const active = problem ? [{ ...problem, status: 'open' }] : [];
     const latest = latestOf([...active, ...incidents], node.name);
-    text(said, latest ? describeIncident(latest) : 'none recently');
+    if (latest) text(said, describeIncident(latest));
+    else text(said, age === null ? 'none recently' : 'unknown');
     attribute(said, 'title', latest?.text);
     if (latest) attribute(said, 'data-tone', latest.status === 'open' ? levelTone[latest.level] : null);
     else attribute(said, 'data-tone', 'none');
-    text(when, latest ? formatIncidentTime(latest, now) : '');
+    if (latest && age !== null) text(when, formatAge(age));
+    else text(when, latest ? formatIncidentTime(latest, now) : '');
   }
 
   return {
@@ -86,18 +90,21 @@ export function nodeView(act, model) {
       node = item.node;
       const known = model();
       const now = known.now();
-      const shown = hold(item.lag, now);
+      const shown = item.age === null ? hold(item.lag, now) : null;
       const { tone, label } = item;
       attribute(row.root, 'id', `node-${node.name}`);
       attribute(row.root, 'data-node', node.name);
       attribute(row.root, 'data-state', node.state);
-      text(row.name, node.name);
+      asOf.show(row.root, item.age);
+      text(row.name, short(node.name, 18, 13));   // keeps the end, where the names of a fleet differ
+      attribute(row.name, 'title', node.name);
       text(row.below, known.chains.length > 1 ? known.nameOfChain(node.chainId) : node.address.replace(/^https?:\/\//, ''));
       attribute(row.below, 'title', node.address);
       word.show(tone, label);
-      const speed = node.state === 'syncing' && node.blocksPerSecond > 0 ? `${rate(node.blocksPerSecond)} blocks/s` : '';
+      const isMoving = item.age === null && node.state === 'syncing' && node.blocksPerSecond > 0;
+      const speed = isMoving ? `${rate(node.blocksPerSecond)} blocks/s` : '';
       text(stateMore, item.detail || speed);
-      text(serves, servesOf(node));
+      text(serves, item.serves);
       text(versionText, node.version ?? '–');
       attribute(versionText, 'title', node.version);
       text(driverText, item.driver || '–');
@@ -106,11 +113,11 @@ export function nodeView(act, model) {
       text(lagMain, shown === null ? '–' : about(shown));
       attribute(lag, 'data-tone', tone === 'bad' || tone === 'warn' ? tone : null);
       text(headMain, node.head ? count(node.head.number) : '–');
-      text(headMore, node.behind > 0 && node.state !== 'atTip' ? `${count(node.behind)} behind` : '');
+      text(headMore, item.age === null && node.behind > 0 && node.state !== 'atTip' ? `${count(node.behind)} behind` : '');
       const history = known.histories.get(node.chainId);
       const own = known.incidents.filter(i => i.node === node.name);
       chart.show(history, history?.nodes.find(n => n.name === node.name)?.lag, own, node.name);
-      showLast(own, item.problem, now);
+      showLast(own, item.problem, now, known.ageOf('verdict') ?? known.ageOf('incidents'));
       row.refresh();
     },
   };

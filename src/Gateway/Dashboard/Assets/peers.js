@@ -2,15 +2,15 @@
 
 import { attribute, make, text } from './dom.js';
 import { bytes, count, hour, moment, plural, rate, reason, signed } from './format.js';
-import { chip, tableRow } from './row.js';
-import { peerName, peerState, peerStatus, describeMisbehavior } from './labels.js';
+import { actionButton, ageLabel, chip, tableRow } from './row.js';
+import { isUnread, peerName, peerState, peerStatus, describeMisbehavior } from './labels.js';
 
 const columns = ['Peer', 'State', 'Received', 'Activity'];
 
 /** act(verb, peer) carries out block, unblock, protect, unprotect and remove. */
 export function peerView(act, model) {
   let peer = null;
-  const button = label => make('button.small', { type: 'button' }, label);
+  const button = label => actionButton('admin', label);
   const forgive = button('Clear cooldown');
   const block = button('Block');
   const protect = button('Protect');
@@ -22,7 +22,8 @@ export function peerView(act, model) {
   const fill = make('div.fill');
   const given = make('span');
   const ledger = make('ol.ledger');
-  state.append(word, stateMore);
+  const asOf = ageLabel();
+  state.append(word, stateMore, asOf);
   gave.append(given, make('div.share', {}, fill));
   const isOut = () => peerStatus(peer) === 'out';
   const isResting = () => peer.restingUntil && Date.parse(peer.restingUntil) > model().now();
@@ -41,7 +42,7 @@ export function peerView(act, model) {
     ].filter(([n]) => n > 0);
     const became = ends.map(([n, how]) => `${count(n)} ${how}`).join(', ');
     const asked = `${plural(peer.requests, 'request')}${became && ': '}${became}`;
-    facts([
+    facts(isUnread(peer) ? [['Id', peer.peerId]] : [
       ['Id', peer.peerId],
       ['Address', peer.addresses.join(', ')],
       ['Agent', peer.agent],
@@ -90,10 +91,13 @@ export function peerView(act, model) {
       attribute(row.name, 'title', peer.peerId);
       text(row.below, peer.agent || peer.addresses[0] || '');
       word.show(tone, label);
-      text(stateMore, below);
-      text(given, bytes(peer.bytes));
+      const age = isUnread(peer) ? Infinity : known.ageOf('peer', peer.peerId);
+      asOf.show(row.root, age);
+      text(stateMore, age === null ? below : '');
+      text(given, isUnread(peer) ? '–' : bytes(peer.bytes));
       fill.style.inlineSize = `${peer.bytes / Math.max(1, most) * 100}%`;
-      text(doing, describeMisbehavior(peer) || (peer.inFlight > 0 ? `${plural(peer.inFlight, 'request')} open` : ''));
+      const isBusy = age === null && peer.inFlight > 0;
+      text(doing, describeMisbehavior(peer) || (isBusy ? `${plural(peer.inFlight, 'request')} open` : ''));
       attribute(doing, 'data-tone', describeMisbehavior(peer) ? 'bad' : null);
       row.refresh();
     },

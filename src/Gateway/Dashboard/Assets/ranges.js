@@ -1,13 +1,16 @@
 // Ranges, syncs to a block and state fetches: their progress and stall reasons.
 
+import { rangeCommandsOf } from './access.js';
 import { attribute, make, text } from './dom.js';
 import { bytes, abbreviateIds, count, left, moment, percent, plural, rate, short } from './format.js';
-import { chip, showFacts, unfold } from './row.js';
-import { isEnded, peerName, rangeName, rangeState, stateState, targetState } from './labels.js';
+import { actionButton, ageLabel, chip, runbookLink, showFacts, unfold } from './row.js';
+import { isEnded, isStalled, nextStepOf, peerName, rangeName, rangeState, stateState, targetState } from './labels.js';
 
-/** act(verb, range) carries out pause, resume and cancel. */
+/** act(verb, range) carries out pause, resume and cancel, and the next steps again and peer. */
 export function rangeView(act, model) {
   let range = null;
+  let age = null;
+  const asOf = ageLabel();
   const word = chip();
   const title = make('span.name');
   const chain = make('span.quiet');
@@ -15,14 +18,21 @@ export function rangeView(act, model) {
   const part = make('b');
   const fill = make('div.fill');
   const bar = make('div.progress', { role: 'progressbar', 'aria-valuemin': '0', 'aria-valuemax': '100' }, fill);
-  const pause = make('button.small', { type: 'button' });
-  const cancel = make('button.small', { type: 'button' }, 'Cancel');
+  const pause = actionButton('sync');
+  const cancel = actionButton('sync', 'Cancel');
+  const again = actionButton('sync', 'Fetch again …');
+  const addPeer = actionButton('admin', 'Add a peer');
+  const runbook = runbookLink();
+  const steps = make('p.steps', {}, addPeer, runbook);
   const why = make('p.why');
   const shares = make('ul.shares');
   const facts = make('dl.facts');
   const box = make('div.fold', {}, shares, facts);
   pause.addEventListener('click', () => act(range.state === 'paused' ? 'resume' : 'pause', range));
   cancel.addEventListener('click', () => act('cancel', range));
+  again.addEventListener('click', () => act('again', range));
+  addPeer.addEventListener('click', () => act('peer', range));
+  runbook.show('rangeStalled');
   const button = unfold(box, showDetail, title);
 
   function showDetail() {
@@ -47,7 +57,7 @@ export function rangeView(act, model) {
       ],
       [
         'In progress',
-        isEnded(range)
+        isEnded(range) || age !== null
           ? ''
           : `${plural(range.inFlight, 'request')} open, ${plural(range.quarantined, 'block')} fetched and not stored yet`,
       ],
@@ -64,14 +74,19 @@ export function rangeView(act, model) {
     root: make(
       'article.range',
       {},
-      make('header', {}, button, word, chain, make('span.grow'), speed, part, pause, cancel),
+      make('header', {}, button, word, asOf, chain, make('span.grow'), speed, part, pause, cancel, again),
       bar,
       why,
+      steps,
       box,
     ),
     update(item) {
       ({ range } = item);
       const ended = isEnded(range);
+      const isUnknown = range.state === 'unknown';
+      age = isUnknown ? Infinity : model().ageOf('range', range.id);
+      const isMoving = age === null && range.state === 'running' && !isStalled(range);
+      asOf.show(this.root, age);
       const done = percent(range.stored, range.total);
       const [tone, state, reason] = rangeState(range);
       const sentence = item.isRepeat ? 'Stalled for the same reason.' : abbreviateIds(reason);
@@ -83,10 +98,10 @@ export function rangeView(act, model) {
       word.show(tone, state);
       text(title, name);
       text(chain, model().chains.length > 1 ? model().nameOfChain(range.chainId) : '');
-      const remaining = range.state === 'running' ? left(range.timeLeft) : null;
+      const remaining = isMoving ? left(range.timeLeft) : null;
       text(
         speed,
-        ended || !(range.blocksPerSecond > 0) ? '' : `${rate(range.blocksPerSecond)} blocks/s, ${bytes(range.bytesPerSecond)}/s`,
+        isMoving && range.blocksPerSecond > 0 ? `${rate(range.blocksPerSecond)} blocks/s, ${bytes(range.bytesPerSecond)}/s` : '',
       );
       const total = plural(range.total, 'block');
       if (ended) text(part, range.stored === range.total ? total : `${count(range.stored)} of ${total}`);
@@ -94,12 +109,21 @@ export function rangeView(act, model) {
       text(pause, range.state === 'paused' ? 'Resume' : 'Pause');
       attribute(pause, 'aria-label', `${pause.textContent} range ${name}`);
       attribute(cancel, 'aria-label', `Cancel range ${name}`);
-      pause.hidden = cancel.hidden = ended;
+      attribute(again, 'aria-label', `Fetch range ${name} again`);
+      const commands = ended || isUnknown ? [] : rangeCommandsOf(model().status, range);
+      pause.hidden = !commands.includes(range.state === 'paused' ? 'resume' : 'pause');
+      cancel.hidden = !commands.includes('cancel');
+      part.hidden = bar.hidden = button.disabled = isUnknown;
+      again.hidden = nextStepOf(range) !== 'again';
+      addPeer.hidden = nextStepOf(range) !== 'peer';
+      steps.hidden = !isStalled(range) || item.isRepeat || age !== null;
       fill.style.inlineSize = `${done}%`;
       attribute(bar, 'aria-valuenow', done);
       attribute(bar, 'aria-label', `Stored of range ${name}`);
       why.hidden = tone === 'good'; // the status label is enough
-      text(why, ended ? sentence : `${count(range.stored)} of ${plural(range.total, 'block')} are stored. ${sentence}`);
+      const stored = `${count(range.stored)} of ${total}`;
+      if (ended || isUnknown) text(why, sentence);
+      else text(why, age === null ? `${stored} are stored. ${sentence}` : `${stored} were stored.`);
       showDetail();
     },
   };
@@ -112,13 +136,15 @@ export function jobView(act, model) {
   const title = make('span.name');
   const chain = make('span.quiet');
   const why = make('span.why');
-  const remove = make('button.small', { type: 'button' });
+  const asOf = ageLabel();
+  const remove = actionButton('admin');
   remove.addEventListener('click', () => act(item));
   return {
-    root: make('li', {}, title, word, chain, why, make('span.grow'), remove),
+    root: make('li', {}, title, word, asOf, chain, why, make('span.grow'), remove),
     update(next) {
       item = next;
       const { kind, job, chainId } = item;
+      const age = model().ageOf('jobs', chainId) ?? model().ageOf('chain', chainId);
       const [tone, name, more] = kind === 'state' ? stateState(job) : targetState(job);
       const block = job.number === null ? short(job.hash, 10, 6) : `block ${count(job.number)}`;
       attribute(this.root, 'data-job', kind);
@@ -127,7 +153,8 @@ export function jobView(act, model) {
       text(title, kind === 'state' ? `State of ${block}` : `Sync to ${block}`);
       attribute(title, 'title', job.hash);
       text(chain, model().chains.length > 1 ? model().nameOfChain(chainId) : '');
-      text(why, more);
+      text(why, age === null ? more : '');
+      asOf.show(this.root, age);
       remove.hidden = kind !== 'state';
       text(remove, job.state === 'running' ? 'Cancel' : 'Remove');
       attribute(remove, 'aria-label', `${remove.textContent} the state of ${block}`);

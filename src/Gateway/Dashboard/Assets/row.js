@@ -1,6 +1,7 @@
 // Parts that several lists share: a row of a table that unfolds, pairs of facts, a chip.
 
 import { attribute, make, text } from './dom.js';
+import { asOf } from './format.js';
 
 /** A colored status label. */
 export function chip() {
@@ -9,9 +10,31 @@ export function chip() {
     show(tone, label) {
       text(root, label);
       attribute(root, 'data-tone', tone);
+      root.classList.toggle('known', !['unknown', 'unavailable'].includes(label));
     },
   });
 }
+
+/** A label with the age of a value that is not current. show(row, age) also dims the row; age is from Model.ageOf(). */
+export function ageLabel() {
+  const root = make('span.as-of');
+  return Object.assign(root, {
+    show(row, age) {
+      row.classList.toggle('old', age !== null);
+      text(root, age === null ? '' : asOf(age));
+    },
+  });
+}
+
+/** A button that changes something. It is shown only to a caller with the scope. */
+export const actionButton = (scope, label = '') => make('button.small', { type: 'button', 'data-needs': scope }, label);
+
+/** A link to the runbook of an incident code, which the gateway serves. */
+export const runbookLink = () => Object.assign(make('a.runbook', { target: '_blank' }, 'Runbook'), {
+  show(code) {
+    attribute(this, 'href', `page/runbook-${code}`);
+  },
+});
 
 /** A button that shows and hides a box. update() fills the box while it is open. */
 export function unfold(box, update, ...children) {

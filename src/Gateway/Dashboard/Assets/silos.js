@@ -2,17 +2,19 @@
 
 import { Keyed, byId, text } from './dom.js';
 import { count, words } from './format.js';
-import { chip, plainRow } from './row.js';
+import { ageLabel, chip, plainRow } from './row.js';
 
 const tones = { active: 'good', joining: 'busy', stopping: 'busy' };
 
 function siloView() {
   const { root, name, below, cells: [, state, nodes, problem] } = plainRow(['Silo', 'State', 'Nodes', 'Problem']);
   const label = chip();
-  state.append(label);
+  const asOf = ageLabel();
+  state.append(label, asOf);
   return {
     root,
-    update({ silo, nodeCount }) {
+    update({ silo, nodeCount, age }) {
+      asOf.show(root, age);
       text(name, silo.name);
       text(below, silo.address);
       label.show(silo.problem ? 'bad' : tones[silo.state] ?? 'plain', words(silo.state));
@@ -25,8 +27,10 @@ function siloView() {
 /** Returns the render function. */
 export function siloTable() {
   const views = new Keyed(byId('silos'), siloView, byId('silo-head'));
-  return ({ verdict, nodes }) => {
-    const rows = (verdict?.silos ?? []).map(silo => ({ silo, nodeCount: nodes.filter(n => n.silo === silo.name).length }));
+  return model => {
+    const { verdict, nodes } = model;
+    const age = model.ageOf('verdict');
+    const rows = (verdict?.silos ?? []).map(silo => ({ silo, age, nodeCount: nodes.filter(n => n.silo === silo.name).length }));
     views.show(rows, ({ silo }) => `${silo.name}/${silo.address}`);
     byId('silos-section').hidden = rows.length === 0;
   };

@@ -2,7 +2,7 @@
 
 import { Keyed, byId, text } from './dom.js';
 import { count, plural } from './format.js';
-import { chip, plainRow, shorten } from './row.js';
+import { ageLabel, chip, plainRow, shorten } from './row.js';
 
 const sourcesShown = 8;
 const kinds = { opNode: 'op-node', execution: 'execution client', supernode: 'op-supernode' };
@@ -10,10 +10,12 @@ const kinds = { opNode: 'op-node', execution: 'execution client', supernode: 'op
 function sourceView() {
   const { root, name, below, cells: [, state, safe, problem] } = plainRow(['Source', 'State', 'Safe head', 'Problem']);
   const label = chip();
-  state.append(label);
+  const asOf = ageLabel();
+  state.append(label, asOf);
   return {
     root,
-    update({ chain, source }) {
+    update({ chain, source, age }) {
+      asOf.show(root, age);
       text(name, source.host);
       text(below, `${kinds[source.kind] ?? source.kind}, ${chain.name}`);
       if (source.problem) label.show('warn', 'ignored');
@@ -30,13 +32,14 @@ export function sourceTable(redraw) {
   const fold = shorten(byId('sources-rest'), byId('sources-all'), sourcesShown, redraw);
   return model => {
     // Two sources may share a host and differ only in their path, so the position identifies a source.
-    const rows = [...model.details.values()].flatMap(({ chain, sources }) =>
-      (chain.sources ?? sources).map((source, i) => ({ chain, source, key: `${chain.chainId}/${i}` })));
+    const rows = [...model.details.values()].flatMap(({ chain, sources }) => (chain.sources ?? sources).map(
+      (source, i) => ({ chain, source, key: `${chain.chainId}/${i}`, age: model.ageOf('chain', chain.chainId) })));
     const used = rows.filter(row => !row.source.problem);
     const shown = fold([...rows.filter(row => row.source.problem), ...used], rows.length - used.length);
     views.show(shown, row => row.key);
     text(byId('sources-hidden'), `${count(rows.length - shown.length)} more`);
-    text(byId('sources-sum'), `${count(used.length)} of ${plural(rows.length, 'source')} in use`);
+    const isCurrent = rows.every(row => row.age === null);
+    text(byId('sources-sum'), isCurrent ? `${count(used.length)} of ${plural(rows.length, 'source')} in use` : '');
     byId('sources-section').hidden = rows.length === 0;
   };
 }

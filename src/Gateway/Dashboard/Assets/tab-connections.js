@@ -12,9 +12,6 @@ const silenceMax = 15_000;        // three heartbeat periods; see sendHeartbeat(
  * Tabs exchange heartbeats. A tab that stops sending them counts as closed.
  */
 export class ConnectionSlots {
-  /** Called when this tab must release its connection. */
-  lost = () => {};
-
   #channel;
   #id = Array.from(crypto.getRandomValues(new Uint32Array(2))).join('-');
   #since = null;
@@ -50,10 +47,8 @@ export class ConnectionSlots {
   }
 
   #receive({ id, since, asks }) {
-    const had = this.hasOne;
     if (since === null) this.#others.delete(id);
     else this.#others.set(id, { since, seenAt: Date.now() });
     if (asks) this.sendHeartbeat();
-    if (had && !this.hasOne) this.lost();
   }
 }

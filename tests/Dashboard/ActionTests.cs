@@ -1,0 +1,116 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Microsoft.Playwright;
+using OpSync.Dashboard.Kit;
+using OpSync.TestKit;
+using Xunit;
+using IRequest = Microsoft.Playwright.IRequest;
+
+namespace OpSync.Dashboard;
+
+/// <summary>An action is offered only if the token allows it, is sent once, reports its result and keeps the focus.</summary>
+[Long]
+public sealed class ActionTests(Browser browser, Scenes scenes) : IClassFixture<Scenes>
+{
+    private const string Stalled = ".range:has(.chip:text('stalled'))";
+
+    private readonly ConcurrentQueue<IRequest> _changes = [];
+
+    [Theory]
+    [InlineData("reader", "")]
+    [InlineData("syncer", "Add|Cancel|Fetch|Fetch a range|Fetch again …|Fetch …|Pause|Resume")]
+    public async Task Only_actions_within_the_scopes_are_offered(string scene, string expected)
+    {
+        await using Tab tab = await OpenAsync(scene, static _ => (500, new JsonObject()));
+        await tab.Page.EvaluateAsync("document.querySelectorAll('.unfold').forEach(b => b.click())");
+        await tab.SeeAsync(".gaps li");
+
+        IReadOnlyList<string> offered = await tab["button:visible:not(.unfold, [data-sort], #open-token)"].AllInnerTextsAsync();
+
+        Assert.Equal(expected, string.Join('|', offered.Distinct().Order(StringComparer.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Double_click_pauses_a_range_once()
+    {
+        JsonNode? paused = null;
+        await using Tab tab = await OpenAsync("gaps", _ => (200, paused!));
+        paused = await FindStalledAsync(tab);
+        paused["state"] = "paused";
+        ILocator button = tab[$"[data-range='{paused["id"]}'] header [data-needs]"].First;
+
+        // The response arrives between the two clicks, and turns the button into Resume.
+        await button.ClickAsync();
+        await tab.SeeAsync("#result", "is paused.");
+        await button.EvaluateAsync("b => b.dispatchEvent(new MouseEvent('click', { bubbles: true, detail: 2 }))");
+
+        Assert.Contains("is paused.", await tab["#result"].TextContentAsync(), StringComparison.Ordinal);
+        Assert.EndsWith("/pause", Assert.Single(_changes).Url, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("gaps", "ended: cancelled.")]
+    [InlineData("syncer", "It continues for its other owners.")]
+    public async Task Canceling_a_shared_range_reports_the_outcome_and_keeps_the_focus_in_its_row(string scene, string result)
+    {
+        JsonNode? range = null;
+        await using Tab tab = await OpenAsync(scene, request =>
+        {
+            bool isForced = request.Url.EndsWith("?force=true", StringComparison.Ordinal);
+            range!["outcome"] = isForced ? "ended" : "withdrawn";
+            range["state"] = isForced ? "cancelled" : "running";
+            return (200, range);
+        });
+        range = await FindStalledAsync(tab);
+
+        await tab[$"{Stalled} button:text('Cancel')"].PressAsync("Enter");
+        await tab.Page.PressAsync("#ask-yes", "Enter");
+        if (scene == "gaps") await tab.Page.PressAsync("#ask-yes:text('Cancel for all owners')", "Enter");
+
+        await tab.SeeAsync("#result", result);
+        await tab.SeeAsync($"[data-range='{range["id"]}'] button:focus");
+        Assert.Empty(tab.Complaints);
+    }
+
+    [Fact]
+    public async Task Editing_the_last_block_of_a_gap_keeps_its_anchor_and_a_timeout_is_not_reported_as_success()
+    {
+        string hash = "0x" + new string('a', 64);
+        await using Tab tab = await OpenAsync(
+            "gaps", static _ => (503, new JsonObject { ["code"] = "unavailable", ["detail"] = "The outcome is unknown." }));
+        await tab.Page.RouteAsync("**/blocks/*", route => route.FulfillAsync(new() { Json = new { parentHash = hash } }));
+        await tab.Page.ClickAsync(".chain > .unfold");
+        await tab.Page.ClickAsync(".gaps button:text('Fetch …')");
+        await tab.SeeAsync("#action-dialog");
+        string top = (await tab["#w-last"].InputValueAsync()).Replace(",", "", StringComparison.Ordinal);
+
+        await tab.Page.FillAsync("#w-first", "5");
+        await tab.Page.FillAsync("#w-last", "9");
+        await tab.SendAsync();
+
+        await tab.SeeAsync("#action-form .fault", "The outcome is unknown.");
+        Assert.Equal("", await tab["#result"].TextContentAsync());
+        JsonNode anchor = JsonNode.Parse(Assert.Single(_changes).PostData!)!["anchor"]!;
+        Assert.Equal((top, hash), ($"{anchor["number"]}", $"{anchor["hash"]}"));
+    }
+
+    private static async Task<JsonNode> FindStalledAsync(Tab tab) => JsonNode.Parse(await tab.Page.EvaluateAsync<string>(
+        "async () => JSON.stringify((await (await fetch('v1/ranges?state=open')).json()).items.find(r => r.stall))"))!;
+
+    /// <summary>Opens a scene, and responds to the requests that change a range.</summary>
+    private async Task<Tab> OpenAsync(string scene, Func<IRequest, (int Status, JsonNode Body)> respond)
+    {
+        Skip.Unless(scenes.Address is not null, "'node' is not installed.");
+        Tab tab = await browser.OpenAsync();
+        await tab.Page.RouteAsync(static url => url.Contains("/v1/ranges", StringComparison.Ordinal), route =>
+        {
+            if (route.Request.Method == "GET") return route.ContinueAsync();
+            _changes.Enqueue(route.Request);
+            (int status, JsonNode body) = respond(route.Request);
+            return route.FulfillAsync(new RouteFulfillOptions { Status = status, Body = body.ToJsonString() });
+        });
+        await tab.Page.GotoAsync($"{scenes.Address}{scene}/");
+        await tab.SeeAsync(Stalled);
+        return tab;
+    }
+}
