@@ -86,7 +86,7 @@ function headsView() {
           head && `${plural(Math.max(0, top - head.number), 'block')} below the newest one. ${head.hash}`,
         );
       });
-      text(hint, describeHeads(chain, sources));
+      text(hint, chain.state === null ? '' : describeHeads(chain, sources));   // without a state, the sources are unknown too
       attribute(hint, 'data-tone', sources.some(source => source.problem) ? 'warn' : null);
     },
   };
@@ -181,10 +181,10 @@ export function chainView(act, model) {
     if (!box.hidden) showGaps(detail.islands.length > 0 ? gapsOf(detail, open) : []);
   }
 
-  /** The charts end now only while they are reloaded. Otherwise their axis shows the times. */
-  function showPeriod(history, hours, isCurrent) {
+  /** The charts end now only while they are reloaded. Otherwise their axis shows the times. Their last step may not be over. */
+  function showPeriod(history, hours, now, isCurrent) {
     const period = history && periodOf(history);
-    const at = time => (period ? hour(new Date(period[time])) : '');
+    const at = time => (period ? hour(new Date(Math.min(period[time], now))) : '');
     if (isCurrent) text(begin, hours === 1 ? 'an hour ago' : `${hours} hours ago`);
     else text(begin, at('from'));
     text(end, isCurrent ? 'now' : at('to'));
@@ -242,7 +242,7 @@ export function chainView(act, model) {
       const own = known.incidents.filter(i => i.chainId === chain.chainId && !i.node);
       if (history) speed.show(history, chain.name);
       lag.show(history, history?.lag, own, chain.name);
-      showPeriod(history, known.hours, !isOld && known.ageOf('history', chain.chainId) === null);
+      showPeriod(history, known.hours, now, !isOld && known.ageOf('history', chain.chainId) === null);
       const hasOldRange = known.ranges.some(r => r.chainId === chain.chainId && known.ageOf('range', r.id) !== null);
       if (isOld || hasOldRange) text(speedNow, 'unknown');
       else text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate));

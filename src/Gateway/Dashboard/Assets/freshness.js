@@ -71,11 +71,12 @@ export class Freshness {
   ageOf(kind, id = 'all') {
     const key = `${kind}/${id}`;
     const load = this.#loads.get(key);
-    const times = [
-      this.#stale.get(key),
-      load?.hasFailed ? load.at : undefined,
-      this.isSilent ? this.#heartbeatAt ?? this.#startedAt : undefined,
-    ].filter(time => time !== undefined);
-    return times.length === 0 ? null : this.#clock() - Math.min(...times);
+    const times = [this.#stale.get(key), load?.hasFailed ? load.at : undefined].filter(time => time !== undefined);
+    const silentSince = this.isSilent ? this.#heartbeatAt ?? this.#startedAt : Infinity;
+    if (times.length === 0) return this.isSilent ? this.#clock() - silentSince : null;
+
+    // Events may have delivered an item that the page has never loaded.
+    const known = times.filter(Number.isFinite);
+    return known.length === 0 ? Infinity : this.#clock() - Math.min(silentSince, ...known);
   }
 }

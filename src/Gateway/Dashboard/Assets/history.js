@@ -23,7 +23,7 @@ export function historyView() {
       peers: model.peers,
     }).slice(0, shownMax);
     const empty = age === Infinity ? 'The history is unavailable.' : 'Nothing happened within the last week.';
-    const state = JSON.stringify([all, empty]);
+    const state = JSON.stringify([all, empty, age === null]);
     if (state === drawn) return;
     drawn = state;
     let date = null;
@@ -38,7 +38,7 @@ export function historyView() {
         make('time', { dateTime: when.toISOString(), title: moment(when) }, hour(when)),
         make('span.mark', { 'aria-hidden': 'true' }),
         make('span.text', {}, one.who ? make('b', {}, `${one.who} `) : '', abbreviateIds(one.text), ...code),
-        make('span.quiet', {}, one.length),
+        make('span.quiet', {}, age !== null && one.length === 'ongoing' ? 'was ongoing' : one.length),
       );
       attribute(item, 'data-tone', one.tone);
       items.push(item);

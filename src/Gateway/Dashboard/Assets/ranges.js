@@ -23,6 +23,7 @@ export function rangeView(act, model) {
   const again = actionButton('sync', 'Fetch again …');
   const addPeer = actionButton('admin', 'Add a peer');
   const runbook = runbookLink();
+  const commandButtons = make('span.commands', {}, pause, cancel, again);
   const steps = make('p.steps', {}, addPeer, runbook);
   const why = make('p.why');
   const shares = make('ul.shares');
@@ -74,7 +75,7 @@ export function rangeView(act, model) {
     root: make(
       'article.range',
       {},
-      make('header', {}, button, word, asOf, chain, make('span.grow'), speed, part, pause, cancel, again),
+      make('header', {}, button, word, asOf, chain, make('span.grow'), speed, part, commandButtons),
       bar,
       why,
       steps,
