@@ -14,7 +14,7 @@ internal static class AddressRace
     public static Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken) =>
         Dns.GetHostAddressesAsync(host, cancellationToken);
 
-    /// <summary>Connects to a host.</summary>
+    /// <summary>Connects to a host, with <see cref="TcpLiveness"/>.</summary>
     /// <param name="host">A host name or IP address.</param>
     /// <param name="dns">Resolves host names.</param>
     /// <exception cref="SocketException">
@@ -31,8 +31,10 @@ internal static class AddressRace
         try
         {
             TcpRace race = new([.. addresses.Select(a => new IPEndPoint(a, port))], time);
-            return (await race.ConnectAsync(end.Token).ConfigureAwait(false))?.Socket
+            Socket socket = (await race.ConnectAsync(end.Token).ConfigureAwait(false))?.Socket
                 ?? throw race.Fault?.Why ?? new SocketException((int)SocketError.HostNotFound);
+            TcpLiveness.Apply(socket);
+            return socket;
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {

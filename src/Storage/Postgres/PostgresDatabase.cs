@@ -298,12 +298,19 @@ public sealed class PostgresDatabase : IAsyncDisposable
         NpgsqlDataSourceBuilder builder = new(text.ConnectionString);
         StandbySessionEvictor standby = new(time ?? TimeProvider.System);
         string settings = options.Manner?.ToString() ?? "";
+        bool usesLiveness = options.UsesTcpLiveness();
         builder.UsePhysicalConnectionInitializer(
-            c => Initialize(c, settings, standby), c => InitializeAsync(c, settings, standby));
+            c => Initialize(ConfigureSocket(c), settings, standby), c => InitializeAsync(ConfigureSocket(c), settings, standby));
         string server = $"PostgreSQL at {text.Host}:{text.Port}/{text.Database ?? text.Username}";
         NpgsqlDataSource source = Build(builder);
         standby.Source = source;
         return new PostgresDatabase(source, standby, options, text.MaxPoolSize, server, time ?? TimeProvider.System);
+
+        NpgsqlConnection ConfigureSocket(NpgsqlConnection connection)
+        {
+            if (usesLiveness && NpgsqlSockets.Find(connection) is { } socket) TcpLiveness.Apply(socket);
+            return connection;
+        }
     }
 
     private static NpgsqlDataSource Build(NpgsqlDataSourceBuilder builder)
@@ -326,13 +333,15 @@ public sealed class PostgresDatabase : IAsyncDisposable
     /// </summary>
     /// <remarks>
     /// Prepared statements are still planned with their values. A generic plan would lock every partition of every chain, so one
-    /// chain's locked table would block all others.
+    /// chain's locked table would block all others. The server's keepalives end a session within 30 s after its connection was
+    /// lost, which frees its locks and its slot.
     /// </remarks>
     private const string InitializeSql = """
         SELECT current_setting('transaction_read_only') = 'on',
           set_config('idle_in_transaction_session_timeout', '30s', false), set_config('client_min_messages', 'warning', false),
           set_config('jit', 'off', false), set_config('plan_cache_mode', 'force_custom_plan', false),
-          set_config('opsync.manner', $1, false),
+          set_config('tcp_keepalives_idle', '10', false), set_config('tcp_keepalives_interval', '5', false),
+          set_config('tcp_keepalives_count', '4', false), set_config('opsync.manner', $1, false),
           CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', false) END
         """;
 

@@ -59,8 +59,7 @@ public static class PostgresMemberKey
             static async connection =>
             {
                 object? isStandby = await connection.ScalarAsync(
-                    $"SELECT pg_is_in_recovery(), pg_advisory_lock_shared({InUseLock}), {PostgresSchemaLock.Keepalives}")
-                    .ConfigureAwait(false);
+                    $"SELECT pg_is_in_recovery(), pg_advisory_lock_shared({InUseLock})").ConfigureAwait(false);
                 return isStandby is true ? null : await ReadAsync(connection).ConfigureAwait(false);
             },
             cancellationToken);

@@ -72,6 +72,14 @@ public sealed record PostgresOptions
     {
         NpgsqlConnectionStringBuilder text = Complete();
         if (!IsGiven(text, "Connection Lifetime")) text.ConnectionLifetime = LifetimeSeconds;
+
+        // Such a pool gives no access to its sockets, so the command timeout stands in for the user timeout.
+        if (UsesTcpLiveness())
+        {
+            text.TcpKeepAliveTime = TcpLiveness.KeepaliveIdleSeconds;
+            text.TcpKeepAliveInterval = TcpLiveness.KeepaliveIntervalSeconds;
+        }
+
         return text.ConnectionString;
     }
 
@@ -84,6 +92,14 @@ public sealed record PostgresOptions
         // No call leaves session state behind, apart from the initializer's settings.
         text.NoResetOnClose = true;
         return text;
+    }
+
+    /// <summary>False for a Unix socket, and if the connection string has its own keepalive settings.</summary>
+    internal bool UsesTcpLiveness()
+    {
+        NpgsqlConnectionStringBuilder text = PostgresConnectionString.Parse(ConnectionString).Settings;
+        bool isOff = IsGiven(text, "TCP Keepalive") && !text.TcpKeepAlive;
+        return !isOff && text is { TcpKeepAliveTime: 0, TcpKeepAliveInterval: 0 } && !HostList.HasSocket(text.Host!);
     }
 
     internal NpgsqlConnectionStringBuilder Complete()

@@ -19,12 +19,6 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
 {
     internal const string Key = "hashtextextended('opsync sole use ' || current_schema(), 0)";
 
-    /// <summary>Settings for a session that holds a lock. The server then detects the loss of this machine within 30 s.</summary>
-    internal const string Keepalives = """
-        set_config('tcp_keepalives_idle', '10', false), set_config('tcp_keepalives_interval', '5', false),
-          set_config('tcp_keepalives_count', '4', false)
-        """;
-
     /// <summary>First half of every marker's key.</summary>
     private const string MarkerClass = "1330664313";
 
@@ -175,8 +169,7 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         {
             await using NpgsqlCommand command = new($"""
                 SELECT CASE WHEN NOT pg_is_in_recovery()
-                    THEN CASE WHEN {_lock}({Key}) THEN pg_try_advisory_lock_shared({MarkerClass}, {_marker}) ELSE false END END,
-                  {Keepalives}
+                    THEN CASE WHEN {_lock}({Key}) THEN pg_try_advisory_lock_shared({MarkerClass}, {_marker}) ELSE false END END
                 """, connection);
             taken = await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) as bool?;
         }

@@ -45,7 +45,7 @@ public sealed class ConnectionStringTests : IDisposable
     [InlineData("host=a,b port=1 load_balance_hosts=random", "Host=a,b;Port=1;Load Balance Hosts=true")]
     [InlineData("host=a keepalives_idle=30", "Host=a;Tcp Keepalive Time=30;Tcp Keepalive Interval=75")]
     [InlineData("host=a keepalives_interval=5", "Host=a;Tcp Keepalive Time=7200;Tcp Keepalive Interval=5")]
-    [InlineData("host=a keepalives=0 keepalives_idle=30", "Host=a")]
+    [InlineData("host=a keepalives=0 keepalives_idle=30", "Host=a;Tcp Keepalive=false")]
     [InlineData("host=a require_auth=!md5,!password", "Host=a;Require Auth=!MD5,!Password")]
     [InlineData("host=a requiressl=1 client_encoding=auto", "Host=a;SSL Mode=Require")]
     [InlineData("host=a fallback_application_name=f", "Host=a;Application Name=f")]

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using OpSync.Contracts;
 using OpSync.Modules.Fleet.Driving;
@@ -21,7 +22,7 @@ internal sealed class ProcessRestartDetector(TimeProvider time, ReloadableOption
 
     private async Task PollAsync(NodeAddress node, Action onRestart, CancellationToken stop)
     {
-        using ConnectionLossHandler handler = new(onRestart);
+        using ConnectionLossHandler handler = new(onRestart, new DnsCache(AddressRace.ResolveAsync, time), time);
         using JsonRpcClient client = new(time, headers, handler);
         UriBuilder url = new(node.Url) { Scheme = node.Url.Scheme is "https" or "wss" ? "https" : "http" };
         NodeRpc rpc = new(client, node with { Url = url.Uri }, time, stop);
@@ -45,9 +46,16 @@ internal sealed class ProcessRestartDetector(TimeProvider time, ReloadableOption
 
         private int _responses;   // on the current connection
 
-        public ConnectionLossHandler(Action onLoss) => InnerHandler = new SocketsHttpHandler
+        public ConnectionLossHandler(Action onLoss, DnsCache dns, TimeProvider time) => InnerHandler = new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
+            ConnectCallback = async (context, cancellationToken) =>
+            {
+                DnsEndPoint end = context.DnsEndPoint;
+                Socket socket =
+                    await AddressRace.ConnectAsync(end.Host, end.Port, dns, time, cancellationToken).ConfigureAwait(false);
+                return new NetworkStream(socket, ownsSocket: true);
+            },
             MaxConnectionsPerServer = 1,
             PlaintextStreamFilter = (context, _) =>
             {

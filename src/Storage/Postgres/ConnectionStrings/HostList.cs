@@ -14,6 +14,8 @@ internal static partial class HostList
 
     public static bool HasOnlySockets(string hosts) => Split(hosts).All(IsSocket);
 
+    public static bool HasSocket(string hosts) => Split(hosts).Any(IsSocket);
+
     /// <summary>Joins libpq's separate lists of hosts and ports. An empty port is the default one.</summary>
     /// <exception cref="DatabaseRefusedException">The ports are invalid, or their number differs from that of hosts.</exception>
     public static string WithPorts(string hosts, string ports)

@@ -132,7 +132,8 @@ internal static class LibpqTranslator
         bool isOff = given.GetValueOrDefault("keepalives") is [_, ..] && !settings.TcpKeepAlive;
         if (isOff || HostList.HasOnlySockets(settings.Host ?? ""))
         {
-            settings.Remove("Tcp Keepalive");
+            // An explicit "off" stays, because it overrides OpSync's default.
+            if (!isOff) settings.Remove("Tcp Keepalive");
             settings.Remove("Tcp Keepalive Time");
             settings.Remove("Tcp Keepalive Interval");
         }
