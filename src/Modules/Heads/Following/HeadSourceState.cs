@@ -1,6 +1,4 @@
-using System.Buffers;
 using System.Globalization;
-using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
@@ -24,9 +22,9 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
 
     private readonly Dictionary<string, Response> _responses = new(StringComparer.Ordinal);
     private readonly SourceAddressTracker _addresses = new();
+    private readonly SyncStatusComposer _status = new();
     private BlockId? _localSafe;
     private bool _waitsForOtherChains;
-    private (byte[] Status, Head? Safe, Head? Finalized, byte[] Shown)? _sanitized;
 
     /// <summary>Trusted sources supplied by a gateway, used if the silos have none.</summary>
     public IReadOnlyList<SourceEndpoint> Offered { get; set; } = [];
@@ -205,8 +203,10 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             return new SourceReport(kind, shown.DisplayAddress, problem, null, null, Conditions.SourceSilent.Code);
         }
 
+        IEnumerable<SourceUpdate> usable = Endpoints.Where(e => e == good || HealthOf(e) == SourceHealth.Healthy)
+            .Select(e => _responses.GetValueOrDefault(e.Key)?.Last).OfType<SourceUpdate>();
         return new SourceReport(
-            kind, shown.DisplayAddress, null, SanitizeStatus(response?.Last?.StatusJson, heads),
+            kind, shown.DisplayAddress, null, _status.Compose(usable, heads.Safe, heads.Finalized),
             hasSafe ? heads.Safe?.Id : null);
     }
 
@@ -308,29 +308,6 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     private DateTimeOffset? ReceivedAt(Response? response) => response?.At is { } at ? steady.TimeOfDay(at) : null;
 
     private static string FailureReason(Response? response) => response?.Problem ?? "it has not been polled yet";
-
-    /// <summary>
-    /// Returns a source's sync status with OpSync's own safe and finalized heads, because the source's may be non-canonical.
-    /// </summary>
-    private byte[]? SanitizeStatus(byte[]? status, ChainHeads heads)
-    {
-        if (status is null) return null;
-        if (_sanitized is { } shown && shown.Status == status && (shown.Safe, shown.Finalized) == (heads.Safe, heads.Finalized))
-            return shown.Shown;
-        using JsonDocument document = JsonDocument.Parse(status);
-        if (SyncStatus.Read(document.RootElement, out SyncStatus? reported) is not null) return null;
-        byte[] bytes = status;
-        if ((reported!.SafeL2.Id, reported.FinalizedL2.Id) != (heads.Safe?.Id ?? default, heads.Finalized?.Id ?? default))
-        {
-            ArrayBufferWriter<byte> json = new();
-            using (Utf8JsonWriter writer = new(json))
-                reported.With(heads.Safe?.Block ?? default, heads.Finalized?.Block ?? default).Write(writer);
-            bytes = json.WrittenSpan.ToArray();
-        }
-
-        _sanitized = (status, heads.Safe, heads.Finalized, bytes);
-        return bytes;
-    }
 
     /// <param name="Last">The last successful response; null if there was none.</param>
     /// <param name="At">The time of that response.</param>

@@ -1,0 +1,57 @@
+using System.Buffers;
+using System.Text.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
+
+namespace OpSync.Modules.Heads.Following;
+
+/// <summary>Builds OpSync's own <c>optimism_syncStatus</c>: one source's L1 blocks with the agreed L2 heads.</summary>
+/// <remarks>
+/// A status asserts that its safe head includes every batch before <c>current_l1</c>, and another OpSync lowers its safe head on
+/// that evidence. The position is therefore taken only from a response that has the agreed safe head.
+/// </remarks>
+internal sealed class SyncStatusComposer
+{
+    private (L1BlockRef Position, ulong SafeHeight) _derived;
+    private (byte[] Status, Head? Safe, Head? Finalized, byte[] Composed)? _cached;
+
+    /// <summary>Returns the status; null if no response has one.</summary>
+    /// <param name="responses">The latest responses of the usable sources, the preferred one first.</param>
+    public byte[]? Compose(IEnumerable<SourceUpdate> responses, Head? safe, Head? finalized)
+    {
+        // The L1 head of a source that has not reached the safe head may precede that head's batch.
+        SourceUpdate? source = responses.Where(static r => r.StatusJson is not null)
+            .OrderBy(r => r.Safe?.Id != safe?.Id).ThenBy(r => (r.Safe?.Id.Number ?? 0) < safe?.Id.Number).FirstOrDefault();
+        if (source?.StatusJson is not { } status) return null;
+        if (_cached is { } cached && cached.Status == status && (cached.Safe, cached.Finalized) == (safe, finalized))
+            return cached.Composed;
+
+        using JsonDocument document = JsonDocument.Parse(status);
+        if (SyncStatus.Read(document.RootElement, out SyncStatus? reported) is not null) return null;
+
+        SyncStatus composed = Replace(reported!, source, safe.GetValueOrDefault().Block, finalized.GetValueOrDefault().Block);
+        ArrayBufferWriter<byte> json = new();
+        using (Utf8JsonWriter writer = new(json)) composed.Write(writer);
+        _cached = (status, safe, finalized, json.WrittenSpan.ToArray());
+        return _cached.Value.Composed;
+    }
+
+    private SyncStatus Replace(SyncStatus reported, SourceUpdate source, L2BlockRef safe, L2BlockRef finalized)
+    {
+        bool hasSafe = reported.SafeL2.Id == safe.Id;
+        ulong safeHeight = safe.Id.Number;
+
+        // A restarted source reports no position, and its status then has the one from before the restart.
+        if (hasSafe && reported.CurrentL1.Timestamp == source.L1DerivedTime) _derived = (reported.CurrentL1, safeHeight);
+
+        // An earlier position stays true for a higher safe head. Zero is what an op-node reports while it has none.
+        if (safeHeight < _derived.SafeHeight) _derived = default;
+
+        SyncStatus status = reported with { CurrentL1 = _derived.Position };
+        if (hasSafe && reported.FinalizedL2.Id == finalized.Id) return status;
+
+        // The source's other L2 blocks may be non-canonical. With interop, its position also explains its local safe head.
+        status = status.With(safe, finalized);
+        return hasSafe ? status with { LocalSafeL2 = reported.LocalSafeL2 } : status;
+    }
+}
