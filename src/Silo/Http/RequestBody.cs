@@ -15,15 +15,20 @@ internal abstract class RequestBody
     /// <summary>True if the server has stopped reading the body.</summary>
     public virtual bool IsStalled => false;
 
-    public static RequestBody Of(string json) => new FixedBody(Encoding.UTF8.GetBytes(json));
+    /// <summary>True if the call changes the server, so only its caller may repeat it after a lost connection.</summary>
+    public abstract bool IsWrite { get; }
+
+    public static RequestBody Of(string json, bool isWrite = false) => new FixedBody(Encoding.UTF8.GetBytes(json), isWrite);
 
     public abstract ValueTask WriteAsync(BodyWriter write, CancellationToken cancellationToken);
 
     public HttpContent ToContent() => new BodyContent(this);
 
-    private sealed class FixedBody(ReadOnlyMemory<byte> bytes) : RequestBody
+    private sealed class FixedBody(ReadOnlyMemory<byte> bytes, bool isWrite) : RequestBody
     {
         public override int Length => bytes.Length;
+
+        public override bool IsWrite => isWrite;
 
         public override ValueTask WriteAsync(BodyWriter write, CancellationToken cancellationToken) =>
             write(bytes, isLast: true, cancellationToken);

@@ -36,7 +36,7 @@ internal sealed class RpcSockets(TimeProvider time) : IDisposable
             {
                 return await CallAsync(used, idle, body, read, cancellationToken).ConfigureAwait(false);
             }
-            catch (WebSocketException)
+            catch (WebSocketException) when (!body.IsWrite)
             {
                 // The endpoint closed it meanwhile: take the next one, or a new one.
             }

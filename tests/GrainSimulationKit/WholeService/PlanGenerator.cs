@@ -30,6 +30,7 @@ internal sealed class PlanGenerator
             ? generator.AddEvents(generator.DrawSetup())
             : new PresetPlans(generator._random).Draw(preset);
         plan = new SourceGenerator(seed).AddTo(plan);
+        if (preset == Preset.Service) plan = new RecurringFaultGenerator(seed).AddTo(plan);
         return plan with { Seed = seed, Preset = preset, Events = [.. plan.Events.OrderBy(static e => e.At)] };
     }
 

@@ -25,6 +25,7 @@ internal sealed class Replica
     public static readonly TimeSpan LateGossip = TimeSpan.FromMilliseconds(300);
 
     private readonly ServiceWorld _world;
+    private readonly HashSet<ServiceEvent> _lostResponses = [];
     private int _stops;
     private int _atTipAt;
     private byte _pods;
@@ -156,6 +157,10 @@ internal sealed class Replica
     }
 
     public bool Has(ServiceEventKind kind, Instance? at = null) => Find(kind, at) is not null;
+
+    /// <summary>Returns true for the one call whose response a <see cref="ServiceEventKind.LostResponse"/> loses.</summary>
+    public bool LosesResponse(bool isForkchoice) =>
+        Find(ServiceEventKind.LostResponse) is { } e && e.Size % 2 == (isForkchoice ? 1 : 0) && _lostResponses.Add(e);
 
     /// <summary>Returns the number of blocks that a new head would replace.</summary>
     public ulong CountReplaced(BlockId head)

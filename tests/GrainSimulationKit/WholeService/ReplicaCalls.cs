@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Modules.Fleet.Calls;
 using OpSync.Modules.Fleet.Driving;
 using OpSync.SimulationKit.Fleet;
 using OpSync.Sync.Peers;
@@ -7,14 +8,14 @@ using OpSync.Sync.Storing;
 namespace OpSync.GrainSimulationKit.WholeService;
 
 /// <summary>An instance's calls to one port of a replica, with the errors that its JSON-RPC client returns.</summary>
-internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAddress node, CancellationToken stop) : INodeCalls
+internal sealed class ReplicaCalls(
+    ServiceWorld world, Instance instance, NodeAddress node, WriteAttempt attempt, CancellationToken stop) : INodeCalls
 {
     /// <summary>After the head, a poll queries the safe block, the finalized block and the sync status.</summary>
     private const int FurtherCallsPerPoll = 3;
 
     private static readonly TimeSpan SlowUploadTime = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan Latency = TimeSpan.FromMilliseconds(1);
-    private static readonly TimeSpan WorkTimeout = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Time until the network reports that no pod has an address.</summary>
@@ -76,17 +77,12 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         TimeSpan sentAt = world.Scheduler.Now;
         if (await BeginWriteAsync() is { } error) return error;
 
-        if (Target.Has(ServiceEventKind.LostUpload, instance))
-        {
-            await WaitAsync(WorkTimeout);
-            return new NodeRpcResponse(NodeStatusCode.Timeout);
-        }
-
-        TimeSpan work = Target.Model.Find(block.Id.Hash) is null ? Target.ExecutionTime : Latency;
-        if (Target.Has(ServiceEventKind.SlowUpload, instance)) work += SlowUploadTime;
-        await WaitAsync(work);
-        if (!Target.IsUp) return Reset;
-        return await Client.PushAsync(block, following) with { ExecutionTime = world.Scheduler.Now - sentAt };
+        // op-reth's queries return only canonical blocks.
+        Task<NodeRpcResponse> call = ExecuteAsync(block, following, sentAt);
+        bool ShowsBlock() => Target.Plan.Client == ClientKind.Reth
+            ? Target.Model.At(block.Id.Number) == block.Id
+            : Target.Model.Find(block.Id.Hash) is not null;
+        return await MonitorAsync(call, ShowsBlock) ?? await call;
     }
 
     public async Task<NodeStepResult> DoAsync(NodeStep step)
@@ -95,6 +91,40 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         if (await BeginWriteAsync() is { } error) return new NodeStepResult.Failed(error);
 
         NodeStep.UpdateForkchoice update = (NodeStep.UpdateForkchoice)step;
+        Task<NodeStepResult> call = UpdateAsync(update, safeAtCall);
+        bool ShowsHeads() => Target.Model.Head == update.Head
+            && !new HeadTags(update.Tags.Safe, update.Tags.Finalized)
+                .Changes(new NodeHeads(update.Head, Target.Model.Safe, Target.Model.Finalized));
+        return await MonitorAsync(call, ShowsHeads) is { } timeout ? new NodeStepResult.Failed(timeout) : await call;
+    }
+
+    /// <summary>A call that is abandoned continues, as in a real client.</summary>
+    private Task<NodeRpcResponse?> MonitorAsync(Task call, Func<bool> showsEffect)
+    {
+        WriteMonitor monitor = new(attempt, instance.Host.Time, ConnectAsync)
+        {
+            HasTakenEffect = async () => await ConnectAsync() is null && showsEffect(),
+        };
+        return monitor.WaitAsync(call);
+    }
+
+    private async Task<NodeRpcResponse> ExecuteAsync(BlockLink block, BlockId? following, TimeSpan sentAt)
+    {
+        await WaitWhileBusyAsync();
+        if (Target.Has(ServiceEventKind.LostUpload, instance)) await WaitForeverAsync();
+
+        TimeSpan work = Target.Model.Find(block.Id.Hash) is null ? Target.ExecutionTime : Latency;
+        if (Target.Has(ServiceEventKind.SlowUpload, instance)) work += SlowUploadTime;
+        await WaitAsync(work);
+        if (!Target.IsUp) return Reset;
+        NodeRpcResponse response = await Client.PushAsync(block, following);
+        if (Target.LosesResponse(isForkchoice: false)) await WaitForeverAsync();
+        return response with { ExecutionTime = world.Scheduler.Now - sentAt };
+    }
+
+    private async Task<NodeStepResult> UpdateAsync(NodeStep.UpdateForkchoice update, BlockId? safeAtCall)
+    {
+        await WaitWhileBusyAsync();
         (BlockId? safe, BlockId? finalized) = update.Tags;
         if (world.Plan.Sabotage == Sabotage.G1) finalized = safe;
         if (world.Plan.Sabotage == Sabotage.Driver) safe = update.Head;
@@ -107,8 +137,9 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
         await Client.Pass(work);
         if (!Target.IsUp) return new NodeStepResult.Failed(Reset);
 
-        return new NodeStepResult.ForkchoiceUpdated(
-            world.Heads.OnForkchoiceUpdate(instance, Target, finalized, safeAtCall, Apply));
+        NodeRpcResponse response = world.Heads.OnForkchoiceUpdate(instance, Target, finalized, safeAtCall, Apply);
+        if (Target.LosesResponse(isForkchoice: true)) await WaitForeverAsync();
+        return new NodeStepResult.ForkchoiceUpdated(response);
 
         NodeRpcResponse Apply() => Target.Model.Choose(update.Head, safe, finalized);
     }
@@ -119,11 +150,15 @@ internal sealed class ReplicaCalls(ServiceWorld world, Instance instance, NodeAd
     {
         stop.ThrowIfCancellationRequested();
         if (_replica is not null) world.Control.OnWrite(instance, _replica, IsAlias);
-        if (await ConnectAsync() is { } error) return error;
-
-        while (Target.BusyUntil > world.Scheduler.Now) await WaitAsync(Target.BusyUntil - world.Scheduler.Now + Latency);
-        return null;
+        return await ConnectAsync();
     }
+
+    private async Task WaitWhileBusyAsync()
+    {
+        while (Target.BusyUntil > world.Scheduler.Now) await WaitAsync(Target.BusyUntil - world.Scheduler.Now + Latency);
+    }
+
+    private Task WaitForeverAsync() => new TaskCompletionSource().Task.WaitAsync(stop);
 
     private async Task<NodeRpcResponse?> ConnectAsync()
     {

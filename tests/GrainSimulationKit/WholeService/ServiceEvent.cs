@@ -101,6 +101,9 @@ internal enum ServiceEventKind
     /// <summary>An instance's payloads are lost on a connection that stays open.</summary>
     LostUpload,
 
+    /// <summary>A client executes one payload, or one forkchoice update if the size is odd, and its response is lost.</summary>
+    LostResponse,
+
     Crash,
 
     /// <summary>A client is stopped, and starts from an older snapshot.</summary>

@@ -30,7 +30,7 @@ internal sealed class SimNodeLinks(ServiceWorld world, Instance instance) : INod
     public Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken)
     {
         INodeCalls calls = Array.Find(world.OpNodes, n => n.Name == node.Url.Host)?.Connect(instance, cancellationToken)
-            ?? new ReplicaCalls(world, instance, node, cancellationToken);
+            ?? new ReplicaCalls(world, instance, node, step.Attempt, cancellationToken);
         return ExecutorOf(node.ChainId, step.Store).DoAsync(step, calls);
     }
 

@@ -96,7 +96,7 @@ public sealed class NodeGrainTests
                 return engine.Head == 300 && engine.Model.Finalized == TestChain.Right.IdAt(100);
             },
             () => $"{engine.Model.Head}");
-        engine.Do(static client => Assert.Equal((null, 100UL), (client.Safe, client.Named.Max(static b => b.Number))));
+        engine.Do(static client => Assert.Equal((100UL, 100UL), (client.Safe?.Number, client.Named.Max(static b => b.Number))));
     }
 
     [Theory]

@@ -26,7 +26,8 @@ public sealed class NodeRpcTests
         TaskCompletionSource<string> work = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Answers answers = new(method => method == "eth_blockNumber" ? Task.FromResult("\"result\":\"0x1\"") : work.Task);
         using JsonRpcClient client = new(time, handler: answers);
-        Task<(JsonElement Result, NodeRpcResponse? Error)> call = new NodeRpc(client, Node, time, Token).WorkAsync(
+        NodeRpc rpc = new(client, Node, time, Token) { Attempt = new WriteAttempt(Retries: 0, ReorgDepth: 1_500) };
+        Task<(JsonElement Result, NodeRpcResponse? Error)> call = rpc.WorkAsync(
             "engine_forkchoiceUpdatedV3", "[]", JsonValueKind.Object);
         while (time.Elapsed < TimeSpan.FromMinutes(5))
         {
@@ -39,21 +40,36 @@ public sealed class NodeRpcTests
         Assert.Single(answers.Methods, "engine_forkchoiceUpdatedV3");
     }
 
-    [Fact]
-    public async Task Call_that_hangs_while_the_client_responds_to_probes_times_out_after_30_minutes()
+    [Theory]
+    [InlineData(0, true, 5)]
+    [InlineData(0, false, 10)]
+    [InlineData(2, true, 20)]
+    [InlineData(2, false, 40)]
+    [InlineData(100, false, 1_800)]
+    public async Task Write_without_a_response_ends_at_its_effect_or_its_timeout_and_is_not_resent(
+        int retries, bool hasEffect, int seconds)
     {
         FakeTime time = new();
         Task<string> never = new TaskCompletionSource<string>().Task;
-        Answers answers = new(method => method == "eth_blockNumber" ? Task.FromResult("\"result\":\"0x1\"") : never);
-        using JsonRpcClient client = new(time, handler: answers);
-        NodeRpc rpc = new(client, Node, time, Token);
-        Task<(JsonElement Result, NodeRpcResponse? Error)> call = rpc.WorkAsync(
-            "engine_newPayloadV4", "[]", JsonValueKind.Object);
+        string latest = $"\"result\":{{\"number\":\"0x1\",\"hash\":\"{TestChain.Right.IdAt(1).Hash}\"}}";
+        Answers answers = new(method => method switch
+        {
+            "eth_blockNumber" => Task.FromResult("\"result\":\"0x1\""),
+            "eth_getBlockByNumber" => Task.FromResult(latest),
+            _ => never,
+        });
 
-        time.Advance(TimeSpan.FromMinutes(30));
+        // The queries' timeouts are on another clock, so the only timer here is that of the next probe.
+        using JsonRpcClient client = new(new FakeTime(), handler: answers);
+        NodeRpc rpc = new(client, Node, time, Token) { Attempt = new WriteAttempt(retries) };
+        NodeStep.UpdateForkchoice update = new(TestChain.Right.IdAt(hasEffect ? 1UL : 2UL), null, null);
 
-        Assert.Equal(NodeStatusCode.Timeout, (await call).Error?.Status);
-        Assert.Equal(1, rpc.FailedCalls);
+        Task<NodeStepResult> call = new EngineCalls(rpc, TestChain.Right.Spec).UpdateForkchoiceAsync(update);
+        while (await Task.WhenAny(call, time.WhenArmedAsync(1, Token)) != call) time.AdvanceToNext();
+
+        Assert.True(await call is NodeStepResult.Failed { Response: { Status: NodeStatusCode.Timeout, IsUnanswered: true } });
+        Assert.Equal((seconds, 1), ((int)time.Elapsed.TotalSeconds, rpc.FailedCalls));
+        Assert.Single(answers.Methods, "engine_forkchoiceUpdatedV3");
     }
 
     [Fact]

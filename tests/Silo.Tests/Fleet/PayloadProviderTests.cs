@@ -193,7 +193,7 @@ public sealed class PayloadProviderTests : IDisposable
         FakeTime callTime = new();
         using StalledClient client = new();
         using JsonRpcClient http = new(TimeProvider.System, handler: client);
-        NodeRpc rpc = new(http, Node, callTime, Token);
+        NodeRpc rpc = new(http, Node, callTime, Token) { Attempt = new WriteAttempt(Retries: 5) };
         PayloadSender sender = new(_payloads, rpc, StoreAccess.Normal, new OwnWaitTimer(new FakeTime()), Token);
 
         Task<PayloadReply> reply = sender.SendAsync(Block(1).Id, PayloadForm.Engine, JsonValueKind.Object);

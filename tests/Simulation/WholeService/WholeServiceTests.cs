@@ -50,6 +50,11 @@ public sealed class WholeServiceTests
         {
             HasSidecars = true,
         },
+        ["op-node in a crash loop"] = new(
+            [new(Driver: null), Driven], [.. RecurringFaultGenerator.CrashLoop(0, 30, 600, downSeconds: 55, upSeconds: 15)])
+        {
+            Seconds = 620,
+        },
         ["failing port"] = Short([Driven, Driven], new ServiceEvent(60, PortFailing, 120, Replica: 0)),
         ["all ports hanging"] = Short([Driven, Driven], new ServiceEvent(60, PortHanging, 120)),
         ["slow client"] = Short([Driven, Driven], new ServiceEvent(60, SlowClient, 150, Replica: 0)),
@@ -359,6 +364,19 @@ public sealed class WholeServiceTests
 
         Assert.Empty(world.Run());
         Assert.All(world.Replicas, static replica => Assert.Equal(replica.Chain.Tip, replica.Model.Head));
+    }
+
+    [Theory]
+    [InlineData(nameof(ClientKind.Reth), 0, 13)]   // its queries do not show the payload
+    [InlineData(nameof(ClientKind.Geth), 0, 8)]
+    [InlineData(nameof(ClientKind.Reth), 1, 8)]    // a forkchoice update
+    public void Lost_response_stalls_a_client_for_seconds(string client, int size, int stallMax)
+    {
+        ServiceEvent[] events = [new(70, LostResponse, 15, 0, size), new(100, LostResponse, 15, 0, size)];
+        ServiceWorld world = new(Short([Driven with { Client = Enum.Parse<ClientKind>(client) }], events) with { Seconds = 150 });
+
+        Assert.Empty(world.Run());
+        Assert.InRange(world.Drivers.LongestStall.TotalSeconds, 5, stallMax);
     }
 
     /// <summary>The replaced instance still reports that it drives. Yielding to it would stall the clients again.</summary>

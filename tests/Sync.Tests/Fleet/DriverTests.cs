@@ -56,6 +56,24 @@ public sealed class DriverTests
         }
     }
 
+    [Fact]
+    public void Failover_from_a_crash_looping_driver_is_damped_to_15_seconds_and_its_failback_stays_prompt()
+    {
+        EngineWorld world = Start();
+        List<double> stalls = [];
+        for (int crashes = 0; crashes < 8; crashes++)
+        {
+            for (int n = 0; n < 3; n++) Produce(world, isDriven: true);
+            stalls.Add(Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top));
+            world.Driver.OnOpNodeAtTip(world.Now);
+            Assert.InRange(Until(world, isDriven: true, () => world.Driver.Status.State == NodeState.Standby), 1, 10);
+        }
+
+        // The jitter, the poll interval and the test's step of one block add to the delay.
+        Assert.InRange(stalls[0], 1, 8);
+        Assert.InRange(stalls.Max(), 14, 18);
+    }
+
     /// <summary>The other driver is always slower than OpSync and changes no tag, so only a routine probe finds it.</summary>
     [Theory]
     [InlineData(false)]

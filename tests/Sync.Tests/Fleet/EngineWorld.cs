@@ -16,7 +16,8 @@ internal sealed class EngineWorld : ListStore
     {
         Engine = new ClientModel(Chain[0], kind, new Random(seed)) { Clock = () => Now.TimeOfDay(TimeSpan.Zero) };
         options ??= new EngineDriverOptions();
-        Driver = new EngineDriver(options with { IsAlone = isAlone, BlockTime = TimeSpan.FromSeconds(2) }, Now);
+        Driver = new EngineDriver(
+            options with { IsAlone = isAlone, BlockTime = TimeSpan.FromSeconds(2), GenesisBlock = Genesis }, Now);
     }
 
     public Instant Now { get; private set; } = Start;
@@ -49,6 +50,12 @@ internal sealed class EngineWorld : ListStore
     /// <summary>False if the source reports a safe head but no finalized head.</summary>
     public bool HasFinalized { get; set; } = true;
 
+    /// <summary>False if the chain has a finalized head but no safe head, as after a source's execution-layer sync.</summary>
+    public bool HasSafe { get; set; } = true;
+
+    /// <summary>Returns the result of a step in place of the client, or null.</summary>
+    public Func<NodeStep, NodeStepResult?> Intercept { get; set; } = static _ => null;
+
     /// <summary>False if the missing blocks are too many to backfill.</summary>
     public bool CanBackfill { get; init; } = true;
 
@@ -76,7 +83,7 @@ internal sealed class EngineWorld : ListStore
     public bool IsAtTip => Driver.Status.State == NodeState.AtTip && Engine.Head == Chain[(int)Top];
 
     public NodeSyncTarget Tip => new(
-        Chain[(int)Top], SafeAboveGap ?? (SafeLag is { } lag ? At(Top - Math.Min(Top, lag)) : null),
+        Chain[(int)Top], SafeAboveGap ?? (HasSafe && SafeLag is { } lag ? At(Top - Math.Min(Top, lag)) : null),
         HasFinalized && SafeLag is { } twice ? At(Top - Math.Min(Top, 2 * twice)) : null)
     {
         IsSafeHeld = IsSafeHeld,
@@ -147,7 +154,7 @@ internal sealed class EngineWorld : ListStore
 
             steps++;
             Steps.Add(step);
-            NodeStepResult result = Carry(step);
+            NodeStepResult result = Intercept(step) ?? Carry(step);
             if (step is NodeStep.GetHeads) Now += PollDuration;
             Driver.On(result, Now);
         }

@@ -24,8 +24,8 @@ public sealed class ForkchoiceGateTests
     [Theory]
     [InlineData(110, 90, 110, 90)]
     [InlineData(50, 50, 50, 50)]
-    [InlineData(111, 90, null, 90)]     // safe above the head
-    [InlineData(80, 90, null, 90)]      // safe below finalized
+    [InlineData(111, 55, null, 55)]     // safe above the head
+    [InlineData(52, 55, null, 55)]      // safe below finalized
     [InlineData(110, 91, 110, null)]    // finalized before fork choice has finalized it
     [InlineData(110, 49, 110, null)]    // the client's finalized block would fall
     [InlineData(49, 48, null, null)]
@@ -94,7 +94,7 @@ public sealed class ForkchoiceGateTests
 
         NodeStep step = driver.Next(Target, default);
 
-        Assert.Equal(new NodeStep.UpdateForkchoice(_chain.At(132), null, _chain.At(90)), step);
+        Assert.Equal(new NodeStep.UpdateForkchoice(_chain.At(132), _chain.At(90), _chain.At(90)), step);
         Assert.Contains("The safe block", Assert.Single(_violations), StringComparison.Ordinal);
     }
 

@@ -17,7 +17,9 @@ public sealed class LaggingClientTagTests
     internal void Each_batch_carries_the_safe_and_finalized_heads_up_to_its_own_head(ClientKind kind)
     {
         EngineWorld world = new(kind: kind) { SafeLag = 100, RankAt = Ranks(finalized: 260, safe: 360) };
-        for (ulong head = 32; head < world.Top; head += 32)
+
+        // op-geth gets no tag above its head until it has shown that its head moves.
+        for (ulong head = kind == ClientKind.Geth ? 64UL : 32UL; head < world.Top; head += 32)
         {
             world.RunUntil(() => world.Engine.Head.Number >= head);
             Assert.Equal(

@@ -31,7 +31,8 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
 
     public override async Task<NodeRpcResponse> PushAsync(BlockId block, PayloadSender sender)
     {
-        PayloadReply reply = await sender.SendAsync(block, PayloadForm.Engine, JsonValueKind.Object).ConfigureAwait(false);
+        PayloadReply reply = await sender.SendAsync(block, PayloadForm.Engine, JsonValueKind.Object, () => HasBlockAsync(block))
+            .ConfigureAwait(false);
         return reply.Error ?? ReadStatus(reply.Result) with { ExecutionTime = reply.Duration };
     }
 
@@ -42,7 +43,7 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
         string parameters = $"[{{\"headBlockHash\":\"{heads.Head.Hash}\",\"safeBlockHash\":\"{safe?.Hash ?? default}\","
             + $"\"finalizedBlockHash\":\"{finalized?.Hash ?? default}\"}},null]";
         (JsonElement result, NodeRpcResponse? failure) = await Rpc.WorkAsync(
-            "engine_forkchoiceUpdatedV3", parameters, JsonValueKind.Object).ConfigureAwait(false);
+            "engine_forkchoiceUpdatedV3", parameters, JsonValueKind.Object, () => HasHeadsAsync(heads)).ConfigureAwait(false);
         if (failure is not null)
         {
             return failure.Status is NodeStatusCode.BadHeads or NodeStatusCode.TooDeep
@@ -79,6 +80,20 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
     private static bool IsConclusive(NodeRpcResponse? failure) =>
         failure is null or { Status: NodeStatusCode.Lacking or NodeStatusCode.HardforkMismatch }
             || UnsetTagMessages.Any(m => failure.Text.Contains(m, StringComparison.OrdinalIgnoreCase));
+
+    private async Task<bool> HasBlockAsync(BlockId block) =>
+        (await Rpc.CallAsync("eth_getBlockByHash", $"[\"{block.Hash}\",false]").ConfigureAwait(false)).Error is null;
+
+    private async Task<bool> HasHeadsAsync(NodeStep.UpdateForkchoice update)
+    {
+        (string, BlockId?)[] sent = [("latest", update.Head), ("safe", update.Tags.Safe), ("finalized", update.Tags.Finalized)];
+        foreach ((string tag, BlockId? block) in sent)
+        {
+            if (block is not null && (await BlockAsync(tag).ConfigureAwait(false)).Block != block) return false;
+        }
+
+        return true;
+    }
 
     private static BlockId? Known(BlockId? block) => block is { Hash: var hash } && hash != default ? block : null;
 

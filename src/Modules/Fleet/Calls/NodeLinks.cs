@@ -78,7 +78,7 @@ internal sealed class NodeLinks(
         }
 
         ServedChain chain = chains.Get(node.ChainId);
-        NodeRpc rpc = new(client, node, time, cancellationToken);
+        NodeRpc rpc = new(client, node, time, cancellationToken) { Attempt = step.Attempt };
         NodeCalls calls = node.Kind == NodeKind.Engine
             ? new EngineCalls(rpc, chain.Spec) : new OpNodeCalls(rpc, chain.Spec, node.Url, _preEnvelope);
         PayloadSender sender = new(PayloadsOf(chain), rpc, step.Store, ownWaits, cancellationToken);

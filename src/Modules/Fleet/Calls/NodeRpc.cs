@@ -12,22 +12,14 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
     /// <summary>Timeout for queries, which a node serves even while it is busy.</summary>
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>A call that runs longer than this triggers liveness probes.</summary>
-    private static readonly TimeSpan LivenessProbeDelay = TimeSpan.FromSeconds(5);
-
-    /// <summary>
-    /// Timeout for long-running calls. A reorg of thousands of blocks takes a client minutes: 298 s has been observed.
-    /// </summary>
-    private static readonly TimeSpan WorkTimeout = TimeSpan.FromMinutes(30);
-
-    /// <summary>Number of consecutive failed probes after which the node is considered unavailable.</summary>
-    private const int MissedProbesMax = 2;
-
     /// <summary>The JSON-RPC error code for a block that the node has pruned (EIP-4444).</summary>
     private const long PrunedHistory = 4444;
 
     /// <summary>Clock of the calls.</summary>
     public TimeProvider Time => time;
+
+    /// <summary>Limits the wait for the response to a write.</summary>
+    public WriteAttempt Attempt { get; init; }
 
     private int _failedCalls;
 
@@ -43,42 +35,36 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
         string method, string parameters, JsonValueKind kind = JsonValueKind.Object) =>
         SendAsync(method, Body(method, parameters), kind, QueryTimeout, cancellationToken);
 
-    /// <summary>Sends a long-running call with small parameters.</summary>
-    public Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(string method, string parameters, JsonValueKind kind) =>
-        WorkAsync(Body(method, parameters), kind);
+    /// <inheritdoc cref="WorkAsync(RequestBody, JsonValueKind, Func{Task{bool}})"/>
+    public Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(
+        string method, string parameters, JsonValueKind kind, Func<Task<bool>>? hasTakenEffect = null) =>
+        WorkAsync(Body(method, parameters), kind, hasTakenEffect);
 
-    /// <summary>
-    /// Sends a long-running call and waits as long as the node reads it and responds to probes, so that a slow node is not sent
-    /// the same work twice.
-    /// </summary>
-    public async Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(RequestBody body, JsonValueKind kind)
+    /// <summary>Sends a write once, and waits for its response as long as <see cref="WriteMonitor"/> allows.</summary>
+    /// <param name="hasTakenEffect">Queries whether the node has applied the write; null if no query shows that.</param>
+    public async Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(
+        RequestBody body, JsonValueKind kind, Func<Task<bool>>? hasTakenEffect = null)
     {
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        long began = time.GetTimestamp();
         Task<(JsonElement, NodeRpcResponse?)> work = SendAsync(method: null, body, kind, Timeout.InfiniteTimeSpan, end.Token);
-        Task done = work;
-        int missedProbes = 0;
-        while (missedProbes < MissedProbesMax && time.GetElapsedTime(began) < WorkTimeout && !body.IsStalled)
+        WriteMonitor monitor = new(Attempt, time, ProbeAsync)
         {
-            if (missedProbes == 0)
-            {
-                await done.WaitAsync(LivenessProbeDelay, time, CancellationToken.None)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
+            HasTakenEffect = hasTakenEffect,
+            IsUploadStalled = () => body.IsStalled,
+        };
+        if (await monitor.WaitAsync(work).ConfigureAwait(false) is not { } error) return await work.ConfigureAwait(false);
 
-            if (work.IsCompleted) return await work.ConfigureAwait(false);
-            (_, NodeRpcResponse? failure) = await CallAsync("eth_blockNumber", "[]", JsonValueKind.String).ConfigureAwait(false);
-            missedProbes = failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable ? missedProbes + 1 : 0;
-        }
-
-        if (missedProbes == 0) Interlocked.Increment(ref _failedCalls);
+        Interlocked.Increment(ref _failedCalls);
         await end.CancelAsync().ConfigureAwait(false);
-        await done.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return (default, new NodeRpcResponse(NodeStatusCode.Timeout));
+        await ((Task)work).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return (default, error);
     }
 
+    private async Task<NodeRpcResponse?> ProbeAsync() =>
+        (await CallAsync("eth_blockNumber", "[]", JsonValueKind.String).ConfigureAwait(false)).Error;
+
     private static RequestBody Body(string method, string parameters) =>
-        RequestBody.Of(JsonRpcClient.Write(method, parameters));
+        RequestBody.Of(JsonRpcClient.Write(method, parameters), isWrite: !ReadOnlyMethods.Contains(method));
 
     /// <summary>Sends a call. Observe mode is enforced here, whatever a driver decides.</summary>
     /// <param name="method">Null for a long-running call, which is never read-only.</param>

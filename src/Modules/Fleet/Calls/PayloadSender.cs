@@ -27,8 +27,10 @@ internal sealed class PayloadSender(
             .ConcurrentScheduler);
 
     /// <param name="kind">The expected JSON kind of the result.</param>
+    /// <param name="hasBlock">Queries whether the node has the block; null if no query shows that.</param>
     /// <inheritdoc cref="PayloadProvider.AcquireAsync" path="/exception"/>
-    public async Task<PayloadReply> SendAsync(BlockId block, PayloadForm form, JsonValueKind kind)
+    public async Task<PayloadReply> SendAsync(
+        BlockId block, PayloadForm form, JsonValueKind kind, Func<Task<bool>>? hasBlock = null)
     {
         ownWaits.Start();
         try
@@ -36,7 +38,8 @@ internal sealed class PayloadSender(
             PayloadCallCache.Call call =
                 await payloads.AcquireAsync(block, form, access, cancellationToken).ConfigureAwait(false);
             using PayloadBody body = new(payloads, block, call, rpc.Time);
-            Task<PayloadReply> reply = payloads.IsAtTip(block) ? CallAsync(body, kind) : StartInTurn(body, kind);
+            Task<PayloadReply> reply =
+                payloads.IsAtTip(block) ? CallAsync(body, kind, hasBlock) : StartInTurn(body, kind, hasBlock);
             return await reply.ConfigureAwait(false);
         }
         finally
@@ -48,14 +51,14 @@ internal sealed class PayloadSender(
     /// <inheritdoc cref="PayloadProvider.Prefetch"/>
     public void Prefetch(BlockId block, PayloadForm form) => payloads.Prefetch(block, form);
 
-    private Task<PayloadReply> StartInTurn(RequestBody body, JsonValueKind kind) =>
-        CatchUp.StartNew(() => CallAsync(body, kind), cancellationToken).Unwrap();
+    private Task<PayloadReply> StartInTurn(RequestBody body, JsonValueKind kind, Func<Task<bool>>? hasBlock) =>
+        CatchUp.StartNew(() => CallAsync(body, kind, hasBlock), cancellationToken).Unwrap();
 
-    private async Task<PayloadReply> CallAsync(RequestBody body, JsonValueKind kind)
+    private async Task<PayloadReply> CallAsync(RequestBody body, JsonValueKind kind, Func<Task<bool>>? hasBlock)
     {
         ownWaits.Stop();
         long began = rpc.Time.GetTimestamp();
-        (JsonElement result, NodeRpcResponse? error) = await rpc.WorkAsync(body, kind).ConfigureAwait(false);
+        (JsonElement result, NodeRpcResponse? error) = await rpc.WorkAsync(body, kind, hasBlock).ConfigureAwait(false);
         return new PayloadReply(result, error, rpc.Time.GetElapsedTime(began));
     }
 }

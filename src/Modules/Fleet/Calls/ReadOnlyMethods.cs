@@ -14,6 +14,7 @@ internal static class ReadOnlyMethods
         "eth_blockNumber",
         "eth_chainId",
         "eth_config",
+        "eth_getBlockByHash",
         "eth_getBlockByNumber",
         "eth_syncing",
         "opp2p_peers",

@@ -22,6 +22,7 @@ internal abstract class NodeDriver(Instant now)
 
     private readonly Instant _start = now;
     private readonly Queue<Instant> _restarts = [];   // bounded by the window, since reconnects are at least 1 s apart
+    private readonly WriteRetryTracker _writes = new();
     private BlockId? _acceptedLater;   // a rejected block that the client has since accepted, but that is not its head
     private RateMeter _rate;
     private BlockId? _reported;
@@ -87,6 +88,9 @@ internal abstract class NodeDriver(Instant now)
     /// <summary>True while the node is switching to another branch, which can take minutes.</summary>
     public virtual bool IsReorging => false;
 
+    /// <summary>Number of blocks that the node must replace to switch to another branch.</summary>
+    protected virtual ulong ReorgDepth => 0;
+
     /// <inheritdoc cref="INodeRunnerHost.MayBeReplaced"/>
     public bool MayBeReplaced { get; set; }
 
@@ -104,7 +108,7 @@ internal abstract class NodeDriver(Instant now)
             _backoffUntil = now;
         }
 
-        return Decide(tip, now);
+        return _writes.Begin(Decide(tip, now), Head, ReorgDepth, now);
     }
 
     /// <summary>Handles the result of the last step.</summary>
@@ -119,8 +123,7 @@ internal abstract class NodeDriver(Instant now)
             NodeStepResult.Failed failed => failed.Response,
             _ => null,
         };
-        if (response?.Status == NodeStatusCode.Unreachable) _isUnavailable = true;
-        if (response is not null) IsUnauthorized = response.Status == NodeStatusCode.Forbidden;
+        if (response is not null) RecordResponse(response, now);
         if (reply is NodeStepResult.HeadsReported polled) RecordPoll(polled.Heads, polled.Relation, now);
         if (reply is NodeStepResult.HeadsUnknown) _reported = null;
         Handle(reply, now);
@@ -128,6 +131,22 @@ internal abstract class NodeDriver(Instant now)
         else if (Head != before || _isUnavailable || response?.Status == NodeStatusCode.Invalid) _acceptedLater = null;
         if (response?.Status == NodeStatusCode.Invalid) _calledInvalid = Refused;
         UpdateFacts(before, now);
+    }
+
+    private void RecordResponse(NodeRpcResponse response, Instant now)
+    {
+        IsUnauthorized = response.Status == NodeStatusCode.Forbidden;
+        if (response.Status == NodeStatusCode.Unreachable)
+        {
+            _isUnavailable = true;
+            _writes.OnUnreachable();
+        }
+
+        if (!response.IsUnanswered || _writes.Latest is not var (step, begunAt)) return;
+        _writes.OnUnanswered(now);
+
+        // The node may still be working on the call.
+        if (step is not NodeStep.Resend) Status = PendingCallStatus.During(Status, step, begunAt, now, IsReorging);
     }
 
     private void RecordPoll(NodeHeads heads, HeadRelation relation, Instant now)

@@ -14,6 +14,9 @@ internal abstract record NodeStep
     /// <summary>How long the step may wait for the store.</summary>
     public StoreAccess Store { get; init; }
 
+    /// <summary>How long a write of the step may wait for its response.</summary>
+    public WriteAttempt Attempt { get; init; }
+
     /// <summary>Poll the node's heads.</summary>
     public sealed record GetHeads : NodeStep;
 
@@ -55,7 +58,7 @@ internal abstract record NodeStep
         /// <summary>True if the client already has this head, which then need not be stored.</summary>
         public bool KeepsHead { get; init; }
 
-        /// <summary>The client's own tags, to be sent in place of a null if a zero hash may erase them.</summary>
+        /// <summary>The client's own tags or their substitutes, to be sent in place of a null.</summary>
         public (BlockId? Safe, BlockId? Finalized) Own { get; init; }
 
         /// <summary>The safe and finalized blocks of the call; null for a zero hash. Safe is never below finalized.</summary>

@@ -18,9 +18,10 @@ internal static class PendingCallStatus
     /// <summary>Added to that threshold for each further block of a batch.</summary>
     private static readonly TimeSpan HangThresholdPerBlock = TimeSpan.FromSeconds(2);
 
-    /// <summary>True if a call to a client has been pending for too long.</summary>
+    /// <summary>True if a call to a client, with its earlier attempts, has been pending for too long.</summary>
     public static bool IsStuck(NodeStep step, TimeSpan elapsed) =>
-        (step is NodeStep.Push && elapsed >= ExecutionMax) || (step is NodeStep.UpdateForkchoice && elapsed >= ReorgMax);
+        (step is NodeStep.Push && elapsed + step.Attempt.Waited >= ExecutionMax)
+        || (step is NodeStep.UpdateForkchoice && elapsed + step.Attempt.Waited >= ReorgMax);
 
     /// <summary>The status to show.</summary>
     /// <param name="before">The status after the last response.</param>
@@ -32,6 +33,8 @@ internal static class PendingCallStatus
     {
         TimeSpan elapsed = now - since;
         if (elapsed < ResponseGracePeriod) return before;
+        elapsed += step.Attempt.Waited;
+        since -= step.Attempt.Waited;
         string time = $"for {elapsed.TotalSeconds:F0} s";
         ulong further = step is NodeStep.Push batch ? batch.Last - batch.First : 0;
         bool isHanging = !isReorging && elapsed - ownWait >= HangThreshold + (further * HangThresholdPerBlock);
@@ -40,7 +43,7 @@ internal static class PendingCallStatus
             NodeStep.Push or NodeStep.UpdateForkchoice when isHanging => new NodeStatus(
                 NodeState.Unreachable,
                 $"The node responds to queries, but a {(step is NodeStep.Push ? "payload" : "forkchoice")} call has been pending "
-                    + $"{time}. Check its log and disk, and restart it if the call hangs.",
+                    + $"{time}. Check its log, its disk and any proxy before it, and restart it if the call hangs.",
                 since),
             NodeStep.Push { Buffered: not null } push => new NodeStatus(
                 NodeState.Syncing, $"The node has been executing block {push.First} {time}.", since),

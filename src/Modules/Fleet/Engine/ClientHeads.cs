@@ -29,8 +29,6 @@ internal sealed class ClientHeads
 {
     private BlockId? _seen;
     private BlockId? _acceptedHead;
-    private BlockId? _deadSafe;
-    private BlockId? _stuckAt;
     private int _unmoved;   // consecutive accepted updates after which the head had not moved
 
     /// <summary>The client's heads; null if unknown.</summary>
@@ -41,6 +39,9 @@ internal sealed class ClientHeads
 
     /// <summary>True once a poll has returned both tags.</summary>
     public bool WereTagsKnown { get; private set; }
+
+    /// <summary>The client's safe block if the last poll found it non-canonical; otherwise null.</summary>
+    public BlockId? DeadSafe { get; private set; }
 
     /// <summary>A finalized block of the client that is not canonical, or null.</summary>
     public BlockId? DeadFinalized { get; private set; }
@@ -55,10 +56,7 @@ internal sealed class ClientHeads
     public bool IsReorgedOut => Relation is HeadRelation.Left or HeadRelation.Replaced;
 
     /// <summary>True if the client's safe block was reorged out, or is above its head.</summary>
-    public bool IsSafeOffChain => Known?.Safe is { } safe && (safe == _deadSafe || safe.Number > Known.Unsafe.Number);
-
-    /// <summary>True if the client took the tags of an update but ignored its head, as op-geth can after a crash.</summary>
-    public bool IsStuckBelowSafeHead => Known?.Safe is { } safe && safe != _deadSafe && safe.Number > _stuckAt?.Number;
+    public bool IsSafeOffChain => Known?.Safe is { } safe && (safe == DeadSafe || safe.Number > Known.Unsafe.Number);
 
     /// <summary>Height of the client's finalized block; null if it has none, or if it is not on the client's chain.</summary>
     public ulong? FinalizedFloor =>
@@ -76,13 +74,12 @@ internal sealed class ClientHeads
     public HeadsComparison OnHeads(NodeStepResult.HeadsReported polled, PayloadDeliveryCursor? blocks)
     {
         (NodeHeads heads, HeadRelation relation) = polled;
-        _deadSafe = polled.IsSafeReorgedOut ? heads.Safe : null;
+        DeadSafe = polled.IsSafeReorgedOut ? heads.Safe : null;
         if (polled.IsFinalizedReorgedOut) DeadFinalized = heads.Finalized;
         heads = RecordTags(heads);
         BlockId? expected = blocks is null ? null : Known?.Unsafe;
         BlockId? before = _seen;
         _seen = heads.Unsafe;
-        if (_seen != before) _stuckAt = null;
         Relation = relation;
         Traits = ClientTraits.Of(heads.Client);
         if (heads.Unsafe == expected)
@@ -111,7 +108,7 @@ internal sealed class ClientHeads
     {
         NodeHeads heads = Known!;
         _acceptedHead = sent.Head;
-        Tags = new HeadTags(sent.Safe ?? heads.Safe, sent.Finalized ?? heads.Finalized);
+        Tags = new HeadTags(sent.Tags.Safe ?? heads.Safe, sent.Tags.Finalized ?? heads.Finalized);
         Known = heads with { Unsafe = sent.Head, Safe = Tags.Safe, Finalized = Tags.Finalized };
     }
 
@@ -128,7 +125,6 @@ internal sealed class ClientHeads
         bool isNew = _acceptedHead?.Number > head.Number || Relation != HeadRelation.Canonical;
         bool hasIgnoredUpdate = isNew && _acceptedHead != head && head == before;
         _unmoved = hasIgnoredUpdate ? _unmoved + 1 : 0;
-        if (hasIgnoredUpdate) _stuckAt = head;
     }
 
     /// <summary>Records the polled tags, and returns the heads with the previous tag in place of a failed query.</summary>

@@ -26,6 +26,9 @@ internal sealed record ClientTraits
         // Recorded in "a reorg below the safe block".
         ZeroHash = ZeroHashEffect.Ignored,
 
+        // ConsensusAPI.forkchoiceUpdated ignores a head that is in the canonical index, and then sets the tags.
+        MayIgnoreHead = true,
+
         // op-node applies this rule: Kind.SupportsPostFinalizationELSync.
         ElSyncsOnlyIfNew = true,
 
@@ -67,6 +70,9 @@ internal sealed record ClientTraits
     private static readonly ClientTraits Other = new();
 
     public ZeroHashEffect ZeroHash { get; private init; }
+
+    /// <summary>True if the client can take the tags of an update and keep its lower head, after a crash.</summary>
+    public bool MayIgnoreHead { get; private init; }
 
     /// <summary>True if execution-layer sync suits the client only until it has finalized a block.</summary>
     public bool ElSyncsOnlyIfNew { get; private init; }

@@ -23,7 +23,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private static readonly TimeSpan UsualDelay = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan StallMin = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan StallMax = TimeSpan.FromMinutes(5);
+
+    /// <summary>Limit of the damped failover delay, so that the stalled replica keeps passing the default health check.</summary>
+    private static readonly TimeSpan DampedDelayMax = TimeSpan.FromSeconds(15);
 
     /// <summary>Minimum duration of a probe.</summary>
     private static readonly TimeSpan ProbeMin = TimeSpan.FromMilliseconds(500);
@@ -227,8 +229,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     {
         _contactAt = now;
         _known.Head = Math.Max(_known.Head, heads.Head.Number);
-        _known.Safe = heads.Safe?.Number ?? _known.Safe;
-        _known.Finalized = heads.Finalized?.Number ?? _known.Finalized;
+        _known.Safe = heads.Tags.Safe?.Number ?? _known.Safe;
+        _known.Finalized = heads.Tags.Finalized?.Number ?? _known.Finalized;
         _secondDriver.Record(_known);
     }
 
@@ -428,7 +430,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>Grows while the other driver flaps. Jittered, so that one of two OpSyncs takes over first.</summary>
     private TimeSpan FailoverDelay(Instant now)
     {
-        TimeSpan delay = _stallThreshold * (now - _failbacks.At < FlapWindow ? 1 << Math.Clamp(_failbacks.Times - 2, 0, 6) : 1);
-        return Min(delay, Max(StallMax, _stallThreshold)) + (_jitter * TimeSpan.FromSeconds(1));
+        TimeSpan delay = _stallThreshold * (now - _failbacks.At < FlapWindow ? 1 << Math.Clamp(_failbacks.Times - 2, 0, 2) : 1);
+        return Min(delay, Max(DampedDelayMax, _stallThreshold)) + (_jitter * TimeSpan.FromSeconds(1));
     }
 }

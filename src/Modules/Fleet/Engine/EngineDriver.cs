@@ -48,7 +48,7 @@ internal sealed class EngineDriver : NodeDriver
         _detached = new DetachedBlockRecovery(options.Genesis);
         _locator = new ClientLocator(options, _heads);
         _planner = new ForkchoicePlanner(_heads);
-        _gate = new ForkchoiceGate(_heads, options.OnViolation);
+        _gate = new ForkchoiceGate(_heads, options.OnViolation, options.GenesisBlock);
         _tip = new TipFollower(options.Tip, _heads, _planner);
         Ownership = options.CreateOwnership(_failover, _tip);
         Refused = options.Refused;
@@ -78,6 +78,9 @@ internal sealed class EngineDriver : NodeDriver
 
     public override (BlockId? Safe, BlockId? Finalized) SafeAndFinalized =>
         _heads.Known is { } heads ? (heads.Safe, heads.Finalized) : base.SafeAndFinalized;
+
+    protected override ulong ReorgDepth =>
+        IsReorging && Head is { } head && Blocks!.ForkPoint is { } fork ? head.Number - Math.Min(head.Number, fork.Number) : 0;
 
     /// <summary>The blocks delivered so far; null in the states that deliver none.</summary>
     private PayloadDeliveryCursor? Blocks => (_state as DriverState.Delivering)?.Blocks;
@@ -649,6 +652,12 @@ internal sealed class EngineDriver : NodeDriver
         {
             const string Problem = "The client refuses the reorg because it is too deep.";
             StartOver(_recovery.AwaitRewind(ancestor.Block.Number, Problem, _heads.Traits, now), now);
+        }
+        else if (response.IsUnanswered)
+        {
+            // A poll shows whether the call took effect. The delay before a further retry is the next call's longer wait.
+            ForgetSyncTarget();
+            StartOver(new RetryStatus(Status.State, Status.Text, RetryStatus.ShortDelay), now);
         }
         else
         {

@@ -20,6 +20,9 @@ internal sealed record EngineDriverOptions
     /// <summary>Height of the genesis block. A client that reports it as finalized has not finalized any block yet.</summary>
     public ulong Genesis { get; init; }
 
+    /// <summary>The genesis block, which replaces a dead tag of a client while no other block can; null if unknown.</summary>
+    public BlockId? GenesisBlock { get; init; }
+
     /// <summary>Time between two blocks of the chain.</summary>
     public TimeSpan BlockTime { get; init; }
 

@@ -9,8 +9,9 @@ namespace OpSync.Modules.Fleet.Engine;
 /// client, which moves its head before it validates the other two hashes, and accepts tags that fall or cross.
 /// </remarks>
 /// <param name="onViolation">Receives the description of each violation.</param>
-internal sealed class ForkchoiceGate(ClientHeads heads, Action<string> onViolation)
+internal sealed class ForkchoiceGate(ClientHeads heads, Action<string> onViolation, BlockId? genesis = null)
 {
+    private readonly HeadOrder _order = new(heads, genesis);
     private NodeStep.UpdateForkchoice? _last;
     private HeadTags _rejectedOwnTags;
 
@@ -29,11 +30,12 @@ internal sealed class ForkchoiceGate(ClientHeads heads, Action<string> onViolati
 
         BlockId? finalized = Admit("finalized", proposal.Tags.Finalized, proposal, floor: null, ceiling: target.Finalized);
         BlockId? safe = Admit("safe", proposal.Tags.Safe, proposal, floor: finalized, ceiling: target.Safe);
-        _last = new NodeStep.UpdateForkchoice(head, safe, finalized)
+        HeadTags tags = _order.RaiseSafe(new HeadTags(safe, finalized));
+        _last = new NodeStep.UpdateForkchoice(head, tags.Safe, tags.Finalized)
         {
             Store = proposal.Store,
             KeepsHead = proposal.KeepsHead,
-            Own = SelectOwnTags(head, safe, finalized),
+            Own = SelectOwnTags(head, tags, (state as DriverState.Reorging)?.Blocks.ForkPoint),
         };
         return _last;
     }
@@ -84,12 +86,19 @@ internal sealed class ForkchoiceGate(ClientHeads heads, Action<string> onViolati
         return null;
     }
 
-    /// <summary>Returns the client's own tags, to be sent in place of a zero hash that might erase them.</summary>
-    private (BlockId? Safe, BlockId? Finalized) SelectOwnTags(BlockId head, BlockId? safe, BlockId? finalized)
+    /// <summary>Returns the tags to send in place of a zero hash that might erase one, or leave one out of order.</summary>
+    private (BlockId? Safe, BlockId? Finalized) SelectOwnTags(BlockId head, HeadTags sent, BlockId? forkPoint)
     {
         HeadTags own = heads.Tags;
-        if (heads.Traits.ZeroHash == ZeroHashEffect.Ignored || own == _rejectedOwnTags) return default;
-        return (safe is null ? Keep(own.Safe) : null, finalized is null ? Keep(own.Finalized) : null);
+        if (own == _rejectedOwnTags) return default;
+
+        ZeroHashEffect zero = heads.Traits.ZeroHash;
+        HeadTags? repaired = zero == ZeroHashEffect.Stored ? null : _order.RepairOwnTags(head, sent, forkPoint);
+        if (zero == ZeroHashEffect.Ignored) return (repaired?.Safe, repaired?.Finalized);
+
+        BlockId? safe = repaired?.Safe ?? Keep(own.Safe);
+        BlockId? finalized = repaired?.Finalized ?? Keep(own.Finalized);
+        return (sent.Safe is null ? safe : null, sent.Finalized is null ? finalized : null);
 
         BlockId? Keep(BlockId? tag) => tag?.Number <= head.Number && tag != heads.DeadFinalized ? tag : null;
     }

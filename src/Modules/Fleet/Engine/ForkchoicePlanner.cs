@@ -100,14 +100,28 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
     /// <inheritdoc cref="SafeFinalizedTracker.Reset"/>
     public void OnPositionLost() => _confirmations.Reset();
 
+    /// <summary>Drops the tags that might leave the client's heads out of order.</summary>
+    private HeadTags KeepInOrder(HeadTags tags, DriverState state)
+    {
+        // The poll after the first update shows whether the client's head moves.
+        NodeHeads known = heads.Known!;
+        if (heads.Traits.MayIgnoreHead && !heads.HasAccepted && state is DriverState.Following)
+        {
+            if (tags.Safe?.Number > known.Unsafe.Number) tags = tags with { Safe = null };
+            if (tags.Finalized?.Number > known.Unsafe.Number) tags = tags with { Finalized = null };
+        }
+
+        // A finalized block alone can pass an unreadable safe block, and as the safe block it can lower that one.
+        return tags.Safe is null && known is { Safe: null, AreTagsKnown: false } ? default : tags;
+    }
+
     /// <summary>Drops the tags that would lower one that the client must keep.</summary>
     private HeadTags Limit(HeadTags tags, DriverState state, NodeSyncTarget target, Instant now)
     {
         bool mayHaveHigherTags = !heads.WereTagsKnown && now - _hasTagsSince < UnreadableTagsWait;
         if (mayHaveHigherTags && heads.Traits.ZeroHash != ZeroHashEffect.Stored) return default;
 
-        // Otherwise each retry would lower the tags to its head, and raise them again.
-        if (heads.IsStuckBelowSafeHead) return default;
+        tags = KeepInOrder(tags, state);
 
         // A more recent driver may have set that block.
         if (tags.Safe?.Number < heads.FinalizedFloor) tags = tags with { Safe = null };

@@ -373,6 +373,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 WasOpNodeIdentified = _progress is { IsStandby: true, IsOpNodeIdentified: true },
                 ChecksHeads = ChecksHeads,
                 Genesis = chain.Genesis.Number,
+                GenesisBlock = chain.Genesis,
                 Refused = _progress.Refused,
                 OpenFailover = failover,
                 BlockTime = blockTime,

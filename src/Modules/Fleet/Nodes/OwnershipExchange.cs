@@ -43,7 +43,7 @@ internal sealed class OwnershipExchange(string name, NodeServices silo)
         silo.PairView.Suspension.OnGrainSchedulerAsync().WaitAsync(stop);
 
     /// <summary>True if the other instance has taken over since the pending call began.</summary>
-    /// <remarks>Ownership changes between calls, and a write whose response was lost times out only after minutes.</remarks>
+    /// <remarks>Ownership changes between calls, and a retry or a deep reorg can wait minutes for its response.</remarks>
     public bool IsCallSuperseded(NodeDriver? driver, SteadyTime clock)
     {
         if (StateOf(driver) is not { } own) return false;

@@ -22,6 +22,8 @@ internal sealed class PayloadBody(PayloadProvider payloads, BlockId block, Paylo
 
     public override int Length { get; } = call.Bytes.Length;
 
+    public override bool IsWrite => true;
+
     public override bool IsStalled =>
         Volatile.Read(ref _partStartedAt) is not NotWriting and var at && time.GetElapsedTime(at) >= PartTimeout;
 

@@ -68,6 +68,7 @@ internal sealed class HeadOracle(ServiceWorld world)
         if (world.Coverage.Exempts("G3", Exemption.UnpairedInstance, world.Plan.Deployment == Deployment.Unpaired))
             return response;
 
+        if (response.Status == NodeStatusCode.Valid) CheckOrder(client);
         if (IsLowered(client, finalizedBefore, client.Model.Finalized))
             world.Violations.Fail("G3", "a finalized head was lowered", $"{client.Name} had {finalizedBefore}, got {finalized}");
         if (IsLowered(client, safeBefore, client.Model.Safe) && !MayFall(sender, chain, safeBefore!.Value))
@@ -105,6 +106,16 @@ internal sealed class HeadOracle(ServiceWorld world)
             CheckTags(replica, drivers);
             CheckFinality(replica);
         }
+    }
+
+    /// <summary>A tag that the client does not have is in order.</summary>
+    private void CheckOrder(Replica client)
+    {
+        ulong head = client.Model.Head.Number;
+        ulong? safe = client.Model.Safe?.Number;
+        ulong? finalized = client.Model.Finalized?.Number;
+        if (finalized > safe || finalized > head || safe > head)
+            world.Violations.Fail("G3", "an update left the heads out of order", $"{client.Name} has {(finalized, safe, head)}");
     }
 
     private void CheckHead(Replica replica, Instance[] drivers)

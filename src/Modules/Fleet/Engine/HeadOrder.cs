@@ -1,0 +1,46 @@
+using OpSync.Codec.Primitives;
+using OpSync.Modules.Fleet.Driving;
+
+namespace OpSync.Modules.Fleet.Engine;
+
+/// <summary>Completes a forkchoice update, so that it leaves the client with finalized ≤ safe ≤ head.</summary>
+/// <remarks>
+/// A client keeps a tag that an update omits, and accepts tags that cross. Each substitute is a block that is certainly safe or
+/// finalized and an ancestor of the head: the finalized block for the safe one, and genesis for the finalized one.
+/// </remarks>
+internal sealed class HeadOrder(ClientHeads heads, BlockId? genesis)
+{
+    /// <summary>Returns the chain's tags, with the finalized block as safe if it would pass the client's safe block.</summary>
+    public HeadTags RaiseSafe(HeadTags tags) =>
+        tags is { Safe: null, Finalized: { } finalized } && (heads.Tags.Safe?.Number ?? 0) < finalized.Number
+            ? tags with { Safe = finalized }
+            : tags;
+
+    /// <summary>Returns the values for the tags that an update omits; null if the client's own ones stay in order.</summary>
+    /// <param name="forkPoint">The common ancestor if the update reorgs the client; otherwise null.</param>
+    public HeadTags? RepairOwnTags(BlockId head, HeadTags sent, BlockId? forkPoint)
+    {
+        // A tag above the head is replaced only if it is dead. A poll reads the tags after the head, which can rise meanwhile.
+        BlockId? safe = sent.Safe ?? heads.Tags.Safe;
+        bool isSafeDead = sent.Safe is null && IsDead(safe, heads.DeadSafe, forkPoint);
+        bool dropsSafe = isSafeDead && HeightOf(safe) > head.Number;
+
+        BlockId? finalized = sent.Finalized ?? heads.Tags.Finalized;
+        bool isFinalizedDead = sent.Finalized is null && IsDead(finalized, heads.DeadFinalized, forkPoint);
+        if (isFinalizedDead && (dropsSafe || HeightOf(finalized) > HeightOf(safe)))
+        {
+            BlockId? kept = isSafeDead ? genesis : safe;
+            return new HeadTags(sent.Safe is null ? UpTo(head, kept) : null, genesis);
+        }
+
+        bool isSafePassed = sent.Safe is null && safe?.Number < HeightOf(finalized);
+        return dropsSafe || isSafePassed ? new HeadTags(UpTo(head, finalized ?? genesis), null) : null;
+    }
+
+    private static bool IsDead(BlockId? tag, BlockId? polledAsDead, BlockId? forkPoint) =>
+        tag is { } block && (block == polledAsDead || block.Number > forkPoint?.Number);
+
+    private static ulong HeightOf(BlockId? tag) => tag?.Number ?? 0;
+
+    private static BlockId? UpTo(BlockId head, BlockId? tag) => tag?.Number <= head.Number ? tag : null;
+}

@@ -1,0 +1,92 @@
+using OpSync.Modules.Fleet.Driving;
+using OpSync.SimulationKit.Fleet;
+
+namespace OpSync.Sync.Tests.Fleet;
+
+/// <summary>No forkchoice update leaves a client with its finalized, safe and latest blocks out of order.</summary>
+public sealed class HeadOrderTests
+{
+    public static TheoryData<string> Clients => [.. Enum.GetNames<ClientKind>()];
+
+    [Theory]
+    [MemberData(nameof(Clients))]
+    public void Restored_client_gets_the_finalized_block_as_safe_while_the_chain_has_no_safe_head(string client)
+    {
+        EngineWorld world = Create(client);
+        world.GiveFork(from: 400, to: 250, finalized: 138);
+        world.HasSafe = false;
+
+        RunInOrder(world);
+
+        Assert.Equal((world.At(260), world.At(260)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Theory]
+    [InlineData(nameof(ClientKind.Geth))]
+    [InlineData(nameof(ClientKind.Reth))]
+    public void Crossed_tags_are_repaired_without_a_trusted_source(string client)
+    {
+        EngineWorld world = Create(client);
+        world.GiveFork(from: 400, to: 250);
+        world.Engine.Choose(world.At(250), safe: world.At(138), finalized: world.At(198));
+        world.SafeLag = null;
+
+        RunInOrder(world);
+
+        Assert.Equal((world.At(198), world.At(198)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Theory]
+    [MemberData(nameof(Clients))]
+    public void Reorg_without_a_trusted_source_leaves_no_dead_safe_block_above_the_head(string client)
+    {
+        EngineWorld world = Create(client);
+        world.RunUntilTip();   // safe 280, finalized 260
+        world.Reorganise(270);
+        world.SafeLag = null;
+
+        RunInOrder(world);
+
+        Assert.Equal((world.At(260), world.At(260)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Theory]
+    [MemberData(nameof(Clients))]
+    public void Dead_finalized_block_does_not_stay_above_the_safe_one_while_the_chain_has_no_finalized_head(string client)
+    {
+        EngineWorld world = Create(client);
+        world.GiveFork(from: 200, to: 250, finalized: 240);
+        world.HasFinalized = false;
+
+        RunInOrder(world);
+
+        Assert.Equal(world.At(280), world.Engine.Safe);
+    }
+
+    [Fact]
+    public void Op_geth_that_ignores_its_new_head_gets_no_tag_above_its_old_one()
+    {
+        EngineWorld world = Create(nameof(ClientKind.Geth));
+        world.RunUntilTip();
+        world.Engine.Restart(lost: 30, isFrozen: true);
+
+        world.RunUntil(() => !IsInOrder(world.Engine) || world.Driver.Status.State == NodeState.Stopped);
+
+        Assert.True(IsInOrder(world.Engine));
+    }
+
+    private static EngineWorld Create(string client) => new(kind: Enum.Parse<ClientKind>(client)) { Top = 300 };
+
+    private static bool IsInOrder(ClientModel client) => !(client.Finalized?.Number > client.Safe?.Number
+        || client.Safe?.Number > client.Head.Number || client.Finalized?.Number > client.Head.Number);
+
+    private static void RunInOrder(EngineWorld world)
+    {
+        world.Steps.Clear();
+        world.RunUntil(() =>
+        {
+            if (world.Steps is [.., NodeStep.UpdateForkchoice update]) Assert.True(IsInOrder(world.Engine), $"{update}");
+            return world.IsAtTip;
+        });
+    }
+}
