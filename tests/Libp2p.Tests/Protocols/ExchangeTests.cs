@@ -220,7 +220,7 @@ public sealed class ExchangeTests
         Assert.True(result.IsOk, result.Outcome.ToString());
         Assert.Equal([12_500, 15_625, 19_531, 24_414, 30_517], budget.Taken);   // a quarter more each time
         Assert.Equal(TimeSpan.FromSeconds(60), result.BudgetWait);
-        Assert.Equal(150_000, result.Response.Exact?.Length);
+        Assert.Equal(150_000, result.Response.Memory.Length);
         result.Response.Dispose();
     }
 

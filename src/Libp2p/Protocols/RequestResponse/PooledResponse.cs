@@ -3,8 +3,8 @@ using System.Buffers;
 namespace OpSync.Libp2p.Protocols.RequestResponse;
 
 /// <summary>
-/// A response, in a pooled buffer if it is small. The owner disposes it once; afterward only <see cref="Exact"/> memory remains
-/// usable. If it is never disposed, its buffer is simply not reused.
+/// A response, in a pooled buffer unless it is very large. The owner disposes it once; afterward only <see cref="Exact"/>
+/// memory remains usable. If it is never disposed, its buffer is simply not reused.
 /// </summary>
 public sealed class PooledResponse : IMemoryOwner<byte>
 {

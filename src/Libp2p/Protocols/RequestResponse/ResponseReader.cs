@@ -5,13 +5,13 @@ namespace OpSync.Libp2p.Protocols.RequestResponse;
 
 /// <summary>Reads one response in segments, reserving memory from the budget as it grows.</summary>
 /// <remarks>
-/// Segments are small, so the pool retains little. A multi-segment response is copied once into an exactly sized array; doubling
+/// Segments are small, so the pool retains little. A multi-segment response is copied once into a buffer of its size; doubling
 /// would leave multi-megabyte buffers in the pool, outside the budget.
 /// </remarks>
 internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) : IDisposable
 {
     private const int PieceMin = 256;
-    private const int PieceMax = ResponseBufferPool.SizeMax;
+    private const int PieceMax = 64 * 1024;
 
     /// <summary>Capacity grows by its current size divided by this value.</summary>
     private const int GrowthPart = 4;
@@ -104,11 +104,12 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
             _pieces.Clear();
             return new PooledResponse(only, _length, isPooled: true);
         }
-        byte[] buffer = GC.AllocateUninitializedArray<byte>(_length);
+        byte[] buffer = ResponseBufferPool.Rent(_length);
         for (int i = 0, at = 0; at < _length; at += _sizes[i++])
             _pieces[i].AsSpan(0, Math.Min(_sizes[i], _length - at)).CopyTo(buffer.AsSpan(at));
+        PooledResponse response = new(buffer, _length, isPooled: _length <= ResponseBufferPool.SizeMax);
         Dispose();
-        return new PooledResponse(buffer, buffer.Length, isPooled: false);
+        return response;
     }
 
     public void Dispose()
