@@ -40,9 +40,10 @@ internal sealed class BlockProbe(ChainSpec chain, JsonRpcClient rpc, TimeProvide
         BlockEndpoint endpoint = new(url, PeerPreference.Usual, []) { JwtSecret = secret };
         RpcSyncClient client = new(rpc, endpoint, new ReloadableOptions<ChainSpec>(chain), new RpcEndpointLimits(), time);
         RpcBlockDecoder decoder = new(client, chain, [block], this);
-        (byte[]? wire, CallProblem? problem) = await decoder.DecodeAsync(block, cancellationToken);
+        (PooledResponse? wire, CallProblem? problem) = await decoder.DecodeAsync(block, cancellationToken);
+        using PooledResponse? disposed = wire;
         if (problem is not null) return $"returned a block {number} that OpSync cannot decode: {problem.Text}";
-        bool isValid = new GetBlockRequest(number).Check(wire, chain).Value is not null;
+        bool isValid = new GetBlockRequest(number).Check(wire!.Memory.Span, chain).Value is not null;
         return isValid ? null : $"returned a block {number} that fails verification";
     }
 

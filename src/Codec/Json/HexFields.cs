@@ -1,7 +1,9 @@
 using System.Buffers;
+using System.Buffers.Text;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.Json;
 
@@ -30,115 +32,151 @@ internal sealed class HexFields(JsonElement json, string path = "")
     /// <summary>Records an error, unless one is already recorded.</summary>
     public void Fail(string problem) => Error ??= path + problem;
 
-    public Hash32 Hash(string name)
+    public Hash32 Hash(string name) => Hash(json.Member(name), name);
+
+    /// <remarks>The overloads with a value are for callers that have already found it. An undefined value is missing.</remarks>
+    public Hash32 Hash(JsonElement value, string name)
     {
         Span<byte> bytes = stackalloc byte[Hash32.Size];
-        bytes.Clear();
-        Exact(name, bytes);
+        Exact(value, name, bytes);
         return new Hash32(bytes);
     }
 
-    public Address Address(string name)
+    public Address Address(string name) => Address(json.Member(name), name);
+
+    public Address Address(JsonElement value, string name)
     {
         Span<byte> bytes = stackalloc byte[Primitives.Address.Size];
-        bytes.Clear();
-        Exact(name, bytes);
+        Exact(value, name, bytes);
         return new Address(bytes);
     }
 
-    public byte[] Data(string name, int lengthMax) => Value(name) is { } value ? Data(value, name, lengthMax) : [];
+    public byte[] Data(string name, int lengthMax) => Data(json.Member(name), name, lengthMax);
 
-    /// <summary>The data of an array's item.</summary>
     public byte[] Data(JsonElement value, string name, int lengthMax)
     {
-        ReadOnlySpan<byte> digits = Digits(value);
-        if (digits.Length % 2 == 0 && digits.Length / 2 <= lengthMax && IsHex(value))
-        {
-            byte[] bytes = new byte[digits.Length / 2];
-            if (Convert.FromHexString(digits, bytes, out _, out _) == OperationStatus.Done) return bytes;
-        }
-
-        Fail($"{name}: not 0x and up to {lengthMax} bytes in hex");
+        if (!TryGetData(value, name, lengthMax, out ReadOnlySpan<byte> digits)) return [];
+        byte[] bytes = new byte[digits.Length / 2];
+        if (TryDecode(digits, bytes)) return bytes;
+        FailData(name, lengthMax);
         return [];
     }
 
-    public ulong UInt64(string name)
+    /// <summary>Decodes data directly into an RLP string.</summary>
+    /// <returns>The length of the data.</returns>
+    public int CopyData(JsonElement value, string name, int lengthMax, ref RlpWriter writer)
     {
-        UInt256 value = Quantity(name, UInt64Digits);
-        return value.U0;
+        if (!TryGetData(value, name, lengthMax, out ReadOnlySpan<byte> digits)) return 0;
+        int length = digits.Length / 2;
+        if (length == 1)
+        {
+            writer.WriteString(Data(value, name, lengthMax));   // whether it has a header depends on its value
+            return length;
+        }
+
+        writer.WriteStringHeader(length);
+        if (!TryDecode(digits, writer.Take(length))) FailData(name, lengthMax);
+        return length;
     }
 
-    public UInt256 UInt256(string name) => Quantity(name, UInt256Digits);
+    public ulong UInt64(string name) => UInt64(json.Member(name), name);
+
+    public ulong UInt64(JsonElement value, string name) => Quantity(value, name, UInt64Digits).U0;
+
+    public UInt256 UInt256(string name) => UInt256(json.Member(name), name);
+
+    public UInt256 UInt256(JsonElement value, string name) => Quantity(value, name, UInt256Digits);
 
     /// <summary>Reads a Boolean; a missing or null field is false.</summary>
-    public bool Flag(string name)
+    public bool Flag(JsonElement value, string name)
     {
-        if (!Has(name)) return false;
-        JsonValueKind kind = json.GetProperty(name).ValueKind;
-        if (kind is not (JsonValueKind.True or JsonValueKind.False)) Fail($"{name}: neither true nor false");
+        JsonValueKind kind = value.ValueKind;
+        if (kind is not (JsonValueKind.True or JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined))
+            Fail($"{name}: neither true nor false");
         return kind == JsonValueKind.True;
     }
 
     /// <summary>The items of an array.</summary>
-    public JsonElement.ArrayEnumerator Items(string name, int countMax)
+    public JsonElement.ArrayEnumerator Items(string name, int countMax) => Items(json.Member(name), name, countMax);
+
+    public JsonElement.ArrayEnumerator Items(JsonElement value, string name, int countMax)
     {
-        if (Value(name) is not { ValueKind: JsonValueKind.Array } array)
+        if (!Require(value, name)) return default;
+        if (value.ValueKind != JsonValueKind.Array)
         {
             Fail($"{name}: not an array");
             return default;
         }
 
-        if (array.GetArrayLength() <= countMax) return array.EnumerateArray();
+        if (value.GetArrayLength() <= countMax) return value.EnumerateArray();
         Fail($"{name}: more than {countMax} items");
         return default;
     }
 
-    private void Exact(string name, Span<byte> target)
+    private void Exact(JsonElement value, string name, Span<byte> target)
     {
-        if (Value(name) is not { } value) return;
-        ReadOnlySpan<byte> digits = Digits(value);
-        if (!IsHex(value) || digits.Length != 2 * target.Length
-            || Convert.FromHexString(digits, target, out _, out _) != OperationStatus.Done)
+        if (Require(value, name) && TryGetDigits(value, out ReadOnlySpan<byte> digits) && digits.Length == 2 * target.Length
+            && TryDecode(digits, target))
         {
-            target.Clear();
-            Fail($"{name}: not 0x and {target.Length} bytes in hex");
+            return;
         }
+
+        target.Clear();
+        Fail($"{name}: not 0x and {target.Length} bytes in hex");
     }
 
-    private UInt256 Quantity(string name, int digitsMax)
+    private UInt256 Quantity(JsonElement value, string name, int digitsMax)
     {
-        if (Value(name) is not { } value) return default;
-        ReadOnlySpan<byte> digits = Digits(value);
-        Span<byte> padded = stackalloc byte[UInt256Digits];
-        Span<byte> bytes = stackalloc byte[Primitives.UInt256.Size];
-        if (IsHex(value) && digits.Length >= 1 && digits.Length <= digitsMax)
+        if (!Require(value, name)) return default;
+        if (TryGetDigits(value, out ReadOnlySpan<byte> digits) && digits.Length >= 1 && digits.Length <= digitsMax)
         {
+            // Most quantities are short.
+            if (digits.Length <= UInt64Digits && Utf8Parser.TryParse(digits, out ulong small, out int used, 'x')
+                && used == digits.Length)
+            {
+                return new UInt256(small, 0, 0, 0);
+            }
+
+            Span<byte> padded = stackalloc byte[UInt256Digits];
+            Span<byte> bytes = stackalloc byte[Primitives.UInt256.Size];
             padded.Fill((byte)'0');
             digits.CopyTo(padded[^digits.Length..]);
-            if (Convert.FromHexString(padded, bytes, out _, out _) == OperationStatus.Done)
-                return Primitives.UInt256.ReadBigEndian(bytes);
+            if (TryDecode(padded, bytes)) return Primitives.UInt256.ReadBigEndian(bytes);
         }
 
         Fail($"{name}: not 0x and a number of 1 to {digitsMax} hex digits");
         return default;
     }
 
-    private JsonElement? Value(string name)
+    private bool TryGetData(JsonElement value, string name, int lengthMax, out ReadOnlySpan<byte> digits)
     {
-        if (json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out JsonElement value)) return value;
-        Fail($"{name}: missing");
-        return null;
+        digits = default;
+        if (!Require(value, name)) return false;
+        if (TryGetDigits(value, out digits) && digits.Length % 2 == 0 && digits.Length / 2 <= lengthMax) return true;
+        FailData(name, lengthMax);
+        return false;
     }
 
-    private static bool IsHex(JsonElement value) => value.ValueKind == JsonValueKind.String
-        && JsonMarshal.GetRawUtf8Value(value) is [(byte)'"', (byte)'0', (byte)'x' or (byte)'X', ..];
+    private void FailData(string name, int lengthMax) => Fail($"{name}: not 0x and up to {lengthMax} bytes in hex");
+
+    private bool Require(JsonElement value, string name)
+    {
+        if (value.ValueKind != JsonValueKind.Undefined) return true;
+        Fail($"{name}: missing");
+        return false;
+    }
+
+    private static bool TryDecode(ReadOnlySpan<byte> digits, Span<byte> target) =>
+        Convert.FromHexString(digits, target, out _, out _) == OperationStatus.Done;
 
     /// <summary>
-    /// Returns the raw text between the prefix and the closing quote. Escapes are not hex digits, so no unescaping is needed.
+    /// Finds the raw text between the prefix and the closing quote. Escapes are not hex digits, so no unescaping is needed.
     /// </summary>
-    private static ReadOnlySpan<byte> Digits(JsonElement value)
+    private static bool TryGetDigits(JsonElement value, out ReadOnlySpan<byte> digits)
     {
         ReadOnlySpan<byte> raw = JsonMarshal.GetRawUtf8Value(value);
-        return raw.Length < 4 ? default : raw[3..^1];
+        bool isHex = raw is [(byte)'"', (byte)'0', (byte)'x' or (byte)'X', .., _];
+        digits = isHex ? raw[3..^1] : default;
+        return isHex;
     }
 }

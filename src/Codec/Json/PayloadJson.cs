@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
@@ -106,7 +107,10 @@ public static class PayloadJson
         HexFields fields = new(json);
         payload = ReadCommon(fields, "number", "hash", "miner", "mixHash");
         version = chain.VersionAt(payload.Timestamp);
-        return ReadRest(fields, payload, version, raw: null) ?? CheckFields(fields) ?? Check(payload, chain, version);
+        using EncodingBuffer buffer = new(json);
+        string? error = ReadRest(fields, payload, version, raw: null, buffer);
+        for (int i = 0; i < payload.Transactions.Count; i++) payload.Transactions[i] = payload.Transactions[i].ToArray();
+        return error ?? CheckFields(fields) ?? Check(payload, chain, version);
     }
 
     /// <summary>
@@ -122,29 +126,58 @@ public static class PayloadJson
     /// <returns>An error message, or null.</returns>
     public static string? ReadUnchecked(JsonElement json, ChainSpec chain, out byte[]? response, RawTransactionSet? raw = null)
     {
-        response = null;
+        byte[]? allocated = null;
+        string? error = ReadUnchecked(json, chain, length => allocated = new byte[length], raw);
+        response = allocated;
+        return error;
+    }
+
+    /// <summary>As the other overload, into the caller's memory.</summary>
+    /// <param name="allocate">Returns the memory for a response of the given length. It is not called after an error.</param>
+    public static string? ReadUnchecked(
+        JsonElement json, ChainSpec chain, Func<int, Memory<byte>> allocate, RawTransactionSet? raw)
+    {
         HexFields fields = new(json);
         ExecutionPayload payload = ReadCommon(fields, "number", "hash", "miner", "mixHash");
         PayloadVersion version = LayoutOf(fields, chain.VersionAt(payload.Timestamp));
-        if ((ReadRest(fields, payload, version, raw) ?? CheckSize(payload, version)) is { } error) return error;
-        if (raw is not null && CheckEncoding(json, payload, version) is { } mismatch) return mismatch;
-        response = PayloadResponse.Encode(payload.ToSsz(version), version);
-        if (FindLaterField(fields) is not null) PayloadResponse.MarkLaterFork(response);
-        return null;
+        using EncodingBuffer buffer = new(json);
+        if ((ReadRest(fields, payload, version, raw, buffer) ?? CheckSize(payload, version)) is { } error) return error;
+
+        int size = payload.GetSszSize(version);
+        byte[] scratch = ArrayPool<byte>.Shared.Rent(size + PayloadResponse.EncodedSizeMax(size));
+        try
+        {
+            ReadOnlySpan<byte> ssz = scratch.AsSpan(0, payload.WriteSsz(version, scratch));
+            if (raw is not null && !HasStatedHash(ssz, version) && FindMismatch(json, payload) is { } mismatch) return mismatch;
+            Span<byte> response = scratch.AsSpan(size, PayloadResponse.Encode(ssz, version, scratch.AsSpan(size)));
+            if (FindLaterField(fields) is not null) PayloadResponse.MarkLaterFork(response);
+            response.CopyTo(allocate(response.Length).Span);
+            return null;
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(scratch);
+        }
     }
 
     /// <summary>True if a block has no transactions although its header commits to some, as reth sent pruned ones.</summary>
     public static bool IsPruned(JsonElement block) => !block.Member("transactions").Items().Any()
         && Hash32.TryParse(block.Member("transactionsRoot").Text(), out Hash32 root) && root != OrderedTrie.EmptyRoot;
 
-    private static string? CheckEncoding(JsonElement block, ExecutionPayload payload, PayloadVersion version)
+    private static bool HasStatedHash(ReadOnlySpan<byte> ssz, PayloadVersion version) =>
+        ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView view) == PayloadFault.None
+        && view.ComputeBlockHash() == view.BlockHash;
+
+    /// <summary>
+    /// Finds the transaction that explains a wrong block hash. This hashes them one by one, which is several times slower than
+    /// the block's trie, whose leaves share the lanes of a vector.
+    /// </summary>
+    private static string? FindMismatch(JsonElement block, ExecutionPayload payload)
     {
         foreach ((int index, JsonElement item) in block.Member("transactions").Items().Index())
         {
-            if (RawTransactionSet.FindMismatch(item, payload.Transactions[index].Span) is not { } mismatch) continue;
-
-            // If the block hash matches, only the stated transaction hash is wrong.
-            return payload.ComputeBlockHash(version) == payload.BlockHash ? null : $"transactions[{index}]: {mismatch}";
+            if (RawTransactionSet.FindMismatch(item, payload.Transactions[index].Span) is { } mismatch)
+                return $"transactions[{index}]: {mismatch}";
         }
 
         return null;
@@ -173,23 +206,29 @@ public static class PayloadJson
         });
     }
 
-    private static string? ReadRest(HexFields fields, ExecutionPayload payload, PayloadVersion version, RawTransactionSet? raw)
+    /// <param name="buffer">Holds the payload's transactions, which are valid only until it is disposed.</param>
+    private static string? ReadRest(
+        HexFields fields, ExecutionPayload payload, PayloadVersion version, RawTransactionSet? raw, EncodingBuffer buffer)
     {
         ReadLaterFields(fields, payload, version);
         if (version.HasEnvelope()) payload.ParentBeaconBlockRoot = fields.Hash("parentBeaconBlockRoot");
-        int index = 0;
+        Memory<byte> free = buffer.Bytes;
         foreach (JsonElement item in fields.Items("transactions", TransactionList.CountMax))
         {
-            byte[]? transaction = raw?.Find(item);
-            string? problem = transaction is null ? TransactionJson.Read(item, out transaction) : null;
-            if (problem is not null)
+            if (raw?.Find(item) is { } replacement)
             {
-                fields.Fail($"transactions[{index}]: {problem}");
+                payload.Transactions.Add(replacement);
+                continue;
+            }
+
+            if (TransactionJson.Encode(item, free.Span, out int length) is { } problem)
+            {
+                fields.Fail($"transactions[{payload.Transactions.Count}]: {problem}");
                 break;
             }
 
-            payload.Transactions.Add(transaction);
-            index++;
+            payload.Transactions.Add(free[..length]);
+            free = free[length..];
         }
 
         return fields.Error;

@@ -1,121 +1,108 @@
-using System.Buffers;
-using System.Runtime.InteropServices;
 using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Rlp;
 using OpSync.Codec.Transactions;
+using static OpSync.Codec.Json.TransactionField;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>Reads the fields of a JSON transaction in the order in which its RLP list has them.</summary>
+/// <summary>Encodes the fields of a JSON transaction in the order in which its RLP list has them.</summary>
 internal static class TransactionFields
 {
-    /// <summary>Bytes by which the RLP can exceed the JSON size, because of defaults for missing fields.</summary>
-    private const int ExtraBufferSize = 512;
+    private static readonly TransactionField[] OfLegacy = [Nonce, GasPrice, Gas, To, Value, Input, V, R, S];
+    private static readonly TransactionField[] OfDeposit = [SourceHash, From, To, Mint, Value, Gas, IsSystemTx, Input];
+    private static readonly TransactionField[] OfAccessList =
+        [ChainId, Nonce, GasPrice, Gas, To, Value, Input, AccessList, YParity, R, S];
+    private static readonly TransactionField[] OfDynamicFee =
+        [ChainId, Nonce, MaxPriorityFeePerGas, MaxFeePerGas, Gas, To, Value, Input, AccessList, YParity, R, S];
+    private static readonly TransactionField[] OfSetCode = [.. OfDynamicFee[..^3], AuthorizationList, YParity, R, S];
+    private static readonly TransactionField[] OfFeeCurrency = [.. OfDynamicFee[..^3], FeeCurrency, YParity, R, S];
 
-    private static readonly string[] Legacy = ["nonce", "gasPrice", "gas", "to", "value", "input", "v", "r", "s"];
-    private static readonly string[] Deposit = ["sourceHash", "from", "to", "mint", "value", "gas", "isSystemTx", "input"];
-    private static readonly string[] AccessList =
-        ["chainId", "nonce", "gasPrice", "gas", "to", "value", "input", "accessList", "yParity", "r", "s"];
-    private static readonly string[] DynamicFee =
-        [
-            "chainId", "nonce", "maxPriorityFeePerGas", "maxFeePerGas", "gas", "to", "value", "input", "accessList",
-            "yParity", "r", "s",
-        ];
-    private static readonly string[] SetCode = [.. DynamicFee[..^3], "authorizationList", "yParity", "r", "s"];
-    private static readonly string[] FeeCurrency = [.. DynamicFee[..^3], "feeCurrency", "yParity", "r", "s"];
-
-    /// <param name="bytes">The encoded transaction; unusable after an error.</param>
-    /// <returns>An error message with the field name, or null.</returns>
-    public static string? Read(JsonElement json, TransactionType type, out byte[] bytes)
+    /// <param name="fields">Receives the first error.</param>
+    /// <returns>The length of the encoded transaction; meaningless after an error.</returns>
+    public static int Encode(in TransactionMembers members, TransactionType type, HexFields fields, Span<byte> target)
     {
-        bytes = [];
-        HexFields fields = new(json);
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(JsonMarshal.GetRawUtf8Value(json).Length + ExtraBufferSize);
-        try
+        RlpWriter writer = new(target);
+        if (type != TransactionType.Legacy) writer.WriteRaw([(byte)type]);
+        int list = writer.BeginList();
+        foreach (TransactionField field in FieldsOf(type))
         {
-            RlpWriter writer = new(buffer);
-            if (type != TransactionType.Legacy) writer.WriteRaw([(byte)type]);
-            int list = writer.BeginList();
-            foreach (string name in NamesOf(type))
+            if (field is To or FeeCurrency or Mint && !members.Has(field))
             {
-                Write(ref writer, fields, name, type);
-                if (fields.Error is not null) return fields.Error;
+                if (type == TransactionType.SetCode) fields.Fail("to: missing");
+                writer.WriteString([]);
+            }
+            else
+            {
+                // Clients send yParity, v, or both.
+                TransactionField source = field == YParity && !members.Has(field) ? V : field;
+                Write(ref writer, fields, field, members[source], TransactionMembers.NameOf(source));
             }
 
-            writer.EndList(list);
-            bytes = buffer[..writer.Written];
-            return null;
+            if (fields.Error is not null) return 0;
         }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
+
+        writer.EndList(list);
+        return writer.Written;
     }
 
-    private static string[] NamesOf(TransactionType type) => type switch
+    private static TransactionField[] FieldsOf(TransactionType type) => type switch
     {
-        TransactionType.Legacy => Legacy,
-        TransactionType.AccessList => AccessList,
-        TransactionType.DynamicFee => DynamicFee,
-        TransactionType.SetCode => SetCode,
-        TransactionType.FeeCurrency => FeeCurrency,
-        TransactionType.Deposit => Deposit,
+        TransactionType.Legacy => OfLegacy,
+        TransactionType.AccessList => OfAccessList,
+        TransactionType.DynamicFee => OfDynamicFee,
+        TransactionType.SetCode => OfSetCode,
+        TransactionType.FeeCurrency => OfFeeCurrency,
+        TransactionType.Deposit => OfDeposit,
         _ => throw new ArgumentOutOfRangeException(nameof(type)),
     };
 
-    private static void Write(ref RlpWriter writer, HexFields fields, string name, TransactionType type)
+    private static void Write(ref RlpWriter writer, HexFields fields, TransactionField field, JsonElement value, string name)
     {
-        switch (name)
+        switch (field)
         {
-            case "to" when type == TransactionType.SetCode && !fields.Has(name):
-                fields.Fail("to: missing");
+            case To or FeeCurrency or From:
+                writer.WriteString(fields.Address(value, name).Bytes);
                 break;
-            case "to" or "feeCurrency" or "mint" when !fields.Has(name):
-                writer.WriteString([]);
+            case SourceHash:
+                writer.WriteString(fields.Hash(value, name).Bytes);
                 break;
-            case "to" or "feeCurrency" or "from":
-                writer.WriteString(fields.Address(name).Bytes);
+            case Input:
+                fields.CopyData(value, name, PayloadByNumber.SizeMax, ref writer);
                 break;
-            case "sourceHash":
-                writer.WriteString(fields.Hash(name).Bytes);
+            case ChainId or Nonce or Gas:
+                writer.WriteUInt64(fields.UInt64(value, name));
                 break;
-            case "input":
-                writer.WriteString(fields.Data(name, PayloadByNumber.SizeMax));
+            case IsSystemTx:
+                writer.WriteUInt64(fields.Flag(value, name) ? 1UL : 0);
                 break;
-            case "chainId" or "nonce" or "gas":
-                writer.WriteUInt64(fields.UInt64(name));
-                break;
-            case "isSystemTx":
-                writer.WriteUInt64(fields.Flag(name) ? 1UL : 0);
-                break;
-            case "v":
-                UInt256 v = fields.UInt256(name);
+            case V:
+                UInt256 v = fields.UInt256(value, name);
                 if (!LegacyV.TrySplit(v, out _, out _)) fields.Fail("v: states neither a parity nor a chain id");
                 writer.WriteUInt256(v);
                 break;
-            case "yParity":   // clients give this, v, or both
-                ulong parity = fields.UInt64(fields.Has(name) ? name : "v");
+            case YParity:
+                ulong parity = fields.UInt64(value, name);
                 if (parity > 1) fields.Fail("yParity: neither 0 nor 1");
                 writer.WriteUInt64(parity);
                 break;
-            case "accessList":
-                WriteAccessList(ref writer, fields);
+            case AccessList:
+                WriteAccessList(ref writer, fields, fields.Items(value, name, TransactionList.CountMax));
                 break;
-            case "authorizationList":
-                WriteAuthorizations(ref writer, fields);
+            case AuthorizationList:
+                WriteAuthorizations(ref writer, fields, fields.Items(value, name, TransactionList.CountMax));
                 break;
             default:
-                writer.WriteUInt256(fields.UInt256(name));
+                writer.WriteUInt256(fields.UInt256(value, name));
                 break;
         }
     }
 
-    private static void WriteAccessList(ref RlpWriter writer, HexFields fields)
+    private static void WriteAccessList(ref RlpWriter writer, HexFields fields, JsonElement.ArrayEnumerator items)
     {
         int list = writer.BeginList();
-        foreach (JsonElement item in fields.Items("accessList", TransactionList.CountMax))
+        foreach (JsonElement item in items)
         {
             HexFields entry = new(item, "accessList: ");
             int fieldsOfEntry = writer.BeginList();
@@ -123,9 +110,8 @@ internal static class TransactionFields
             int keys = writer.BeginList();
             foreach (JsonElement key in entry.Items("storageKeys", TransactionList.CountMax))
             {
-                byte[] bytes = entry.Data(key, "storageKeys", Hash32.Size);
-                if (bytes.Length != Hash32.Size) entry.Fail("storageKeys: a key is not 32 bytes long");
-                writer.WriteString(bytes);
+                if (entry.CopyData(key, "storageKeys", Hash32.Size, ref writer) != Hash32.Size)
+                    entry.Fail("storageKeys: a key is not 32 bytes long");
             }
 
             writer.EndList(keys);
@@ -138,10 +124,10 @@ internal static class TransactionFields
         writer.EndList(list);
     }
 
-    private static void WriteAuthorizations(ref RlpWriter writer, HexFields fields)
+    private static void WriteAuthorizations(ref RlpWriter writer, HexFields fields, JsonElement.ArrayEnumerator items)
     {
         int list = writer.BeginList();
-        foreach (JsonElement item in fields.Items("authorizationList", TransactionList.CountMax))
+        foreach (JsonElement item in items)
         {
             HexFields entry = new(item, "authorizationList: ");
             int fieldsOfEntry = writer.BeginList();

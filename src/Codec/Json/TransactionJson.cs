@@ -57,16 +57,34 @@ public static class TransactionJson
     /// <returns>An error message with the field name, or null.</returns>
     public static string? Read(JsonElement json, out byte[] bytes)
     {
-        bytes = [];
+        using EncodingBuffer buffer = new(json);
+        string? error = Encode(json, buffer.Bytes, out int length);
+        bytes = buffer.Bytes[..length];
+        return error;
+    }
+
+    /// <summary>As <see cref="Read"/>, into the free part of an <see cref="EncodingBuffer"/>.</summary>
+    internal static string? Encode(JsonElement json, Span<byte> target, out int length)
+    {
+        length = 0;
         HexFields fields = new(json);
-        ulong type = fields.Has("type") ? fields.UInt64("type") : 0;
+        if (fields.Error is not null) return fields.Error;
+        TransactionMembers members = new(json);
+        ulong type = members.Has(TransactionField.Type) ? fields.UInt64(members[TransactionField.Type], "type") : 0;
         if (type > byte.MaxValue) fields.Fail($"type: {type} is not a valid transaction type");
         if (fields.Error is not null) return fields.Error;
 
         bool hasFields = (TransactionType)type != TransactionType.PostExecution && Enum.IsDefined((TransactionType)type);
-        if ((!hasFields || !fields.Has("gas")) && TryReadRaw(json, (byte)type, out bytes)) return null;
+        if ((!hasFields || !members.Has(TransactionField.Gas)) && TryReadRaw(json, (byte)type, out byte[] raw))
+        {
+            raw.CopyTo(target);
+            length = raw.Length;
+            return null;
+        }
+
         if (!hasFields) return $"type: a transaction of type 0x{type:x} can be read only if its hash is that of type and input";
-        return TransactionFields.Read(json, (TransactionType)type, out bytes);
+        length = TransactionFields.Encode(in members, (TransactionType)type, fields, target);
+        return fields.Error;
     }
 
     private static void WriteRaw(Utf8JsonWriter writer, ReadOnlySpan<byte> transaction)

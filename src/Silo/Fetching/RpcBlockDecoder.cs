@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
@@ -29,12 +30,14 @@ internal sealed class RpcBlockDecoder(RpcSyncClient client, ChainSpec chain, IEn
     private CallProblem? _rateLimit;
 
     /// <summary>Returns one of the blocks as an unverified payload_by_number response, or the problem.</summary>
-    public async ValueTask<(byte[]? Wire, CallProblem? Problem)> DecodeAsync(
+    /// <remarks>The caller disposes the response.</remarks>
+    public async ValueTask<(PooledResponse? Wire, CallProblem? Problem)> DecodeAsync(
         JsonElement block, CancellationToken cancellationToken)
     {
         if (PayloadJson.IsPruned(block))
             return (null, new CallProblem("the endpoint has pruned the block's transactions", Fault: CallFault.NotFound));
-        if (PayloadJson.ReadUnchecked(block, chain, out byte[]? wire, _raw) is not { } error) return (wire, null);
+        PooledResponse? wire = null;
+        if (PayloadJson.ReadUnchecked(block, chain, Allocate, _raw) is not { } error) return (wire, null);
         if (!_raw.FindMissing(block).Any()) return (null, new CallProblem(error));
         if (!_hasFetched)
         {
@@ -46,6 +49,12 @@ internal sealed class RpcBlockDecoder(RpcSyncClient client, ChainSpec chain, IEn
         // An unknown format is not the endpoint's fault, and "not found" costs no score.
         string text = $"{error}. Use an endpoint that serves {TransactionMethod} or {BlockMethod}";
         return (null, _rateLimit ?? new CallProblem(text, Fault: CallFault.NotFound));
+
+        Memory<byte> Allocate(int length)
+        {
+            wire = PooledResponse.Rent(length);
+            return ((IMemoryOwner<byte>)wire).Memory;
+        }
     }
 
     private async Task FetchMissingAsync(CancellationToken cancellationToken)

@@ -11,10 +11,15 @@ internal sealed class RpcEndpointTransport(
 {
     public bool Has(PeerKey source) => Find(source) is not null;
 
-    public SourceLink? Link(PeerKey source, LinkContext context) => Find(source) is not var (endpoint, chain) ? null
-        : new EndpointLink(
-            endpoint, chain.LiveSpec, new RpcSyncClient(rpc, endpoint, chain.LiveSpec, limits.CurrentValue, time),
-            new RpcSyncClient(rpc, endpoint, chain.LiveSpec, limits.CurrentValue.OfReaders, time), context);
+    public SourceLink? Link(PeerKey source, LinkContext context)
+    {
+        if (Find(source) is not var (endpoint, chain)) return null;
+        return new EndpointLink(
+            endpoint, chain.LiveSpec, CreateClient(limits.CurrentValue), CreateClient(limits.CurrentValue.OfReaders), context);
+
+        RpcSyncClient CreateClient(RpcEndpointLimits own) =>
+            new(rpc, endpoint, chain.LiveSpec, own, time) { RequestsGzip = endpoint.PrefersGzip };
+    }
 
     private (BlockEndpoint Endpoint, ServedChain Chain)? Find(PeerKey source)
     {

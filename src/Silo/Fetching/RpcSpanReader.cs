@@ -30,7 +30,8 @@ internal static class RpcSpanReader
                 continue;
             }
 
-            (byte[]? wire, CallProblem? unreadable) = await decoder.DecodeAsync(block, cancellationToken).ConfigureAwait(false);
+            (PooledResponse? wire, CallProblem? unreadable) =
+                await decoder.DecodeAsync(block, cancellationToken).ConfigureAwait(false);
             if (unreadable is not null)
             {
                 // A missing or differently formatted field is not misbehavior. The format may be specific to this endpoint, so
@@ -42,7 +43,7 @@ internal static class RpcSpanReader
             }
             else
             {
-                yield return new SpanPart(new PooledResponse(wire!), blocks.Elapsed, blocks.Elapsed);
+                yield return new SpanPart(wire, blocks.Elapsed, blocks.Elapsed);
             }
         }
     }

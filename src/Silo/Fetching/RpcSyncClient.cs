@@ -94,6 +94,9 @@ internal sealed class RpcSyncClient(
         }
     }
 
+    /// <summary>True to request compressed responses, except for the calls of <see cref="CallAsync"/>.</summary>
+    public bool RequestsGzip { get; init; }
+
     /// <summary>Called when <see cref="Limit"/> changes significantly.</summary>
     public Action? LimitChanged { get; set; }
 
@@ -192,10 +195,12 @@ internal sealed class RpcSyncClient(
     private async Task<PeerResponse> ReadBlockAsync(
         RpcBlockDecoder decoder, JsonElement block, Hash32 hash, CancellationToken cancellationToken)
     {
-        (byte[]? wire, CallProblem? problem) = await decoder.DecodeAsync(block, cancellationToken).ConfigureAwait(false);
+        (PooledResponse? wire, CallProblem? problem) = await decoder.DecodeAsync(block, cancellationToken).ConfigureAwait(false);
+        using PooledResponse? disposed = wire;
         if (problem is not null) return new PeerResponse(FetchOutcomes.From(problem.Fault), Problem: problem.Text);
         return HexJson.TryReadBlockId(block, out BlockId id)
-            ? FetchOutcomes.From(new GetBlockRequest(id.Number, hash).Check(wire, spec.CurrentValue), isOwnForm: false)
+            ? FetchOutcomes.From(
+                new GetBlockRequest(id.Number, hash).Check(wire!.Memory.Span, spec.CurrentValue), isOwnForm: false)
             : new PeerResponse(FetchOutcome.Failed);
     }
 
@@ -396,7 +401,7 @@ internal sealed class RpcSyncClient(
         try
         {
             (UntrustedJsonDocument? response, CallProblem? problem) = await rpc.SendAsync(
-                Authorize(), body, ResponseBytesMax, budget, cancellationToken).ConfigureAwait(false);
+                Authorize(), body, ResponseBytesMax, budget, RequestsGzip, cancellationToken).ConfigureAwait(false);
 
             // An Engine API proxy may close the connection on a batch. A single call distinguishes that from an outage.
             if (count > 1 && problem is { Fault: CallFault.Unreachable }

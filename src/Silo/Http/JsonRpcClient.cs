@@ -55,21 +55,23 @@ internal sealed class JsonRpcClient(
         CancellationToken cancellationToken)
     {
         (UntrustedJsonDocument? reply, CallProblem? problem) = await SendAsync(
-            endpoint, body, ResponseBytesMax, null, timeout, cancellationToken).ConfigureAwait(false);
+            endpoint, body, ResponseBytesMax, null, requestsGzip: false, timeout, cancellationToken).ConfigureAwait(false);
         using (reply) return reply is null ? (default, problem) : Read(reply.Root, kind);
     }
 
     /// <summary>Sends a call or a batch and reads the response.</summary>
     /// <param name="body">The JSON to send.</param>
-    /// <param name="bytesMax">Maximum response size.</param>
+    /// <param name="bytesMax">Maximum response size, after decompression.</param>
     /// <param name="budget">The budget to reserve the response from, or null.</param>
+    /// <param name="requestsGzip">True to send <c>Accept-Encoding: gzip</c>, unless that header is configured.</param>
     /// <returns>The response, which the caller disposes, or the error.</returns>
     public Task<(UntrustedJsonDocument? Response, CallProblem? Problem)> SendAsync(
-        SourceEndpoint endpoint, string body, int bytesMax, IReadBudget? budget, CancellationToken cancellationToken) =>
-        SendAsync(endpoint, RequestBody.Of(body), bytesMax, budget, Timeout, cancellationToken);
+        SourceEndpoint endpoint, string body, int bytesMax, IReadBudget? budget, bool requestsGzip,
+        CancellationToken cancellationToken) =>
+        SendAsync(endpoint, RequestBody.Of(body), bytesMax, budget, requestsGzip, Timeout, cancellationToken);
 
     private async Task<(UntrustedJsonDocument? Response, CallProblem? Problem)> SendAsync(
-        SourceEndpoint endpoint, RequestBody body, int bytesMax, IReadBudget? budget, TimeSpan timeout,
+        SourceEndpoint endpoint, RequestBody body, int bytesMax, IReadBudget? budget, bool requestsGzip, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
         Redactor.Register(endpoint.Url);   // the server may repeat it in an error, and not all URLs come from the configuration
@@ -90,6 +92,7 @@ internal sealed class JsonRpcClient(
 
             using HttpRequestMessage request = new(HttpMethod.Post, endpoint.Url) { Content = body.ToContent() };
             request.Content.Headers.TryAddWithoutValidation("Content-Type", "application/json");
+            if (requestsGzip) request.Headers.TryAddWithoutValidation("Accept-Encoding", "gzip");
             foreach ((string name, string value) in HeadersOf(endpoint))
             {
                 request.Headers.Remove(name);

@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -9,6 +10,7 @@ using OpSync.Contracts.Fetching;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Http;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Peers;
 using OpSync.TestKit;
 using Xunit;
@@ -114,6 +116,50 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
             Assert.Null(blocks.Read(i, out JsonElement block));
             Assert.Equal($"0x{i + 7:x}", block.GetProperty("number").GetString());
         }
+    }
+
+    [Theory]
+    [InlineData("http://10.0.0.7:8545", true)]
+    [InlineData("https://provider.example/KEY", true)]
+    [InlineData("http://localhost:8545", false)]
+    [InlineData("http://127.0.0.2:8545", false)]
+    [InlineData("http://[::1]:8545", false)]
+    public void Gzip_is_preferred_except_on_loopback(string url, bool expected) =>
+        Assert.Equal(expected, new BlockEndpoint(new Uri(url), PeerPreference.Usual, []).PrefersGzip);
+
+    [Theory]
+    [InlineData(true, null, "gzip")]
+    [InlineData(true, "identity", "identity")]
+    [InlineData(false, null, null)]
+    public async Task Gzip_is_requested_for_blocks_unless_another_encoding_is_configured(
+        bool requestsGzip, string? configured, string? expected)
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Packs = expected == "gzip" };
+        using JsonRpcClient rpc = new(
+            PatientTime.Instance, new ServerHeaders(configured is null ? [] : [(endpoint.Url, "accept-encoding", configured)]));
+        RpcSyncClient client = Ask(endpoint, rpc, requestsGzip: requestsGzip);
+
+        using RpcBlocks blocks = await client.GetAsync(7, 3, isFull: true, this, Token);
+
+        Assert.Equal((null, expected), (blocks.Problem ?? blocks.Read(2, out _), endpoint.Headers["Accept-Encoding"]));
+        await client.CallAsync("eth_chainId", Token);
+        Assert.Equal(configured, endpoint.Headers["Accept-Encoding"]);
+    }
+
+    [Fact]
+    public async Task Size_limit_applies_to_the_decompressed_response()
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Packs = true };
+        using MemoryStream packed = new();
+        byte[] block = DevnetBlocks.Find("0x7")!;
+        await using (GZipStream gzip = new(packed, CompressionLevel.Fastest, leaveOpen: true)) gzip.Write(block);
+        Assert.InRange(packed.Length, 1, block.Length * 3 / 4);
+
+        (UntrustedJsonDocument? response, CallProblem? problem) = await _rpc.SendAsync(
+            new SourceEndpoint(endpoint.Url, SourceKind.Execution, []),
+            RpcSyncClient.Call(0, "eth_getBlockByNumber", "\"0x7\",true"), block.Length, null, requestsGzip: true, Token);
+
+        Assert.Equal((null, "the response is too large"), (response, problem?.Text));
     }
 
     [Fact]
@@ -262,11 +308,12 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     /// <summary>The clock is stopped unless calls must wait for a rate limit, because slow responses shrink batches.</summary>
-    private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null, double? rate = null) =>
+    private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null, double? rate = null, bool requestsGzip = false) =>
         new(
             rpc ?? _rpc, new BlockEndpoint(endpoint.Url, PeerPreference.Usual, []), new ReloadableOptions<ChainSpec>(Chain),
             new RpcEndpointLimits { Rate = rate },
-            rate is null ? new FakeTime() : PatientTime.Instance);
+            rate is null ? new FakeTime() : PatientTime.Instance)
+        { RequestsGzip = requestsGzip };
 
     private static ChainSpec ReadChain()
     {
