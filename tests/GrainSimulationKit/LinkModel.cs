@@ -95,7 +95,12 @@ internal sealed class LinkModel(GrainWorld world, PeerRecord record)
             });
         }
 
-        Checks.Require(Open <= world.Plan.PeerOptions.InFlightMax, $"{_peer} has {Open} requests open");
+        PeerPolicyOptions options = world.Plan.PeerOptions;
+        Checks.Require(Open <= options.InFlightMax || FitsBytes(), $"{_peer} has {Open} requests open");
+
+        bool FitsBytes() => record.Plan.IsOpSync
+            && _requests.Sum(r => (long)world.Plan.Chain(r.Range.ChainId).Block(r.Item.Number, 0).Size) is > 0 and var bytes
+            && bytes <= options.InFlightBytesMax;
     }
 
     /// <summary>Ends the requests of a range.</summary>

@@ -66,7 +66,7 @@ internal sealed record PeerPlan
     public bool SpeaksProtocol { get; init; } = true;
 
     /// <summary>Whether the peer identifies as another OpSync.</summary>
-    public bool IsOpSync => Limits == ServerLimits.OpSync;
+    public bool IsOpSync => Limits == ServerLimits.OpSync || Limits == ServerLimits.OpSyncLifted;
 
     /// <summary>Whether the peer serves only canonical blocks.</summary>
     public bool IsHonest => Manner == PeerBehavior.Honest;

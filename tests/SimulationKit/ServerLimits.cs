@@ -14,6 +14,9 @@ internal sealed record ServerLimits(double PeerRate, int PeerBurst, double Total
     /// <summary>An OpSync server with its defaults.</summary>
     public static ServerLimits OpSync { get; } = new(20, 40, 400, 800, TimeSpan.FromSeconds(8));
 
+    /// <summary>An OpSync server whose operator has lifted the rate limit.</summary>
+    public static ServerLimits OpSyncLifted { get; } = new(1e6, 1_000_000, 2e7, 10_000_000, TimeSpan.FromSeconds(8));
+
     /// <summary>A server without effective limits.</summary>
     public static ServerLimits None { get; } = new(1e6, 1_000_000, 1e6, 1_000_000, TimeSpan.FromSeconds(20));
 }

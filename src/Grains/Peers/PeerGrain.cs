@@ -150,6 +150,7 @@ internal sealed class PeerGrain(
         TimeSpan now = Now;
         DateTimeOffset wall = time.GetUtcNow();
         PeerSanction worst = PeerSanction.None;
+        int ceiling = _policy.InFlightCeiling;
         foreach (CompletedRequest request in batch.Items)
         {
             PeerSanction sanction = _policy.Report(ToResult(request), now, wall);
@@ -157,6 +158,7 @@ internal sealed class PeerGrain(
         }
 
         _dirty = true;
+        if (_policy.InFlightCeiling != ceiling) Publish(force: false);
         await OnSanctionAsync(worst);
     }
 
@@ -211,6 +213,7 @@ internal sealed class PeerGrain(
         bool sameProblem = link.Problem == _link.Problem && link.Limit == _link.Limit;
         _link = _connection.IsBanned ? link.AsBanned() : link;
         _policy.SetMayGrantMore(link.MayGrantMore);
+        _policy.SetServesRuns(link.HeaderChains is [_, ..]);
         _policy.SetLimit(link.Limit, Now);
         Publish(force: !sameHeaders || !sameProblem);
         return Task.FromResult(Epoch.Value);
@@ -294,6 +297,7 @@ internal sealed class PeerGrain(
         _options = CurrentOptions;
         _policy = new PeerPolicy(_options with { Configured = IsStatic }, _policy.Persist(), time.GetUtcNow(), Now);
         _policy.SetMayGrantMore(_link.MayGrantMore);
+        _policy.SetServesRuns(_link.HeaderChains is [_, ..]);
         _policy.SetLimit(_link.Limit, Now);
     }
 
@@ -445,7 +449,7 @@ internal sealed class PeerGrain(
     private void Publish(bool force)
     {
         ulong[] chains = _connection.IsBanned && Document.Chains.Count == 0 ? [.. stores.ChainIds] : [.. Document.Chains];
-        _publisher.Publish(Key, Document, GetStatus(), chains, _options.InFlightMax, force);
+        _publisher.Publish(Key, Document, GetStatus(), chains, _policy.InFlightCeiling, force);
     }
 
     private PeerStatus GetStatus() => new(_link, _policy.Snapshot(Now, time.GetUtcNow()), GossipOnlyChains);

@@ -25,6 +25,7 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider tim
     private ulong[]? _usableLastSent;
     private ulong[] _gossipOnlyLastSent = [];
     private bool _isLastResortLastSent;
+    private int _inFlightMaxLastSent;
 
     /// <summary>True if the status should be resent even if it is unchanged.</summary>
     public bool IsDue => time.GetElapsedTime(_sentAt) >= Interval;
@@ -41,7 +42,8 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider tim
         ulong[] usableFor = isUsable ? [.. document.Chains.Where(chain => PeerStatus.Serves(link, chain))] : [];
         bool isSame = _usableLastSent?.SequenceEqual(usableFor) == true && gossipOnly.SequenceEqual(_gossipOnlyLastSent);
         bool isLastResort = link.Connected && snapshot is { BannedUntil: null, Offense.Length: > 0 };
-        if (isSame && isLastResort == _isLastResortLastSent && !force) return;
+        if (isSame && isLastResort == _isLastResortLastSent && inFlightMax == _inFlightMaxLastSent && !force) return;
+        _inFlightMaxLastSent = inFlightMax;
         _isLastResortLastSent = isLastResort;
         _gossipOnlyLastSent = gossipOnly;
         _usableLastSent = usableFor;

@@ -6,6 +6,12 @@ namespace OpSync.Hosting.Configuration;
 /// <summary>Derives the peer and server limits from a configured rate.</summary>
 internal static class RateSettings
 {
+    /// <summary>Above this many blocks per second, the default number of in-flight requests limits a distant peer.</summary>
+    private const double HighRate = 50;
+
+    /// <summary>Enough for 1 Gbit/s at a round trip of 50 ms, and half of what a server reserves for one subnet.</summary>
+    private const int InFlightBytesMax = 6 << 20;
+
     /// <summary>Returns the peer request limits: adaptive per peer, or a fixed number of blocks per second.</summary>
     public static PeerPolicyOptions PeerOptions(double? peerRate)
     {
@@ -16,7 +22,8 @@ internal static class RateSettings
             Rate = rate,
             LearnsRate = false,
             Burst = (int)Math.Clamp(rate, defaults.Burst, 100_000),
-            InFlightMax = rate > 50 ? 32 : defaults.InFlightMax,
+            InFlightMax = rate > HighRate ? 32 : defaults.InFlightMax,
+            InFlightBytesMax = rate > HighRate ? InFlightBytesMax : 0,
         };
     }
 

@@ -12,6 +12,9 @@ internal interface IFetchSource
     /// <summary>True if all blocks of a response arrive together instead of being streamed.</summary>
     bool RespondsInOneBatch => false;
 
+    /// <summary>Limits the concurrent exchanges for blocks; null if the limit on in-flight blocks is sufficient.</summary>
+    SemaphoreSlim? ExchangeSlots => null;
+
     /// <summary>Sends a request whose response is read in full.</summary>
     /// <param name="reservation">The bytes reserved for the response. Extended from the memory budget if needed.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
@@ -31,6 +34,11 @@ internal interface IFetchSource
     /// <param name="cancellationToken">Cancels the whole exchange.</param>
     IAsyncEnumerable<SpanPart> Request(
         RangeKey range, ulong first, int count, int bytesMax, ReadReservation reservation, CancellationToken cancellationToken);
+
+    /// <summary>Records the time from a request to the first byte of its first block.</summary>
+    void RecordFirstByte(TimeSpan after)
+    {
+    }
 
     /// <summary>Returns the token that cancels a range's requests to this source.</summary>
     CancellationToken TokenOf(RangeKey range);

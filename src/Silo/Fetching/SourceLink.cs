@@ -56,6 +56,8 @@ internal abstract class SourceLink : IFetchSource
 
     public virtual bool RespondsInOneBatch => false;
 
+    public virtual SemaphoreSlim? ExchangeSlots => null;
+
     /// <summary>Epoch of the grain's activation that commands this link.</summary>
     public long Epoch
     {
@@ -89,6 +91,10 @@ internal abstract class SourceLink : IFetchSource
 
     public abstract IAsyncEnumerable<SpanPart> Request(
         RangeKey range, ulong first, int count, int bytesMax, ReadReservation reservation, CancellationToken cancellationToken);
+
+    public virtual void RecordFirstByte(TimeSpan after)
+    {
+    }
 
     /// <summary>Ends the link and cancels every request. Idempotent.</summary>
     public void Stop()

@@ -95,8 +95,16 @@ internal sealed class SpanFetch
         ReadReservation reservation = _reservation = new(_budget, _items[0].Urgent, _items[0].Priority, _options, _time);
         SpanPart end = SpanPart.EndAll(FetchOutcome.OurFault);
         int next = 0;
+        SemaphoreSlim? held = null;
         try
         {
+            // The cursor's block does not queue, because the exchanges before it may wait for memory that only it can free.
+            if (!_items[0].Urgent && _source.ExchangeSlots is { } slots)
+            {
+                await slots.WaitAsync(_abort.Token).ConfigureAwait(false);
+                held = slots;
+            }
+
             await reservation.ExtendAsync(Plan(), _abort.Token).ConfigureAwait(false);
             _started = _time.GetTimestamp();
             _waitedBefore = reservation.Waited;
@@ -130,6 +138,7 @@ internal sealed class SpanFetch
                     break;
                 }
 
+                if (next == 0) _source.RecordFirstByte(part.FirstByteAfter);
                 await SubmitAsync(next++, part, stopping).ConfigureAwait(false);
             }
 
@@ -144,6 +153,7 @@ internal sealed class SpanFetch
             SharedLog.BlockHandlingFailed(_log, e);
         }
 
+        held?.Release();
         reservation.Lease.Dispose();
         _abort.Dispose();
         if (_isLate) _source.EndLate();

@@ -17,6 +17,21 @@ namespace OpSync.Silo.Peers;
 /// <summary>The link to one libp2p peer. Maintains the connection and tracks the protocols that the peer supports.</summary>
 internal sealed class PeerLink : SourceLink
 {
+    /// <summary>
+    /// Maximum number of streams for blocks. A server accepts 64 streams, and up to 16 are for headers. Hundreds of blocks may be
+    /// in flight, and after a capped response each of them needs its own stream.
+    /// </summary>
+    private const int BlockStreamsMax = 40;
+
+    /// <summary>
+    /// A nearby peer gets spans of this many times the size, which it reads with fewer statements. They exceed a stream's initial
+    /// window, and so take up to three round trips.
+    /// </summary>
+    private const int NearbySpanFactor = 4;
+
+    /// <summary>A peer is nearby once a response has begun within this time.</summary>
+    private static readonly TimeSpan NearbyFirstByteMax = TimeSpan.FromMilliseconds(10);
+
     private readonly SwarmHolder _swarm;
     private readonly ChainRegistry _chainsServed;
     private readonly ClusterPeerIds _own;
@@ -28,6 +43,7 @@ internal sealed class PeerLink : SourceLink
     private ulong[] _spanChains = [];
     private string _agent = "";
     private bool _mayGrantMore;
+    private volatile bool _isNearby;
 
     public PeerLink(PeerKey key, PeerId id, SwarmHolder swarm, ChainRegistry chains, ClusterPeerIds own, LinkContext context)
         : base(key, context)
@@ -39,6 +55,8 @@ internal sealed class PeerLink : SourceLink
     }
 
     public PeerId Id { get; }
+
+    public override SemaphoreSlim ExchangeSlots { get; } = new(BlockStreamsMax);
 
     /// <summary>The peer's identify message on this connection, or null.</summary>
     public IdentifyInfo? Identify { get; set; }
@@ -81,6 +99,13 @@ internal sealed class PeerLink : SourceLink
 
     public override int SpanBlocksMax(ulong chainId) => SupportsSpans(chainId) ? Options.SpanBlocksMax : 1;
 
+    public override int SpanBytesMax => Options.SpanBytesMax * (_isNearby ? NearbySpanFactor : 1);
+
+    public override void RecordFirstByte(TimeSpan after)
+    {
+        if (after <= NearbyFirstByteMax) _isNearby = true;
+    }
+
     public override async Task<PeerResponse> QueryAsync(
         ChainSpec chain, PeerRequest request, ReadReservation reservation, CancellationToken cancellationToken)
     {
@@ -118,6 +143,7 @@ internal sealed class PeerLink : SourceLink
     public void Lost(string reason)
     {
         _problem = Describe(reason);
+        _isNearby = false;
         Wake();
         NotifyChanged();
     }

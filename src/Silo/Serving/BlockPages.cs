@@ -11,13 +11,16 @@ internal sealed class BlockPages(ServedChain chain, PayloadsRequest request, Bul
     : ResponsePages(Math.Min(request.BytesMax, limits.BytesMax))
 {
     private readonly int _count = Math.Min(request.Count, limits.BlocksMax);
+
+    /// <summary>A client allows twice the size that it expects. Reserving all of that would exhaust its share.</summary>
+    private readonly long _pageBytes = Math.Clamp(request.BytesMax / 2, limits.PageBytes, limits.LargePageBytes);
     private int _sent;
 
     public override int TokensWanted => Math.Min(limits.PageBlocks, _count - _sent);
 
     public override BulkEnd LastEnd => _count == request.Count ? BulkEnd.Complete : BulkEnd.Capped;
 
-    public override long SizeExpected => Math.Clamp(BytesLeft, 1, limits.PageBytes);
+    public override long SizeExpected => Math.Clamp(BytesLeft, 1, _pageBytes);
 
     public override async ValueTask<ResponsePage> ReadAsync(
         int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)

@@ -42,6 +42,9 @@ public sealed record BulkOptions
     /// </summary>
     public int PageBytes { get; init; } = 256 << 10;
 
+    /// <summary>The limit instead if the client expects more bytes, so that one statement reads several large blocks.</summary>
+    public long LargePageBytes => 4L * PageBytes;
+
     /// <summary>
     /// Time limit for producing one response. The response then ends early, and the peer requests the rest. This is well below
     /// the peer's 10 s timeout.

@@ -93,11 +93,17 @@ public sealed class PeerPolicy
     /// <summary>Penalties that are pending until a block is accepted at their height, oldest first.</summary>
     public IReadOnlyList<PendingPenalty> PendingPenalties => _pendingPenalties;
 
+    /// <summary>Maximum number of requests that one range should have in flight. It changes with the block size.</summary>
+    public int InFlightCeiling => _rateController.InFlightCeiling;
+
     /// <summary>Timeout for the next response.</summary>
     public ReplyTimeout Timeout => _rateController.Timeout;
 
     /// <summary>Sets whether the peer is another OpSync instance, which may allow a higher rate than op-node.</summary>
     public void SetMayGrantMore(bool on) => _rateController.SetMayGrantMore(on);
+
+    /// <summary>Sets whether the peer serves consecutive blocks in one response, as OpSync does.</summary>
+    public void SetServesRuns(bool on) => _rateController.ServesRuns = on;
 
     /// <summary>Applies the rate limit that the transport detected. Only affects a peer that reports its limits.</summary>
     /// <param name="limit">Requests per second; null for none.</param>
@@ -199,6 +205,7 @@ public sealed class PeerPolicy
 
         if (outcome == FetchOutcome.Malformed && result.RulesMismatch is { } mismatch)
         {
+            _rateController.OnMisbehavior(now);
             Defer(PendingPenalty.Of(result.ChainId, in mismatch));
             return PeerSanction.None;
         }
@@ -218,6 +225,7 @@ public sealed class PeerPolicy
     public void CreditVerified(int blocks, DateTimeOffset wall)
     {
         Advance(wall);
+        _rateController.OnVerified(blocks);
         for (int i = 0; i < blocks; i++) _ledger.Record(FetchOutcome.Good, _scorer.OnValidResponse(), _wall);
     }
 
@@ -380,6 +388,7 @@ public sealed class PeerPolicy
         _ledger.Record(outcome, _scorer.On(outcome, misbehavior?.ChainId ?? 0), _wall);
         if (!SyncPeerScorer.IsRejected(outcome)) return PeerSanction.None;
 
+        _rateController.OnMisbehavior(now);
         bool isBanned = _counters[ScoreCounter.RejectedPayloads] > _options.RejectedPayloadsPerBan - 1
             || _scorer.ScoreForBan < _options.BanScore;
         PeerSanction sanction = _bans.OnMisbehavior(misbehavior, isBanned);
@@ -425,6 +434,7 @@ public sealed class PeerPolicy
         TimeSpan elapsed = result.Elapsed;
         TimeSpan firstByte = result.FirstByteAfter > TimeSpan.Zero ? result.FirstByteAfter : elapsed;
         if (elapsed > TimeSpan.Zero) _rateController.OnResponse(firstByte, elapsed, result.Bytes, now);
+        if (result.Outcome == FetchOutcome.Good) _rateController.OnBlock(result.Bytes, elapsed, now);
         _failures = Math.Max(0, _failures - FailureDecay);
         if (result.Outcome == FetchOutcome.Good) _replyTime = _replyTime is { } known ? known + (elapsed - known) / 8 : elapsed;
         if (result.Outcome is FetchOutcome.Good or FetchOutcome.NotFound) _timeoutsInRow = 0;

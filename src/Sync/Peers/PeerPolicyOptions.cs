@@ -28,6 +28,12 @@ public sealed record PeerPolicyOptions
     public int InFlightMax { get; init; } = 16;
 
     /// <summary>
+    /// Another OpSync instance may have more than <see cref="InFlightMax"/> requests in flight, up to this expected size of their
+    /// blocks (<see cref="ByteWindow"/>). 0 disables that.
+    /// </summary>
+    public int InFlightBytesMax { get; init; }
+
+    /// <summary>
     /// Initial in-flight limit for a new peer, at least 1. A malicious peer can send this many invalid responses before the first
     /// is detected, so it should not exceed <see cref="RejectedPayloadsPerBan"/>.
     /// </summary>
@@ -75,7 +81,7 @@ public sealed record PeerPolicyOptions
     /// Returns the policy for execution clients, which have no rate limit and serve up to 128 blocks per response.
     /// </summary>
     public PeerPolicyOptions ForExecutionClients() =>
-        this with { Rate = 20_000, LearnsRate = false, Burst = 512, InFlightMax = 512, InFlightStart = 32 };
+        this with { Rate = 20_000, LearnsRate = false, Burst = 512, InFlightMax = 512, InFlightStart = 32, InFlightBytesMax = 0 };
 
     /// <summary>Checks the bounds.</summary>
     /// <exception cref="ArgumentOutOfRangeException">A value out of bounds.</exception>
@@ -85,6 +91,7 @@ public sealed record PeerPolicyOptions
             throw new ArgumentOutOfRangeException(nameof(Rate), Rate, "Must be positive and finite.");
         ArgumentOutOfRangeException.ThrowIfLessThan(Burst, 1, nameof(Burst));
         ArgumentOutOfRangeException.ThrowIfLessThan(InFlightMax, 1, nameof(InFlightMax));
+        ArgumentOutOfRangeException.ThrowIfNegative(InFlightBytesMax, nameof(InFlightBytesMax));
         ArgumentOutOfRangeException.ThrowIfLessThan(InFlightStart, 1, nameof(InFlightStart));
         ArgumentOutOfRangeException.ThrowIfLessThan(RejectedPayloadsPerBan, 1, nameof(RejectedPayloadsPerBan));
     }

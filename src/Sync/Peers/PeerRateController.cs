@@ -4,7 +4,7 @@ namespace OpSync.Sync.Peers;
 /// <remarks>
 /// <code>
 /// tokens    requests per second    <see cref="TokenBucket"/>, at the rate found by <see cref="RateLearner"/>
-/// window    in-flight requests     <see cref="InFlightWindow"/>
+/// window    in-flight requests     <see cref="InFlightWindow"/>, widened for small blocks by <see cref="ByteWindow"/>
 /// timer     response timeout       <see cref="ReplyTimeoutEstimator"/>
 /// </code>
 /// </remarks>
@@ -26,6 +26,7 @@ internal sealed class PeerRateController
     private readonly TokenBucket _bucket;
     private readonly RateLearner? _learner;
     private readonly InFlightWindow _window;
+    private readonly ByteWindow _byteWindow;
     private readonly ReplyTimeoutEstimator _timer = new();
 
     public PeerRateController(PeerPolicyOptions options, PeerState? restored, DateTimeOffset wall, TimeSpan now)
@@ -36,6 +37,7 @@ internal sealed class PeerRateController
         double rate = _learner?.Rate ?? options.Rate;
         _bucket = new TokenBucket(rate, options.Burst, now, KnownTokens(restored, rate, wall));
         _window = new InFlightWindow(options.InFlightStart, options.InFlightMax);
+        _byteWindow = new ByteWindow(options.InFlightMax, options.InFlightBytesMax);
     }
 
     /// <summary>Requests per second.</summary>
@@ -48,7 +50,13 @@ internal sealed class PeerRateController
     public double Tokens => _bucket.Level;
 
     /// <summary>Maximum number of in-flight requests.</summary>
-    public int InFlightMax => _window.Limit;
+    public int InFlightMax => InFlightCeiling > _options.InFlightMax ? InFlightCeiling : _window.Limit;
+
+    /// <summary>Maximum number of in-flight requests of a peer that responds without faults.</summary>
+    public int InFlightCeiling => _options.InFlightMax * (ServesRuns ? _byteWindow.Factor : 1);
+
+    /// <summary>True if one response can carry many blocks. Otherwise each block in flight needs its own stream.</summary>
+    public bool ServesRuns { get; set; }
 
     /// <summary>Timeout for the next response.</summary>
     public ReplyTimeout Timeout => _timer.Current;
@@ -85,6 +93,7 @@ internal sealed class PeerRateController
     {
         if (!_bucket.TryTake(count, now)) _bucket.Owe(count, now);
         _window.OnAdmitted(open);
+        _byteWindow.OnAdmitted(open);
     }
 
     /// <summary>Reverts the accounting for a request that was never sent.</summary>
@@ -114,10 +123,18 @@ internal sealed class PeerRateController
         _window.OnResponse(ceiling, now, Useful(TimeSpan.Zero));
     }
 
+    /// <summary>Handles a response that contained a block, in addition to <see cref="OnResponse"/>.</summary>
+    public void OnBlock(int bytes, TimeSpan elapsed, TimeSpan now) => _byteWindow.OnBlock(bytes, elapsed, now);
+
+    public void OnVerified(int blocks) => _byteWindow.OnVerified(blocks);
+
+    public void OnMisbehavior(TimeSpan now) => _byteWindow.Reset(now);
+
     /// <summary>Handles a sign that the request rate is too high for the peer.</summary>
     public void OnRefused(TimeSpan now)
     {
         _window.OnRefused(now);
+        _byteWindow.Reset(now);
         _learner?.OnRefused(now);
         FollowRate(now);
     }
@@ -129,6 +146,7 @@ internal sealed class PeerRateController
     public void OnTimeout(TimeSpan now, bool respondsToOthers)
     {
         _timer.OnTimeout();
+        _byteWindow.Reset(now);
         _window.OnTimeout(now, respondsToOthers ? Useful(TimeSpan.Zero) : 0);
     }
 

@@ -37,6 +37,7 @@ public sealed record RpcEndpointLimits
             ReportsLimits = true,
             Burst = (int)Math.Clamp(rate, 1, InFlightMax),
             InFlightMax = InFlightMax,
+            InFlightBytesMax = 0,
             InFlightStart = Math.Min(32, InFlightMax),
         };
     }

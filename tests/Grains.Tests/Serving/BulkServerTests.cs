@@ -244,8 +244,12 @@ public sealed class BulkServerTests : IAsyncLifetime
         Assert.Equal((byte)BulkCode.InvalidRequest, refusal[0]);
     }
 
-    [Fact]
-    public async Task Page_memory_is_reserved_before_reading_and_released_when_the_store_fails()
+    /// <param name="bytesMax">Twice the size that the client expects.</param>
+    [Theory]
+    [InlineData(600_000, 300_000)]
+    [InlineData(512 << 10, 256 << 10)]
+    [InlineData(int.MaxValue, 1 << 20)]
+    public async Task Page_memory_is_reserved_before_reading_and_released_when_the_store_fails(int bytesMax, long pageBytes)
     {
         List<long> whileReading = [];
         ServeProtocol protocol = null!;
@@ -266,12 +270,12 @@ public sealed class BulkServerTests : IAsyncLifetime
         _client = new Swarm(new SwarmOptions(), _clientIdentity, NullLogger.Instance, PatientTime.Instance);
         Assert.True((await _client.DialAsync(_serverIdentity.Id, server.ListenAddresses, Token)).IsConnected);
 
-        PayloadsRequest request = new(100, 130, int.MaxValue);
+        PayloadsRequest request = new(100, 130, bytesMax);
         Assert.Equal(BulkEnd.Complete, Check(await AskAsync(BulkProtocols.Payloads(Chain), Write(request)), request).End);
         fails = true;
         Assert.Equal((byte)BulkCode.Failed, (await AskAsync(BulkProtocols.Payloads(Chain), Write(request)))[0]);
 
-        Assert.Equal(Enumerable.Repeat((long)new BulkOptions().PageBytes, 3), whileReading);
+        Assert.Equal(Enumerable.Repeat(pageBytes, 3), whileReading);
         await SiloWorld.UntilAsync(
             () => Task.FromResult(protocol.ResponseBytes == 0), () => $"{protocol.ResponseBytes} bytes are still accounted.");
         protocol.Dispose();
