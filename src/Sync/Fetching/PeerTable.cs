@@ -182,6 +182,17 @@ internal sealed class PeerTable
         entry.CooldownReason = reason;
     }
 
+    /// <summary>Ends the cooldown of a peer that had no free slot, because it has just served a block.</summary>
+    /// <remarks>
+    /// Ranges that share a peer, such as a stream's chunks, are refused all the time. A peer that serves runs empties all of its
+    /// slots before the shortest cooldown has passed.
+    /// </remarks>
+    public void OnSlotFreed(int number)
+    {
+        ref PeerEntry entry = ref _entries[number];
+        if (entry is { ServesRuns: true, CooldownReason: RefusalReason.InFlightFull }) entry.CooldownUntil = TimeSpan.MinValue;
+    }
+
     /// <summary>
     /// Temporarily marks a peer as not supporting the protocol. A peer that has just started may support it soon, because
     /// protocols are registered one by one.

@@ -182,6 +182,7 @@ internal sealed class RequestScheduler
         if (reply.Block is { } block)
         {
             _tracker.RecordSuccess(request, block.Size, now);
+            Peers.OnSlotFreed(request.PeerIndex);
             _emptyStreak = Peers[request.PeerIndex].NotFoundStreak = 0;
             _peersGained |= Peers[request.PeerIndex].MissingRange.OnServed(reply.Number);
             if (Window.Contains(request.Offset)) _retries.OnServed(request.Offset, now);
