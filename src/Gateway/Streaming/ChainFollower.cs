@@ -118,7 +118,7 @@ internal sealed class ChainFollower(
         bool awaitsChunk = fetcher.Plan is { Current: not null, Anchor: null };
         if (!awaitsChunk && await ReadNextAsync(wanted, ceiling, bounds) is { } step) return step;
         if (bounds.IsBackfilledSoon(wanted) || (!query.MayFetch && bounds.IsFollowed(wanted)))
-            return ChunkFetcher.AwaitBackfill(wanted);
+            return ChunkFetcher.AwaitBackfill(wanted, bounds);
         if (!query.MayFetch) return StreamProblems.MayNotFetch(wanted);
 
         StreamStep otherwise = await fetcher.FetchAsync(wanted, ceiling, bounds);

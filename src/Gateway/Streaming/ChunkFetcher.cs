@@ -37,7 +37,7 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
         {
             SourceAnchorResult source = await FindAnchorAsync(heights.Last);
             if (!source.IsChecked) return StreamProblems.PreviousSilo;
-            if (!Plan.TryAdd(heights, source, bounds) && Plan.Current is null) return AwaitBackfill(wanted);
+            if (!Plan.TryAdd(heights, source, bounds) && Plan.Current is null) return AwaitBackfill(wanted, bounds);
         }
 
         try
@@ -51,7 +51,7 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
 
             // At these heights, the fleet's backfill replaces stored blocks of a dead branch.
             Plan.Clear();
-            return AwaitBackfill(wanted);
+            return AwaitBackfill(wanted, bounds);
         }
         catch (Exception e) when (IsPreviousSilo(e))
         {
@@ -59,7 +59,8 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
         }
     }
 
-    public static StreamStep AwaitBackfill(ulong number) => new StreamStep.Wait($"Block {number} is being backfilled.");
+    public static StreamStep AwaitBackfill(ulong number, StreamBounds bounds) =>
+        new StreamStep.Wait($"Block {number} is being backfilled. {bounds.BackfillStatus}".TrimEnd());
 
     /// <summary>Releases all chunks, once the stream can continue without them.</summary>
     public async Task ReleaseAsync()

@@ -328,6 +328,31 @@ public sealed class StreamTests
     }
 
     [Fact]
+    public void Stream_whose_new_block_no_peer_serves_reports_the_reason_of_the_backfill()
+    {
+        StreamWorld world = new(static plan => plan with { Peers = [Honest() with { Lacks = static n => n == Tip + 5 }] });
+        StreamCaller stuck = world.Open(Tip + 1);
+
+        world.Grow(10);
+
+        world.Until(() => stuck.WaitsFor.Contains($"No peer served block {Tip + 5}", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Stream_whose_block_no_peer_serves_reports_the_reason_of_its_range()
+    {
+        StreamWorld world = new(static plan => plan with { Peers = [Honest() with { HoldsFrom = 500 }] });
+        StreamCaller stuck = world.Open(490, 510);
+
+        // The second progress record is sent after 10 s.
+        for (int i = 0; i < 6; i++)
+        {
+            world.Pass(10);
+            Assert.Contains("No peer served block 499", stuck.WaitsFor, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public void Streams_do_not_fill_the_disk_while_a_paused_range_blocks_pruning()
     {
         StreamWorld world = new(tip: 45_000);

@@ -20,6 +20,9 @@ internal sealed record StreamBounds(ulong? Ceiling, BlockId[] Heads)
     /// <summary>The lowest height whose gaps the fleet's backfill fills; null if it fills none.</summary>
     public ulong? FollowedFrom { get; init; }
 
+    /// <summary>The status of the chain, which includes why its backfill is stalled; empty if it is at the tip.</summary>
+    public string BackfillStatus { get; init; } = "";
+
     /// <summary>Returns true if fork choice has no unsafe head, because the chain has only the ranges that were posted.</summary>
     public static bool IsUnfollowed(HeadsReport heads) =>
         heads.State == FollowState.Off || heads is { Unsafe: null, IsUnsure: false };
@@ -40,6 +43,7 @@ internal sealed record StreamBounds(ulong? Ceiling, BlockId[] Heads)
         return new StreamBounds(head?.Number, trusted)
         {
             Unsafe = tip,
+            BackfillStatus = heads.State == FollowState.Live ? "" : heads.Text,
             FollowedFrom = !IsUnfollowed(heads) && heads.From is { } from ? Math.Max(from, genesis.Number + 1) : null,
         };
     }
