@@ -68,3 +68,13 @@ test('A list that arrives late does not undo the events since its request', asyn
   await loading;
   assert.deepEqual(model.nodes.map(n => [n.name, n.state]), [['a', 'paused']]);
 });
+
+test('Ranges and peers from an earlier connection are old while the new feed has not read their chain', () => {
+  const model = new Model(), held = range(now, { first: 5, last: 9 }), source = peer(now, {});
+  const ages = () => [model.ageOf('range', held.id), model.ageOf('peer', source.peerId)];
+  model.load({ status: { now }, ranges: [held], peers: [source] });
+  model.receive('heartbeat', beat({ kind: 'chain', id: '10', ageSeconds: null }));
+  assert.deepEqual(ages(), [Infinity, Infinity]);
+  model.receive('heartbeat', beat());
+  assert.deepEqual(ages(), [null, null]);
+});

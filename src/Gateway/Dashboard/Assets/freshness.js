@@ -27,6 +27,7 @@ export class Freshness {
   #heartbeatAt = null;
   #isConnected = true;
   #stale = new Map();             // by key: when the gateway last read it; -Infinity if that is unknown
+  #unread = new Set();            // keys that the gateway's feed has never read
   #loads = new Map();             // by key: { at, hasFailed } of the page's own requests
 
   constructor(clock = steadyClock()) {
@@ -48,9 +49,15 @@ export class Freshness {
       return Math.abs(now - ageSeconds - known) < 2 ? known : now - ageSeconds;
     };
     this.#stale = new Map(stale.map(({ kind, id, ageSeconds }) => [`${kind}/${id}`, readAt(`${kind}/${id}`, ageSeconds)]));
+    this.#unread = new Set(stale.filter(item => item.ageSeconds === null).map(({ kind, id }) => `${kind}/${id}`));
     this.#heartbeatAt = now;
     this.#isConnected = true;
     this.problem = problem;
+  }
+
+  /** True if the gateway's feed has never read an item, as when the feed starts during an outage. */
+  isUnread(kind, id) {
+    return this.#unread.has(`${kind}/${id}`);
   }
 
   disconnect() {

@@ -69,6 +69,10 @@ export class Model {
 
   /** Returns null if an item is current; otherwise its age in seconds, which is Infinity if unknown. */
   ageOf(kind, id) {
+    // A feed learns a chain's ranges and peers from the chain, so it cannot list them as stale before it has read that.
+    const isChainUnread = chainId => this.freshness.isUnread('chain', chainId);
+    if (kind === 'range' && isChainUnread(this.#ranges.get(id)?.chainId)) return Infinity;
+    if (kind === 'peer' && this.#peers.get(id)?.chains.some(isChainUnread)) return Infinity;
     return this.freshness.ageOf(kind, id) ?? (kind === 'node' ? this.freshness.ageOf('nodes') : null);
   }
 
