@@ -299,8 +299,8 @@ groups:
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceLate"}[1m]))
         labels: { code: sourceLate }
         annotations:
-          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source is minutes behind the others."
-          description: "Check the source's L1 endpoint and its load."
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source is minutes behind the others, or derives more slowly than the chain."
+          description: "Check the source's L1 and beacon endpoints, and its load."
           runbook_url: docs/runbooks/source-failing.md
       - alert: OpSyncSourceElsewhere
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceElsewhere"}[1m]))
@@ -427,6 +427,13 @@ groups:
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A configuration change was not applied, or cannot be detected."
           description: "If the change is unintended, revert it. Otherwise restart OpSync."
+          runbook_url: docs/runbooks/config-error.md
+      - alert: OpSyncSecretInMemory
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="secretInMemory"}[1m]))
+        labels: { code: secretInMemory }
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}OpSync uses a secret that is no longer in its file, and will lose it at its next restart."
+          description: "Do not restart OpSync yet. Restart the clients with their new JWT secret, or restore the file."
           runbook_url: docs/runbooks/config-error.md
       - alert: OpSyncDnsFailing
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="dnsFailing"}[1m]))

@@ -7,4 +7,8 @@ namespace OpSync.Contracts.Heads;
 [GenerateSerializer, Immutable, Alias("opsync.source-position")]
 public sealed record SourcePosition(
     [property: Id(0)] ulong Head, [property: Id(1)] L2BlockRef? Safe, [property: Id(2)] ulong PendingSafe,
-    [property: Id(3)] ulong L1Time, [property: Id(4)] ulong L1DerivedTime);
+    [property: Id(3)] ulong L1Time, [property: Id(4)] ulong L1DerivedTime)
+{
+    /// <summary>True if <see cref="L1DerivedTime"/> does not show how far it has derived.</summary>
+    [Id(5)] public bool HidesDerivation { get; init; }
+}

@@ -30,7 +30,7 @@ public sealed record SourceReport(
     /// <summary>True if the source responds but does not report its hardfork times.</summary>
     [Id(9)] public bool LacksHardforkTimes { get; init; }
 
-    /// <summary>True if its last response had a valid proof of finality; null before the first one, and up to 0.5.0.</summary>
+    /// <summary>True if a proof, and not inference, confirms its finality; null before its first response.</summary>
     [Id(10)] public bool? HasProof { get; init; }
 
     /// <summary>True for an op-node that derives from L1, and would serve that proof with <c>--safedb.path</c>.</summary>

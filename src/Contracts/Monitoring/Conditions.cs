@@ -203,8 +203,8 @@ public static class Conditions
     { IsShared = true });
 
     public static readonly Condition SourceLate = Add(new(
-        "sourceLate", Warning, "A trusted source is minutes behind the others.",
-        "Check the source's L1 endpoint and its load.")
+        "sourceLate", Warning, "A trusted source is minutes behind the others, or derives more slowly than the chain.",
+        "Check the source's L1 and beacon endpoints, and its load.")
     { IsShared = true });
 
     public static readonly Condition SourceElsewhere = Add(new(
@@ -303,6 +303,10 @@ public static class Conditions
     public static readonly Condition ConfigurationNotApplied = Add(new(
         "configurationNotApplied", Warning, "A configuration change was not applied, or cannot be detected.",
         "If the change is unintended, revert it. Otherwise restart OpSync."));
+
+    public static readonly Condition SecretInMemory = Add(new(
+        "secretInMemory", Warning, "OpSync uses a secret that is no longer in its file, and will lose it at its next restart.",
+        "Do not restart OpSync yet. Restart the clients with their new JWT secret, or restore the file."));
 
     public static readonly Condition DnsFailing = Add(new(
         "dnsFailing", Warning, "DNS lookups fail, so new and replaced pods get no blocks.",

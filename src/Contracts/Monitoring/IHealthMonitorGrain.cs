@@ -54,9 +54,12 @@ public sealed record ConfigReloadStatus(
     /// <summary>True if writes of blocks or grain state fail intermittently.</summary>
     [Id(7)] public bool HasFailingWrites { get; init; }
 
+    /// <summary>The secrets in use that no file has, with the remedy; null if there are none.</summary>
+    [Id(8)] public string? SecretsInMemory { get; init; }
+
     /// <summary>True if there is nothing to report.</summary>
-    public bool IsHealthy =>
-        this is { Error: null, Restart: [], Missing: [], NotApplied: null, Chains: null, DnsProblem: null } && !HasFailingWrites;
+    public bool IsHealthy => this is { Error: null, Restart: [], Missing: [], NotApplied: null, Chains: null, DnsProblem: null }
+        and { HasFailingWrites: false, SecretsInMemory: null };
 }
 
 /// <summary>A chain whose settings or rollup file failed to load.</summary>

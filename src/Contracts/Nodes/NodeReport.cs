@@ -148,7 +148,10 @@ public sealed record NodeReport
     /// <summary>True if the node's regular JSON-RPC endpoint is also configured.</summary>
     [Id(26), JsonIgnore] public bool HasRpc { get; init; }
 
-    /// <summary>True while the client reports progress in execution-layer sync, during which its head does not move.</summary>
+    /// <summary>The peer ID that the node's <c>rpc</c> URL would have as an RPC endpoint; omitted without that URL.</summary>
+    [Id(230), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? RpcId { get; init; }
+
+    /// <summary>True while the stages of an execution-layer sync reach new highs. The head does not move meanwhile.</summary>
     [Id(40), JsonIgnore] public bool IsElSyncAdvancing { get; init; }
 
     /// <summary>

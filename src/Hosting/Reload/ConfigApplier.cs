@@ -115,15 +115,24 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     });
 
     /// <summary>Reconfigures a node from the configuration if it is rejecting requests.</summary>
-    /// <returns>True if the node was reconfigured.</returns>
-    public async Task<bool> RenewAsync(string name, NodeSetup setup)
+    /// <param name="setup">The node's settings, with the secret that its file has now.</param>
+    public async Task<SecretRenewal> RenewAsync(string name, NodeSetup setup)
     {
-        if (await grains.GetNode(name).GetReport() is not { IsConfigured: true } node) return false;
+        INodeGrain grain = grains.GetNode(name);
+        if (await grain.GetReport() is not { IsConfigured: true } node) return SecretRenewal.Pending;
 
         // The state of a paused node does not show a rejection.
-        if (node.State != NodeState.Refusing && !node.IsUnauthorized) return false;
-        await SetAsync(name, setup);
-        return true;
+        if (node.State == NodeState.Refusing || node.IsUnauthorized)
+        {
+            await SetAsync(name, setup);
+            return SecretRenewal.Renewed;
+        }
+
+        // A client that is down reads the file when it starts. The file may also have been restored.
+        bool isResponding = node is { IsSilent: false, Head: not null, State: not NodeState.Starting };
+        bool usesOther = isResponding && await grain.GetOverrides() is { Setup.JwtSecret: { } used }
+            && !used.AsSpan().SequenceEqual(setup.JwtSecret);
+        return usesOther ? SecretRenewal.UsesPreviousSecret : SecretRenewal.Pending;
     }
 
     /// <summary>
@@ -158,4 +167,16 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
             LogMessages.PeerSkipped(log, id, chain.Name, chain.Spec.ChainId, e);
         }
     }
+}
+
+/// <summary>The status of a client whose JWT secret file has changed.</summary>
+internal enum SecretRenewal
+{
+    /// <summary>The client has not rejected the secret that OpSync uses.</summary>
+    Pending,
+
+    /// <summary>The client still accepts the previous secret, which OpSync will lose at its next restart.</summary>
+    UsesPreviousSecret,
+
+    Renewed,
 }

@@ -53,6 +53,7 @@ internal sealed class ConfigReloader(
     private readonly List<ConfigChange> _steps = [];   // pending steps
     // By directory, so that a hung disk blocks only one thread.
     private readonly ConcurrentDictionary<string, Task> _rollupWrites = [];
+    private readonly ConcurrentQueue<string> _usersOfPreviousSecrets = [];   // in the current reconcile pass
     private ServiceConfig? _running;                        // null until the first reload
     private ConfigReloadStatus _status = new("", null, [], [.. started.Missing]);
     private IReadOnlyList<ChainConfig>? _savedChains;
@@ -63,12 +64,19 @@ internal sealed class ConfigReloader(
     private long _reportedAt;
     private long _readAt;
     private string? _fault;
+    private string? _lostSecrets;
+    private string? _lostKey;
     private bool _hasFailed;   // in the current reconcile pass
 
     /// <summary>The configuration that is in effect.</summary>
     public ServiceConfig Running => _running ?? started;
 
     private ConfigSource Source => started.Source!;
+
+    /// <summary>Null for a gateway, and in a cluster whose keys are derived, or are rotated in a shared directory.</summary>
+    private KeyFileMonitor? KeyFile => field ??= started.OwnsKeyFile && services.GetService<SiloSettings>() is { } silo
+        ? new KeyFileMonitor(started.KeyFile, silo.Identity.Id, time)
+        : null;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -119,6 +127,7 @@ internal sealed class ConfigReloader(
         // Remove nodes first, because a new node may use the same client, then configure nodes concurrently. Groups come last,
         // because a group may reuse the name of a removed node.
         _hasFailed = false;
+        _usersOfPreviousSecrets.Clear();
         foreach (IGrouping<int, ConfigChange> phase in _steps.ToArray().GroupBy(PhaseOf).OrderBy(static p => p.Key))
         {
             ConcurrentQueue<ConfigChange> waiting = new(phase);
@@ -130,7 +139,15 @@ internal sealed class ConfigReloader(
         }
 
         if (!_hasFailed) _fault = null;
+
+        // A failed step has not checked its clients.
+        if (!_hasFailed || !_usersOfPreviousSecrets.IsEmpty) _lostSecrets = DescribeLostSecrets();
     }
+
+    private string? DescribeLostSecrets() =>
+        Incidents.FormatNames(_usersOfPreviousSecrets.Order(StringComparer.Ordinal)) is not { } names ? null
+            : $"These clients still use a JWT secret that is no longer in their file: {names}. They will reject OpSync after "
+                + "its next restart. Restart them and their op-nodes first, or restore the file.";
 
     /// <summary>Logs a failure once. The failed step keeps being retried.</summary>
     private void LogFailure(Exception fault)
@@ -165,6 +182,7 @@ internal sealed class ConfigReloader(
         string? notApplied = string.Join(' ', _warnings.Concat(staleFiles)) is [_, ..] text ? text : null;
         if (notApplied is not null && notApplied != _status.NotApplied) LogMessages.Warning(log, notApplied);
         _status = _status with { NotApplied = notApplied };
+        _lostKey = KeyFile?.Poll();
         await ReportStatusAsync(stop);
     }
 
@@ -198,16 +216,22 @@ internal sealed class ConfigReloader(
     /// <returns>True if no clients remain to be switched.</returns>
     private async Task<bool> RenewAsync(ConfigChange step)
     {
-        ConfigApplier applier = services.GetRequiredService<ConfigApplier>();
-        if (step is ConfigChange.Node(var node, { } setup)) return await applier.RenewAsync(node, setup);
+        if (step is ConfigChange.Node(var node, { } setup)) return await RenewAsync(node, setup);
         NodeGroup group = ((ConfigChange.Group)step).Current!;
         foreach (string name in (await grains.GetNodeRegistry().List()).Where(group.Has))
         {
             if (await grains.GetNode(name).GetOverrides() is { } current)
-                await applier.RenewAsync(name, current.Setup with { JwtSecret = group.Setup.JwtSecret });
+                await RenewAsync(name, current.Setup with { JwtSecret = group.Setup.JwtSecret });
         }
 
         return false;   // other clients of the group may restart later
+    }
+
+    private async Task<bool> RenewAsync(string node, NodeSetup setup)
+    {
+        SecretRenewal result = await services.GetRequiredService<ConfigApplier>().RenewAsync(node, setup);
+        if (result == SecretRenewal.UsesPreviousSecret) _usersOfPreviousSecrets.Enqueue(node);
+        return result == SecretRenewal.Renewed;
     }
 
     private void Read(bool isRetry = false)
@@ -342,12 +366,13 @@ internal sealed class ConfigReloader(
         await _rollupWrites[directory].WaitAsync(DiskTimeout, time);
     }
 
-    /// <summary>Reports unapplied settings and failing writes to the health monitor, and once when they are resolved.</summary>
+    /// <summary>Reports this process's problems to the health monitor, and once when they are resolved.</summary>
     internal async Task ReportStatusAsync(CancellationToken stop)
     {
         stop.ThrowIfCancellationRequested();   // a late report would restore the one that StopAsync clears
         bool isUnstable = services.GetService<WriteFailureTracker>()?.IsUnstable(time.GetElapsedTime(0)) == true;
-        _status = _status with { HasFailingWrites = isUnstable };
+        string secrets = $"{_lostSecrets} {_lostKey}".Trim();
+        _status = _status with { HasFailingWrites = isUnstable, SecretsInMemory = secrets.Length > 0 ? secrets : null };
         if (_status.IsHealthy
             ? _lastReported is null
             : _lastReported == _status && time.GetElapsedTime(_reportedAt) < StatusInterval)

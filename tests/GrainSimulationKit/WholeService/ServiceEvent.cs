@@ -39,6 +39,9 @@ internal enum ServiceEventKind
     /// <summary>A source cannot fetch a blob: its derivation stops, while its L1 head advances.</summary>
     SourceFrozen,
 
+    /// <summary>A source derives at a half to a quarter of L1's speed, as behind a rate-limited endpoint.</summary>
+    SourceSlow,
+
     /// <summary>A source cannot reach its L1 endpoint, and still receives gossip.</summary>
     SourceLosesL1,
 

@@ -6,6 +6,7 @@ using OpSync.Modules.Heads.Following;
 using OpSync.Modules.Heads.ForkChoice;
 using OpSync.Modules.Heads.SourceReports;
 using OpSync.Modules.Health.Rules;
+using OpSync.SimulationKit;
 using OpSync.Sync.Chains;
 using OpSync.TestKit;
 using Xunit;
@@ -152,6 +153,29 @@ public sealed class HeadSourceStateTests
             ];
             Assert.All(texts, t => Assert.Equal(!hasSecondProof, t!.Contains("--safedb.path", StringComparison.Ordinal)));
         }
+    }
+
+    [Fact]
+    public void Safe_head_database_is_not_advised_on_a_chain_with_Alt_DA()
+    {
+        SourceQuorum quorum = new(ChainProfile.AltDa.CreateSpec(_time.GetUtcNow()), _steady.Now);
+        HeadSourceState sources = new(new FollowOptions { Sources = [First] }, quorum, _steady);
+        sources.Apply(Update(First, 1) with { LacksSafeHeadDatabase = true });
+
+        Assert.Null(sources.ProofAdvice);
+        Assert.False(Assert.Single(sources.ReportEach()).LacksSafeHeadDatabase);
+    }
+
+    [Theory]
+    [InlineData(SourceKind.OpNode, false, false)]
+    [InlineData(SourceKind.OpNode, true, true)]
+    [InlineData(SourceKind.Execution, false, true)]
+    public void Position_shows_whether_the_source_reports_its_derivation(SourceKind kind, bool isKonaNode, bool hides)
+    {
+        HeadSourceState sources = Create(First);
+        sources.Apply(Update(First, 1) with { Kind = kind, SkipsParentCheck = isKonaNode, L1Time = 24, L1DerivedTime = 24 });
+
+        Assert.Equal(hides, Assert.Single(sources.ReportEach()).Position!.HidesDerivation);
     }
 
     [Fact]

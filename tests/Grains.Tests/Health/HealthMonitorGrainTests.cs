@@ -336,9 +336,11 @@ public sealed class HealthMonitorGrainTests
         await monitor.World.Grains.GetNode("n").Configure(
             new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = engine.Url.ToString() });
         Head safe = new(new L2BlockRef(new(10_000, default), default, 0, null, 0), default, default);
+        ulong tip = 10_000;
         monitor.Replace = (_, result) => result switch
         {
-            HeadsReport heads => heads with { Safe = safe },
+            HeadsReport heads =>
+                heads with { Safe = safe, Unsafe = safe with { Block = safe.Block with { Id = new(tip += 5, default) } } },
             NodeReport node => node with { State = NodeState.Standby, LateSeconds = 0, DrivenBy = null, Safe = new(1, default) },
             _ => result,
         };

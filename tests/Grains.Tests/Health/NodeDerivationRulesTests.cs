@@ -23,7 +23,7 @@ public sealed class NodeDerivationRulesTests
     private static readonly ChainSpec Chain = ChainProfile.Small.CreateSpec(Start);
 
     private readonly HealthMonitorDocument _document = new();
-    private NodeDerivationRules _rules;
+    private ProgressTracker _progress;
     private IncidentTracker _tracker;
     private NodeReport _node =
         new() { Name = "n", ChainId = Chain.ChainId, Address = "http://n", State = NodeState.Standby, LagSeconds = 1 };
@@ -32,16 +32,16 @@ public sealed class NodeDerivationRulesTests
 
     public NodeDerivationRulesTests()
     {
-        _rules = new NodeDerivationRules(_document);
+        _progress = new ProgressTracker(_document);
         _tracker = new IncidentTracker(_document);
     }
 
     [Fact]
     public void Restart_of_OpSync_pauses_the_detection()
     {
-        Run(22 * Minute, static _ => (0, 0));
+        Run(20 * Minute, static _ => (0, 0));
         _now += Hour;
-        _rules = new NodeDerivationRules(_document);
+        _progress = new ProgressTracker(_document);
         _tracker = new IncidentTracker(_document);
 
         Run((3 * Minute) - 10, static _ => (0, 0));
@@ -61,7 +61,7 @@ public sealed class NodeDerivationRulesTests
         NodeKind kind, NodeState state, PairDriver? driver, bool opens)
     {
         _node = _node with { Kind = kind, State = state, DrivenBy = driver };
-        Run(24 * Minute, static _ => (0, 0));
+        Run(22 * Minute, static _ => (0, 0));
         Assert.Empty(_document.Incidents);
         Run(2 * Minute, static _ => (0, 0));
         Assert.Equal(opens ? 1 : 0, _document.Incidents.Count);
@@ -77,7 +77,7 @@ public sealed class NodeDerivationRulesTests
             "The op-node receives new blocks, but leaves the safe head at block 20,000,000, 1,800 blocks behind OpSync's.",
             incident.Text);
 
-        _rules = new NodeDerivationRules(_document);
+        _progress = new ProgressTracker(_document);
         _tracker = new IncidentTracker(_document);
         Run(Hour, static _ => (0, 0));
         Assert.Null(Assert.Single(_document.Incidents).Ended);
@@ -139,12 +139,16 @@ public sealed class NodeDerivationRulesTests
             DateTimeOffset now = Start.AddSeconds(_now);
             (int safe, int finalized) = derivedUntil(_now);
             Head own = new(new L2BlockRef(BatchAt(_now), default, 0, null, 0), HeadSource.TrustedSource, now);
+            BlockId latest = new(ChainProfile.Small.Height + (ulong)(_now / 2), default);
+            Head tip = new(new L2BlockRef(latest, default, 0, null, 0), HeadSource.TrustedSource, now);
             ChainSnapshot snapshot = new(Chain)
             {
-                Heads = HeadsReport.Of(Chain.ChainId, 1, FollowState.Live) with { Safe = own, Finalized = own },
+                Heads = HeadsReport.Of(Chain.ChainId, 1, FollowState.Live) with { Unsafe = tip, Safe = own, Finalized = own },
                 Nodes = [_node with { Safe = BatchAt(safe), Finalized = BatchAt(finalized) }],
             };
-            _tracker.Update(_rules.Evaluate(snapshot, now - Start), now, now - Start);
+            _progress.BeginEvaluation(now - Start);
+            _tracker.Update(new NodeDerivationRules(_progress).Evaluate(snapshot, now - Start), now, now - Start);
+            _progress.CompleteEvaluation();
             Assert.Empty(_tracker.Pending);
         }
     }

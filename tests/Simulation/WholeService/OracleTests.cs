@@ -23,7 +23,13 @@ public sealed partial class OracleTests
     {
         ServiceEventKind kind = Enum.Parse<ServiceEventKind>(name);
         (int deadline, string[] codes) = AlertOracle.Expected[kind];
-        ServiceWorld world = new(PlanFor(kind, seconds: kind == GossipOutage ? 660 : deadline + 60));
+        int seconds = kind switch
+        {
+            GossipOutage => 660,
+            SourceSlow => 450 + deadline + 60,   // it first has to fall far behind
+            _ => deadline + 60,
+        };
+        ServiceWorld world = new(PlanFor(kind, seconds));
         string[] open = [];
         world.Scheduler.AfterAnyway(
             TimeSpan.FromSeconds(world.QuietSince - 1), () => open = [.. world.Instances[0].Warnings.Select(static w => w.Code)]);
@@ -96,7 +102,7 @@ public sealed partial class OracleTests
         ServiceEvent fault = new(60, kind, seconds, Replica: 0, Size: 1)
         {
             Instance = kind == Kill ? 1 : null,
-            Source = kind is SourceFrozen or SourceLosesL1 or SourceRestart ? 0 : null,
+            Source = kind is SourceFrozen or SourceSlow or SourceLosesL1 or SourceRestart ? 0 : null,
         };
         ReplicaPlan target = kind switch
         {

@@ -2,6 +2,7 @@ using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.GrainSimulationKit.WholeService;
 using OpSync.GrainSimulationKit.WholeService.Sources;
+using OpSync.TestKit;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.Simulation.WholeService;
@@ -55,6 +56,19 @@ public sealed class WholeServiceSourceTests
         string? failure = FailureReport.Of(Plans[name]);
 
         Assert.True(failure is null, failure);
+    }
+
+    [Long]
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_source_that_derives_slowly_has_its_warning_through_a_restart_of_OpSync(bool hasGossip)
+    {
+        ServiceEvent[] events = [new(30, SourceSlow, 1_100, Size: 2) { Source = 0 }, new(700, Kill, 20)];
+        ServiceWorld world = new(new ServicePlan([Driven], events) { HasGossip = hasGossip, Seconds = 1_030 });
+
+        Assert.Empty(world.Run());
+        Assert.Equal("sourceLate", Assert.Single(world.Instances[0].Warnings).Code);
     }
 
     /// <summary>Shows that the responses and the stored payloads are complete enough for each kind of evidence.</summary>

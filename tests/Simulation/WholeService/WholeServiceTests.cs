@@ -426,6 +426,22 @@ public sealed class WholeServiceTests
         Assert.Equal(["nodeRpcClosed", "sourceStopped"], world.Instances[0].Warnings.Select(static w => w.Code).Order());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Overwritten_secret_is_a_warning_until_its_clients_have_restarted(bool isDiscovered)
+    {
+        ReplicaPlan replica = isDiscovered ? DrivenPod : Driven;
+        ServiceWorld world = new(Short([replica, replica], new ServiceEvent(30, RotateSecret, 120, 0)) with { Seconds = 200 });
+        string[] open = [];
+        world.Scheduler.AfterAnyway(
+            TimeSpan.FromSeconds(90), () => open = [.. world.Instances[0].Warnings.Select(static w => $"{w.Code} {w.Text}")]);
+
+        Assert.Empty(world.Run());
+        Assert.StartsWith("secretInMemory These clients", Assert.Single(open), StringComparison.Ordinal);
+        Assert.Empty(world.Instances[0].Warnings);
+    }
+
     [Fact]
     public void Maintenance_that_overruns_opens_an_incident()
     {

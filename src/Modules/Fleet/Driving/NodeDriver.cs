@@ -152,6 +152,7 @@ internal abstract class NodeDriver(Instant now)
     private void RecordPoll(NodeHeads heads, HeadRelation relation, Instant now)
     {
         IsUnauthorized = false;
+        Stages.OnPolled(heads.Progress, _isUnavailable, now);
         _unconfirmed = relation == HeadRelation.Canonical ? null : heads.Unsafe;
         if (_isUnavailable)
         {
@@ -189,6 +190,11 @@ internal abstract class NodeDriver(Instant now)
         _rate.Advance(now - _start);
         return _rate.Blocks;
     }
+
+    /// <inheritdoc cref="SyncStageTracker.IsAdvancing"/>
+    public virtual bool IsElSyncAdvancing(Instant now) => Stages.IsAdvancing(now);
+
+    protected SyncStageTracker Stages { get; } = new();
 
     /// <summary>Called when the node responds again after being unreachable. It may have been upgraded.</summary>
     protected virtual void OnReconnected()

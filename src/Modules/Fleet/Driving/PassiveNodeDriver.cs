@@ -50,6 +50,9 @@ internal sealed class PassiveNodeDriver : NodeDriver
     /// <summary>The latest stall in which OpSync would have taken over, or null.</summary>
     public NodeStall? LatestStall => _stalls?.Latest;
 
+    /// <summary>Stages that have only appeared prove nothing, because the client may be idle.</summary>
+    public override bool IsElSyncAdvancing(Instant now) => Stages.HasRisen && Stages.IsAdvancing(now);
+
     protected override void Handle(NodeStepResult reply, Instant now)
     {
         _isPolled = true;
@@ -86,17 +89,19 @@ internal sealed class PassiveNodeDriver : NodeDriver
         _stalls?.OnPolled(_heads, top, now);
         if (_heads is not null)
         {
-            (NodeState state, string text) = Describe(isStalled: top?.Number > Head?.Number && now - _movedAt >= StallMax);
+            (NodeState state, string text) = Describe(isStalled: top?.Number > Head?.Number && now - _movedAt >= StallMax, now);
             SetStatus(state, text, now);
         }
 
         return new NodeStep.Wait(PollInterval, WakesOnUpdate: false);
     }
 
-    private (NodeState State, string Text) Describe(bool isStalled)
+    private (NodeState State, string Text) Describe(bool isStalled, Instant now)
     {
+        const string syncing = "The client is in execution-layer sync.";
         if (_kind == NodeKind.Engine && _stalls is null)
         {
+            if (isStalled && IsElSyncAdvancing(now)) return (NodeState.Syncing, syncing);
             return isStalled
                 ? (NodeState.Waiting, "The client is stalled, and only its op-supernode may drive it. Check the op-supernode.")
                 : (NodeState.Standby, "An op-supernode drives this client. OpSync only monitors it.");
@@ -105,7 +110,7 @@ internal sealed class PassiveNodeDriver : NodeDriver
         bool isWaiting = _stalls is null ? isStalled : LatestStall is { EndedAt: null };
         if (isWaiting) return (NodeState.Waiting, "The node is stalled, although newer blocks exist.");
         return isStalled && _heads?.Progress is not null
-            ? (NodeState.Syncing, "The client is in execution-layer sync.")
+            ? (NodeState.Syncing, syncing)
             : (NodeState.Standby, "In observe mode, OpSync sends only read-only calls.");
     }
 }

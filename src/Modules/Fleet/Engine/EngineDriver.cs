@@ -92,9 +92,6 @@ internal sealed class EngineDriver : NodeDriver
     /// <remarks>Only another owner may have seen that driver. A client at the tip has time for a poll.</remarks>
     private bool MayHaveOutdatedTags => _failover.MayHaveOtherDriver || (Ownership.IsShared && _lag <= 1);
 
-    /// <summary>True while the client reports progress in execution-layer sync.</summary>
-    public bool IsElSyncAdvancing(Instant now) => _progress.IsAdvancing(now);
-
     /// <inheritdoc cref="DriverFailover.OnOpNodeAtTip"/>
     public void OnOpNodeAtTip(Instant now) => _failover.OnOpNodeAtTip(now);
 

@@ -18,9 +18,6 @@ internal sealed class SyncProgress
 
     public TimeSpan StalledFor(Instant now) => now - (_movedAt ?? now);
 
-    /// <summary>True if the client reports sync stages, and they have advanced recently.</summary>
-    public bool IsAdvancing(Instant now) => HasStages && now - _movedAt < StageMax;
-
     public void OnHeads(NodeHeads heads, Instant now)
     {
         if (_movedAt is null || _seen != (heads.Unsafe, heads.Progress)) _movedAt = now;

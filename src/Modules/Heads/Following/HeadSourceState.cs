@@ -43,11 +43,13 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     public bool HasFinalizedAllBatches => Endpoints.Where(IsResponding).Select(e => _responses.GetValueOrDefault(e.Key)?.Last)
         .All(static last => last?.Safe == last?.Finalized);
 
-    /// <summary>Explains how to get a proof of finality from the responding sources; null if each one gives one.</summary>
+    /// <summary>Explains how to get a proof of finality from the responding sources; null if none is needed.</summary>
     public string? ProofAdvice
     {
         get
         {
+            // With Alt-DA, a proof trails the source's finalized head, so it would end no wait.
+            if (quorum.HasAltDa) return null;
             string[] advice = [.. Endpoints.Where(e => IsResponding(e) && !HasProof(e)).Select(AdviseProof).Distinct()];
             return advice is [] ? null : string.Join(' ', advice);
         }
@@ -173,7 +175,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             HardforkTime = last.HardforkTime,
             LacksHardforkTimes = last.LacksHardforkTimes,
             HasProof = HasProof(endpoint),
-            LacksSafeHeadDatabase = last.LacksSafeHeadDatabase,
+            LacksSafeHeadDatabase = last.LacksSafeHeadDatabase && !quorum.HasAltDa,
             MayBeStopped = problem is null && quorum.MayBeStalled(endpoint.Key),
             ProofProblem = FindProofProblem(endpoint),
             Position = response.Problem is null && IsResponding(endpoint) ? PositionOf(last) : null,
@@ -182,7 +184,10 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
 
     private static SourcePosition PositionOf(SourceUpdate update) => new(
         update.L1 > 0 ? update.L1 : update.Unsafe?.Id.Number ?? 0, update.Safe, update.PendingSafe, update.L1Time,
-        update.L1DerivedTime);
+        update.L1DerivedTime)
+    {
+        HidesDerivation = update.L1DerivedTime == 0 || !ToHeads(update).ReportsDerivation,
+    };
 
     /// <summary>Returns the combined status of the trusted sources, for display and for the gateways.</summary>
     /// <param name="hasSafe">True if the sources' last vote produced a safe head.</param>

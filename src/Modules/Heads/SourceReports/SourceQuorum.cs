@@ -16,6 +16,8 @@ internal sealed class SourceQuorum(ChainSpec chain, Instant start, FinalityMode?
     /// <summary>Increases with each response.</summary>
     public long Version { get; private set; }
 
+    public bool HasAltDa => chain.AltDaWindow > 0;
+
     /// <inheritdoc cref="SourceDivergence.Split"/>
     public SourceSplit? Split => _divergence.Split;
 

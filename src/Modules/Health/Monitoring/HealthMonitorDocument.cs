@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using OpSync.Codec.Primitives;
@@ -33,8 +34,8 @@ internal sealed partial class HealthMonitorDocument : IDocument
     /// <summary>The trusted sources whose derivation does not keep up with L1.</summary>
     public Dictionary<string, DerivationState> SourceDerivations { get; set; } = [];
 
-    /// <summary>The nodes whose own op-node may have stopped deriving.</summary>
-    public NodeHeadLag[] NodeLags { get; set; } = [];
+    /// <summary>The nodes, sources and backfills that are far behind, and have made no progress recently.</summary>
+    [JsonPropertyName("NodeLags")] public ProgressMark[] Progress { get; set; } = [];
 
     /// <summary>Ids of the incidents whose alerts are suppressed because the other instance of the HA pair sends them.</summary>
     public long[] Held { get; set; } = [];

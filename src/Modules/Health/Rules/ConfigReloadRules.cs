@@ -58,6 +58,9 @@ internal sealed class ConfigReloadRules
         if (Join(all, static n => n.NotApplied) is { } reason)
             yield return new HealthFinding(Conditions.ConfigurationNotApplied, reason) { GracePeriod = TimeSpan.Zero };
 
+        if (Join(all, static n => n.SecretsInMemory) is { } secrets)
+            yield return new HealthFinding(Conditions.SecretInMemory, secrets) { Advice = null, IsPlanned = true };
+
         if (Join(all, static n => n.DnsProblem) is { } lookups)
         {
             yield return new HealthFinding(Conditions.DnsFailing, $"DNS lookups fail, so no new pod is found: {lookups}.")

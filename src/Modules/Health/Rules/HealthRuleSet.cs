@@ -13,7 +13,7 @@ internal sealed class HealthRuleSet(HealthMonitorDocument document, IHeadSourceP
     private readonly MaintenanceTracker _maintenance = new(document.SettledPods);
     private readonly ResumedDetectionRules _resumed = new(document);
     private readonly HeadAgeRules _headAges = new(document.HeadProgress, document.MarkChanged);
-    private readonly NodeDerivationRules _derivation = new(document);
+    private readonly ProgressTracker _progress = new(document);
     private readonly ChainServingRules _serving = new(document.ServedChains);
 
     public ProbeRules Probes { get; } = new(document.Probes);
@@ -21,6 +21,12 @@ internal sealed class HealthRuleSet(HealthMonitorDocument document, IHeadSourceP
     public CertificateExpiryRules Certificates { get; } = new();
 
     public ConfigReloadRules Configuration { get; } = new();
+
+    private NodeDerivationRules Derivation => field ??= new NodeDerivationRules(_progress);
+
+    private SourceProgressRules SourceProgress => field ??= new SourceProgressRules(_progress);
+
+    private CatchUpRules CatchUp => field ??= new CatchUpRules(_progress);
 
     /// <summary>The rules whose findings are delayed while their node is in maintenance.</summary>
     private HealthRule[] FirstStage =>
@@ -42,7 +48,9 @@ internal sealed class HealthRuleSet(HealthMonitorDocument document, IHeadSourceP
 
     public HealthFinding[] Evaluate(HealthInputs inputs)
     {
+        _progress.BeginEvaluation(inputs.Clock);
         HealthFinding[] first = _maintenance.Apply(Run(FirstStage, inputs), inputs.Nodes, inputs.Restart, inputs.Clock);
+        _progress.CompleteEvaluation();
         if (document.SettledPods != _maintenance.SettledPods) document.MarkChanged();
         document.SettledPods = _maintenance.SettledPods;
         return [.. first, .. Run(SecondStage, inputs with { Findings = first })];
@@ -50,14 +58,18 @@ internal sealed class HealthRuleSet(HealthMonitorDocument document, IHeadSourceP
 
     private HealthRule[] RulesOf(ChainSnapshot chain) =>
     [
-        i => i.Cluster.IsDatabaseDown ? [] : ChainHealthRules.Evaluate(chain, i.Now).Select(chain.Attribute),
+        i => i.Cluster.IsDatabaseDown ? []
+            : ChainHealthRules.Evaluate(chain, i.Now).Select(f => chain.Attribute(CatchUp.CheckChain(chain, f, i.Clock))),
+        i => SourceProgress.Evaluate(chain, i.Clock),
         i => _headAges.Evaluate(chain, i.Clock).Select(chain.Attribute),
-        _ => chain.Nodes.Select(n => NodeHealthRules.Evaluate(n, chain.IsLate, chain.Ranges)).OfType<HealthFinding>(),
+        i => chain.Nodes
+            .Select(n => CatchUp.CheckNode(chain, n, NodeHealthRules.Evaluate(n, chain.IsLate, chain.Ranges), i.Clock))
+            .OfType<HealthFinding>(),
         i => chain.Nodes.SelectMany(
             n => NodeStabilityRules.Evaluate(n, chain.Nodes, i.Now, i.OtherInstance is not null, i.Restart?.PlannedRestarts)),
         i => chain.Nodes.SelectMany(n => NodeServingRules.Evaluate(n, i.Restart)),
         i => chain.Nodes.SelectMany(n => NodeObservationRules.Evaluate(n, i.Now)),
-        i => _derivation.Evaluate(chain, i.Clock),
+        i => Derivation.Evaluate(chain, i.Clock),
         _ => ObservedDuplicateRules.Evaluate(chain.Nodes),
         _ => NodeHealthRules.FindDuplicates(chain.Nodes),
         i => SourceHealthRules.Evaluate(chain, i.Now),

@@ -9,7 +9,7 @@ namespace OpSync.Modules.Health.Rules;
 internal static class NodeLagRules
 {
     /// <summary>A smaller lag is recovered within moments and is not reported.</summary>
-    private const double LateSecondsMin = 30;
+    public const double LateSecondsMin = 30;
 
     /// <summary>A node on standby is catching up if it advances at this multiple of the chain's block rate.</summary>
     private const double CatchUpSpeedMin = 1.5;
@@ -51,7 +51,7 @@ internal static class NodeLagRules
 
     private static HealthFinding? CheckLag(NodeReport node, bool isChainLate, IReadOnlyList<RangeReport> ranges)
     {
-        if (node.State == NodeState.Waiting && IsBackfillAdvancing(node, ranges))
+        if (node.State == NodeState.Waiting && FindBackfill(node, ranges) is not null)
         {
             return isChainLate ? null : CatchingUp("OpSync is backfilling the blocks that the node needs.");
         }
@@ -109,11 +109,15 @@ internal static class NodeLagRules
     /// <summary>Returns the chain's rate in blocks per second, from the blocks that a late node is missing.</summary>
     private static double? ChainRateOf(NodeReport node) => node.Missing / node.LateSeconds;
 
-    /// <summary>A backfill runs from the tip downward, so the node's head does not move until it completes.</summary>
-    private static bool IsBackfillAdvancing(NodeReport node, IReadOnlyList<RangeReport> ranges) =>
-        node.Head?.Number + 1 is { } next && ranges.Any(r => r.State == RangeState.Running && r.First <= next && next <= r.Last
+    /// <summary>Returns the advancing range that has the node's next block; or null.</summary>
+    /// <remarks>A backfill runs from the tip downward, so the node's head does not move until it completes.</remarks>
+    public static RangeReport? FindBackfill(NodeReport node, IReadOnlyList<RangeReport> ranges)
+    {
+        ulong? next = node.Head?.Number + 1;
+        return ranges.FirstOrDefault(r => r.State == RangeState.Running && r.First <= next && next <= r.Last
             && (r.BlocksPerSecond > 0
                 || (r.Stall == StallReason.WaitingForOtherRange && ranges.Any(static other => other.BlocksPerSecond > 0))));
+    }
 
     private static HealthFinding CatchingUp(string how) =>
         new(Conditions.NodeCatchingUp, $"Catching up: {how}") { Advice = null };

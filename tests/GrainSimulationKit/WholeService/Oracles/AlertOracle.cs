@@ -14,6 +14,12 @@ internal sealed class AlertOracle(ServiceWorld world)
     /// <summary>The documented time for a fault that only a trend shows, such as a slow client.</summary>
     private const int SlowDeadline = 300;
 
+    /// <summary>The documented time for something that is far behind, and moves without progress.</summary>
+    private const int ProgressDeadline = 600;
+
+    /// <summary>The documented distance to L1 from which a source is far behind.</summary>
+    private const int FarBehindSeconds = 300;
+
     /// <summary>Seconds by which a constant lag varies between blocks.</summary>
     private const int LagJitter = 4;
 
@@ -39,6 +45,7 @@ internal sealed class AlertOracle(ServiceWorld world)
         [OpNodeRestart] = (Deadline, ["nodeUnreachable"]),
         [FlakyStore] = (Deadline, ["storeUnstable"]),
         [SourceFrozen] = (SlowDeadline, ["sourceStopped", "sourceLate"]),
+        [SourceSlow] = (ProgressDeadline, ["sourceLate"]),
         [SourceLosesL1] = (Deadline, ["sourceStopped"]),
         [ChainDataLost] = (Deadline, ["unreadable"]),
         [BrokenRollup] = (Deadline, ["chainNotLoaded"]),
@@ -244,6 +251,7 @@ internal sealed class AlertOracle(ServiceWorld world)
     {
         if (fault.Kind == Kill) return !fault.AffectsInstance(instance.Index);
         if (!fault.AffectsInstance(instance.Index)) return false;
+        if (fault.Kind == SourceSlow && SourceOf(fault).L1Lag < FarBehindSeconds) return false;
         if (fault.Source is { } source) return world.Plan.Sources[source].IsUsedBy(instance.Index);
         if (fault.Kind == FlakyStore)
         {
@@ -275,7 +283,7 @@ internal sealed class AlertOracle(ServiceWorld world)
             bool isOtherStopped = Array.Exists(
                 world.Plan.Events,
                 e => e.Kind == GracefulRestart && e.Instance != instance.Index && e.At <= fault.At && world.Now < e.End);
-            return Exempts(Exemption.FrozenKonaNode, fault.Kind == SourceFrozen && isKonaNode)
+            return Exempts(Exemption.FrozenKonaNode, fault.Kind is SourceFrozen or SourceSlow && isKonaNode)
                 || Exempts(Exemption.PlannedStop, fault.Kind is Kill or Partition && isOtherStopped);
         }
 
@@ -298,7 +306,7 @@ internal sealed class AlertOracle(ServiceWorld world)
     {
         Halt or InvalidBlock => !instance.HasSourceAndStore(chain),
         SourceLost or SourceRestart => !instance.HasStoreOf(chain),
-        SourceFrozen or SourceLosesL1 =>
+        SourceFrozen or SourceSlow or SourceLosesL1 =>
             !instance.HasStoreOf(chain) || instance.Has(SourceLost, chain) || HasDiverged(fault),
         ChainDataLost or DiskFull or HeadGrainDown => instance.IsStoreDown,
         FlakyStore => !instance.CanWrite,
@@ -317,12 +325,10 @@ internal sealed class AlertOracle(ServiceWorld world)
     };
 
     /// <summary>A source that no longer reads L1 keeps the batches that L1 drops.</summary>
-    private bool HasDiverged(ServiceEvent fault)
-    {
-        TrueChain chain = world.Chains[fault.Chain];
-        TrustedSource source = world.Sources.Where(s => s.Chain == chain).ElementAt(fault.Source!.Value);
-        return !chain.IsCanonical(source.Node.Safe.Ref.Id);
-    }
+    private bool HasDiverged(ServiceEvent fault) => !world.Chains[fault.Chain].IsCanonical(SourceOf(fault).Node.Safe.Ref.Id);
+
+    private TrustedSource SourceOf(ServiceEvent fault) =>
+        world.Sources.Where(s => s.Chain == world.Chains[fault.Chain]).ElementAt(fault.Source!.Value);
 
     private bool HasAlias(Instance instance, Replica replica) => world.Operator[replica].Alias.At(instance) != false;
 

@@ -62,6 +62,9 @@ internal sealed class TrustedSource
     /// <summary>Height of the last block that it has marked as finalized without deriving it; 0 if none.</summary>
     public ulong MarkHeight { get; private set; }
 
+    /// <summary>Seconds by which its derivation trails the L1 head.</summary>
+    public int L1Lag => (Chain.Rollup.Slot - Node.CurrentL1.Number) * TrueRollup.L1BlockSeconds;
+
     public bool ServesProof => Node is { HasSafeHeadDatabase: true, IsLight: false };
 
     /// <summary>True if its status has the pending safe head, which shows that it has derived its safe head itself.</summary>
@@ -98,6 +101,12 @@ internal sealed class TrustedSource
             IsUp = e.Kind is not (SourceRestart or SourceResync);
             if (e.Kind == SourceFrozen) Node.L1Speed = 0;
             if (e.Kind == SourceLosesL1) Node.NoL1Until = Rollup.Never;
+        }
+
+        if (e.Kind == SourceSlow && e.IsActiveAt(_world.Now))
+        {
+            int secondsPerBlock = (2 + (e.Size % 3)) * TrueRollup.L1BlockSeconds;
+            Node.L1Speed = (_world.Now - e.At) % secondsPerBlock == 0 ? 1 : 0;
         }
 
         if (_world.Now != (e.Kind == SourceResync ? Math.Min(e.At + ResyncSeconds, e.End) : e.End)) return;

@@ -1,0 +1,75 @@
+using OpSync.Codec.Primitives;
+using OpSync.Modules.Fleet.Driving;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Fleet;
+
+/// <summary>Sync stages are progress only while they reach new highs. The client is polled every 10 s.</summary>
+public sealed class SyncStageTests
+{
+    private readonly SyncStageTracker _stages = new();
+    private int _seconds;
+
+    private Instant Now => (Instant)DateTimeOffset.UnixEpoch + TimeSpan.FromSeconds(_seconds);
+
+    [Fact]
+    public void Later_stage_advances_below_an_earlier_one()
+    {
+        Run(3_600, static seconds => seconds);
+
+        Assert.True(_stages.IsAdvancing(Now));
+    }
+
+    [Fact]
+    public void Stage_that_unwinds_and_repeats_the_same_blocks_is_not_advancing()
+    {
+        Run(600, static seconds => seconds % 60);
+
+        Assert.False(_stages.IsAdvancing(Now));
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void Only_the_first_restart_with_lower_stages_begins_a_new_sync(int restarts, bool isAdvancing)
+    {
+        Run(600, static seconds => 10_000 + seconds);
+        for (int i = 0; i < restarts; i++)
+        {
+            int startedAt = _seconds;
+            _stages.OnPolled(Stages(0), wasUnavailable: true, Now);
+            Run(600, seconds => seconds - startedAt);
+        }
+
+        Assert.Equal(isAdvancing, _stages.IsAdvancing(Now));
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(0, false)]
+    public void Observed_client_is_advancing_only_once_its_stages_have_risen(int executed, bool isAdvancing)
+    {
+        PassiveNodeDriver driver = new(NodeKind.Engine, refused: null, Now, TimeSpan.FromSeconds(2));
+        foreach (int block in (int[])[0, executed])
+        {
+            NodeHeads heads = new(new BlockId(1, default), Progress: Stages(block));
+            driver.On(new NodeStepResult.HeadsReported(heads, HeadRelation.Canonical), Now);
+        }
+
+        Assert.Equal(isAdvancing, driver.IsElSyncAdvancing(Now));
+    }
+
+    private static string Stages(int executed) =>
+        $$"""
+        "0x1",[{"name":"Headers","block":"0xffffff"},{"name":"Execution","block":"0x{{executed:x}}"}]
+        """;
+
+    private void Run(int seconds, Func<int, int> executedAt)
+    {
+        for (int end = _seconds + seconds; _seconds < end;)
+        {
+            _seconds += 10;
+            _stages.OnPolled(Stages(executedAt(_seconds)), wasUnavailable: false, Now);
+        }
+    }
+}
