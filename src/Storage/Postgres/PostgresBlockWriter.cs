@@ -1,5 +1,4 @@
 using Npgsql;
-using NpgsqlTypes;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Storing;
 
@@ -22,61 +21,23 @@ internal static class PostgresBlockWriter
     /// </summary>
     private const string LockChain = "SELECT opsync_lock_chain($1)";
 
-    private const string BlockColumns = "chain_id, number, timestamp, hash, parent, signature, header, wire";
-
-    /// <summary>Creates the session's staging table, which is emptied after every transaction.</summary>
-    /// <remarks>
-    /// A full group of 8 MiB just exceeds the default <c>temp_buffers</c>, so the server would write it to a file and read it
-    /// back. The setting is fixed once a session has used a temporary table, which a pooler's previous client may have done.
-    /// </remarks>
-    private const string CreateStagingTable = """
-        DO $body$ BEGIN
-          IF pg_size_bytes(current_setting('temp_buffers')) < pg_size_bytes('12MB') THEN
-            BEGIN
-              SET temp_buffers = '12MB';
-            EXCEPTION WHEN invalid_parameter_value THEN NULL;
-            END;
-          END IF;
-          CREATE TEMPORARY TABLE IF NOT EXISTS opsync_incoming (LIKE opsync_blocks INCLUDING STORAGE) ON COMMIT DELETE ROWS;
-        END $body$
+    /// <summary>
+    /// Follows <c>INSERT INTO table</c>. Inserts the missing heights and returns them. The no-op update locks the other rows
+    /// without writing new row versions.
+    /// </summary>
+    private const string ClaimRows = """
+        AS c (chain_id, number, rank, length, hash, parent)
+        SELECT $1, n.* FROM unnest($2, $3, $4, $5, $6) AS n (number, rank, length, hash, parent) ORDER BY n.number
+        ON CONFLICT (chain_id, number) DO UPDATE SET rank = c.rank WHERE false RETURNING number
         """;
 
     /// <summary>Stores a group in one transaction. The results are durable.</summary>
     public static async Task<AppendResult[]> AppendAsync(NpgsqlConnection connection, long chain, AppendGroup group)
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
-        (string incoming, object[] values) = await StageAsync(connection, chain, group.Blocks).ConfigureAwait(false);
-        HashSet<ulong> claimed;
-        Dictionary<ulong, CanonicalRow> existing;
-        HashSet<BlockId> inserted;
-        await using (NpgsqlBatch batch = new(connection))
-        {
-            // The no-op update locks existing rows without writing new row versions. Each step reads the result of the previous
-            // one, which orders the locks.
-            batch.Add($"""
-                WITH claimed AS (
-                  INSERT INTO opsync_canonical AS c (chain_id, number, rank, length, hash, parent)
-                  SELECT $1, n.* FROM unnest($2, $3, $4, $5, $6) AS n (number, rank, length, hash, parent) ORDER BY n.number
-                  ON CONFLICT (chain_id, number) DO UPDATE SET rank = c.rank WHERE false RETURNING number),
-                locked AS MATERIALIZED ({LockChain}, count(*) FROM claimed),
-                inserted AS (
-                  INSERT INTO opsync_blocks ({BlockColumns}) SELECT b.* FROM locked, ({incoming}) b
-                  ON CONFLICT DO NOTHING RETURNING number, hash)
-                SELECT number, NULL FROM claimed UNION ALL SELECT number, hash FROM inserted
-                """, [chain, .. Claims(group.Claims), .. values]);
-
-            // This is a separate statement, so that it sees what other writers committed before the lock was granted.
-            (ulong lowest, ulong highest) = group.Span;
-            batch.Add(
-                $"{SelectRows} AND number = ANY ($2) AND number BETWEEN $3 AND $4", chain, group.Heights.ToArray(),
-                (long)lowest - 1, (long)highest + (highest < long.MaxValue ? 1 : 0));
-            await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
-            List<(ulong Number, Hash32? Hash)> written = await reader.ListAsync(
-                static r => (r.UInt64(0), r.IsDBNull(1) ? (Hash32?)null : r.Hash(1))).ConfigureAwait(false);
-            claimed = [.. written.Where(static w => w.Hash is null).Select(static w => w.Number)];
-            inserted = [.. from w in written where w.Hash is not null select new BlockId(w.Number, w.Hash!.Value)];
-            existing = (await reader.ListAsync(Row).ConfigureAwait(false)).Where(r => !claimed.Contains(r.Number)).ToDictionary();
-        }
+        (HashSet<BlockId> inserted, Dictionary<ulong, CanonicalRow> existing) = group.Blocks.Count == 1
+            ? await InsertOneAsync(connection, chain, group).ConfigureAwait(false)
+            : await InsertManyAsync(connection, chain, group).ConfigureAwait(false);
 
         (AppendResult[] results, List<AppendGroup.Claim> changes) = group.Resolve(existing, inserted);
         StoredBlock[] signed = [.. group.Blocks.Where(b => b.Signature is not null && !inserted.Contains(b.Id))];
@@ -217,50 +178,104 @@ internal static class PostgresBlockWriter
     private static (ulong Number, CanonicalRow Row) Row(NpgsqlDataReader row) =>
         (row.UInt64(0), new CanonicalRow(row.Hash(1), row.Hash(2), (TrustRank)row.GetInt16(3)));
 
-    /// <summary>Prepares blocks so that the server has received them before any lock is taken.</summary>
-    /// <returns>A query for the <see cref="BlockColumns"/> of the blocks, and its parameters from $7 on.</returns>
-    private static async Task<(string Sql, object[] Values)> StageAsync(
-        NpgsqlConnection connection, long chain, IReadOnlyList<StoredBlock> blocks)
+    /// <summary>Takes all locks and inserts a block in one round trip, because the tip arrives one block at a time.</summary>
+    private static async Task<Insertion> InsertOneAsync(NpgsqlConnection connection, long chain, AppendGroup group)
     {
-        // At the tip, blocks arrive one at a time.
-        if (blocks is [var block])
-        {
-            object[] values =
+        StoredBlock block = group.Blocks[0];
+        await using NpgsqlBatch batch = new(connection);
+
+        // Each step reads the result of the previous one, which orders the locks.
+        batch.Add($"""
+            WITH claimed AS (INSERT INTO opsync_canonical {ClaimRows}),
+            locked AS MATERIALIZED ({LockChain}, count(*) FROM claimed),
+            inserted AS (
+              INSERT INTO opsync_blocks ({PostgresBlockUploader.Columns})
+              SELECT $1, $7, $8, $9, $10, $11::bytea, $12::bytea, $13 FROM locked ON CONFLICT DO NOTHING RETURNING number)
+            SELECT EXISTS (SELECT FROM claimed), EXISTS (SELECT FROM inserted)
+            """,
             [
-                (long)block.Number, unchecked((long)block.Timestamp), block.Hash.ToArray(), block.ParentHash.ToArray(),
-                block.Signature ?? (object)DBNull.Value, block.Header ?? (object)DBNull.Value, block.WireArray,
-            ];
-            return ("SELECT $1, $7, $8, $9, $10, $11::bytea, $12::bytea, $13", values);
-        }
-
-        await connection.ExecuteAsync(CreateStagingTable).ConfigureAwait(false);
-        await CopyAsync(connection, chain, blocks).ConfigureAwait(false);
-        return ($"SELECT {BlockColumns} FROM opsync_incoming", []);
+                chain, .. Claims(group.Claims), (long)block.Number, unchecked((long)block.Timestamp), block.Hash.ToArray(),
+                block.ParentHash.ToArray(), block.Signature ?? (object)DBNull.Value, block.Header ?? (object)DBNull.Value,
+                block.WireArray,
+            ]);
+        AddRowQuery(batch, chain, group);
+        await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
+        (bool isClaimed, bool isInserted) =
+            (await reader.ListAsync(static r => (r.GetBoolean(0), r.GetBoolean(1))).ConfigureAwait(false))[0];
+        return new Insertion(
+            isInserted ? [block.Id] : [], await ReadExistingAsync(reader, isClaimed ? [block.Number] : []).ConfigureAwait(false));
     }
 
-    /// <summary>Copies blocks into the temporary staging table.</summary>
-    private static async Task CopyAsync(NpgsqlConnection connection, long chain, IReadOnlyList<StoredBlock> blocks)
+    /// <summary>
+    /// Locks the heights, uploads the blocks, and only then locks the chain, so that writers of other heights upload in parallel.
+    /// </summary>
+    /// <remarks>
+    /// No other writer adds or deletes blocks at a locked height. The upload therefore waits for none, not even for an older silo
+    /// that inserts its blocks while it holds the chain lock.
+    /// </remarks>
+    private static async Task<Insertion> InsertManyAsync(NpgsqlConnection connection, long chain, AppendGroup group)
     {
-        await using NpgsqlBinaryImporter copy = await connection.BeginBinaryImportAsync(
-            $"COPY opsync_incoming ({BlockColumns}) FROM STDIN (FORMAT BINARY)").ConfigureAwait(false);
-        copy.Timeout = TimeSpan.FromSeconds(connection.CommandTimeout);
-        foreach (StoredBlock block in blocks)
-        {
-            await copy.StartRowAsync().ConfigureAwait(false);
-            await copy.WriteAsync(chain, NpgsqlDbType.Bigint).ConfigureAwait(false);
-            await copy.WriteAsync((long)block.Number, NpgsqlDbType.Bigint).ConfigureAwait(false);
-            await copy.WriteAsync(unchecked((long)block.Timestamp), NpgsqlDbType.Bigint).ConfigureAwait(false);
-            await copy.WriteAsync(block.Hash.Bytes.ToArray(), NpgsqlDbType.Bytea).ConfigureAwait(false);
-            await copy.WriteAsync(block.ParentHash.Bytes.ToArray(), NpgsqlDbType.Bytea).ConfigureAwait(false);
-            if (block.Signature is null) await copy.WriteNullAsync().ConfigureAwait(false);
-            else await copy.WriteAsync(block.Signature, NpgsqlDbType.Bytea).ConfigureAwait(false);
-            if (block.Header is null) await copy.WriteNullAsync().ConfigureAwait(false);
-            else await copy.WriteAsync(block.Header, NpgsqlDbType.Bytea).ConfigureAwait(false);
-            await copy.WriteAsync(block.Wire, NpgsqlDbType.Bytea).ConfigureAwait(false);
-        }
+        HashSet<ulong> claimed = await LockHeightsAsync(connection, chain, group).ConfigureAwait(false);
+        IReadOnlyList<StoredBlock> missing = claimed.Count == group.Claims.Count
+            ? group.Blocks
+            : await FindMissingAsync(connection, chain, group).ConfigureAwait(false);
+        HashSet<BlockId> inserted = await PostgresBlockUploader.InsertAsync(connection, chain, missing).ConfigureAwait(false);
 
-        await copy.CompleteAsync().ConfigureAwait(false);
+        await using NpgsqlBatch batch = new(connection);
+        batch.Add(LockChain, chain);
+        AddRowQuery(batch, chain, group);
+        await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
+        await reader.NextResultAsync().ConfigureAwait(false);
+        return new Insertion(inserted, await ReadExistingAsync(reader, claimed).ConfigureAwait(false));
     }
+
+    /// <summary>Locks the rows of a group's heights, but not the chain.</summary>
+    /// <returns>The heights that had no row.</returns>
+    private static async Task<HashSet<ulong>> LockHeightsAsync(NpgsqlConnection connection, long chain, AppendGroup group)
+    {
+        await using NpgsqlBatch batch = new(connection);
+
+        // All sessions lock the tables in one order, which starts with this one.
+        batch.Add("LOCK TABLE ONLY opsync_canonical IN ROW EXCLUSIVE MODE");
+
+        // Others may wait for these heights, so a frozen process keeps them no longer than it would keep the chain lock.
+        batch.Add("SET LOCAL idle_in_transaction_session_timeout = '5s'");
+
+        // An insert into the parent table would fire the trigger that locks the chain.
+        batch.Add($"INSERT INTO {PostgresPartitions.CanonicalOf(chain)} {ClaimRows}", [chain, .. Claims(group.Claims)]);
+        await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
+        return [.. await reader.ListAsync(static r => r.UInt64(0)).ConfigureAwait(false)];
+    }
+
+    /// <summary>Returns the group's blocks that are not stored. Call this while their heights are locked.</summary>
+    private static async Task<List<StoredBlock>> FindMissingAsync(NpgsqlConnection connection, long chain, AppendGroup group)
+    {
+        (ulong first, ulong last) = group.Span;
+        HashSet<BlockId> stored =
+        [
+            .. await connection.ListAsync(
+                "SELECT number, hash FROM opsync_blocks WHERE chain_id = $1 AND number = ANY ($2) AND number BETWEEN $3 AND $4",
+                static r => r.Block(0), chain, Numbers(group.Claims, c => c.Block.Number), (long)first, (long)last)
+                .ConfigureAwait(false),
+        ];
+        return [.. group.Blocks.Where(b => !stored.Contains(b.Id))];
+    }
+
+    /// <summary>
+    /// Adds the query for the rows at and beside a group's heights. As a separate statement, it sees what other writers committed
+    /// before the chain lock was granted.
+    /// </summary>
+    private static void AddRowQuery(NpgsqlBatch batch, long chain, AppendGroup group)
+    {
+        (ulong lowest, ulong highest) = group.Span;
+        batch.Add(
+            $"{SelectRows} AND number = ANY ($2) AND number BETWEEN $3 AND $4", chain, group.Heights.ToArray(),
+            (long)lowest - 1, (long)highest + (highest < long.MaxValue ? 1 : 0));
+    }
+
+    private static async Task<Dictionary<ulong, CanonicalRow>> ReadExistingAsync(
+        NpgsqlDataReader reader, HashSet<ulong> claimed) =>
+        (await reader.ListAsync(Row).ConfigureAwait(false)).Where(r => !claimed.Contains(r.Number)).ToDictionary();
 
     /// <summary>Makes stored blocks canonical, all or none.</summary>
     public static async Task<bool> RepointAsync(
@@ -316,4 +331,8 @@ internal static class PostgresBlockWriter
     private static long[] Numbers<T>(IReadOnlyList<T> items, Func<T, ulong> number) => [.. items.Select(i => (long)number(i))];
 
     private static byte[][] Hashes<T>(IReadOnlyList<T> items, Func<T, Hash32> hash) => [.. items.Select(i => hash(i).ToArray())];
+
+    /// <param name="Inserted">Blocks that were not stored before.</param>
+    /// <param name="Existing">The rows at and beside the group's heights, except those that the group has added.</param>
+    private readonly record struct Insertion(HashSet<BlockId> Inserted, Dictionary<ulong, CanonicalRow> Existing);
 }

@@ -53,7 +53,7 @@ internal static class PostgresFaults
             return new StoreUnavailableException($"{server} does not accept writes: {Text(e)}. {ReadOnlyAdvice}", e);
         if (e is PostgresException { SqlState: PostgresErrorCodes.InsufficientPrivilege })
         {
-            const string rights = "The user needs the USAGE and CREATE privileges on the schema, and TEMPORARY on the database.";
+            const string rights = "The user needs the USAGE and CREATE privileges on the schema.";
             return new IOException($"{server} rejected the request: {Text(e)}. {rights}", e);
         }
 

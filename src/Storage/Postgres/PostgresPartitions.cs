@@ -38,9 +38,13 @@ internal sealed class PostgresPartitions
     /// <summary>Heights per partition.</summary>
     public long Length { get; }
 
-    private string Canonical => $"opsync_canonical_{_chain}";
+    private string Canonical => CanonicalOf(_chainKey);
 
     private string Blocks => $"opsync_blocks_{_chain}";
+
+    /// <summary>Returns the name of a chain's partition of <c>opsync_canonical</c>.</summary>
+    public static string CanonicalOf(long chain) =>
+        string.Create(CultureInfo.InvariantCulture, $"opsync_canonical_{unchecked((ulong)chain)}");
 
     /// <summary>Binds the schema to a chain and creates its tables, or verifies the existing binding.</summary>
     /// <exception cref="DatabaseRefusedException">The chain ID is bound to another genesis.</exception>

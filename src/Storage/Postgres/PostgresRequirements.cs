@@ -16,8 +16,6 @@ public static class PostgresRequirements
             Severity.Critical, "The search path has no schema that the role may use. Create it, and grant USAGE and CREATE."),
         new("NOT (SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = current_schema())",
             Severity.Critical, "The role cannot create tables. Grant it CREATE on the schema."),
-        new("NOT has_database_privilege(current_database(), 'TEMPORARY')",
-            Severity.Critical, "The role cannot create temporary tables. Grant it TEMPORARY on the database."),
         new("NOT (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = to_regclass('opsync_blocks'))",
             Severity.Critical, "The role does not own the tables, so it cannot add partitions. Use the role that migrated them."),
 
@@ -28,6 +26,9 @@ public static class PostgresRequirements
             Severity.Notice, "The server runs without autovacuum, and OpSync never runs VACUUM. Set autovacuum = on."),
         new("current_setting('synchronous_standby_names') = '' AND EXISTS (SELECT FROM pg_stat_replication)",
             Severity.Notice, "No standby is synchronous, so a failover can lose commands. Set synchronous_standby_names."),
+        new("current_setting('log_parameter_max_length') = '-1' AND (current_setting('log_statement') IN ('mod', 'all')"
+                + " OR current_setting('log_min_duration_statement') <> '-1')",
+            Severity.Notice, "The server logs statements with their values, so also whole blocks. Set log_parameter_max_length."),
         new("current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int"
                 + $" - (SELECT sum(numbackends) FROM pg_stat_database) < {PostgresOptions.SiloConnectionsMax}",
             Severity.Notice, "The server has too few free connections for one more silo. Raise max_connections."),

@@ -110,6 +110,20 @@ internal sealed class Deployment : IAsyncDisposable
         await old.StartAsync();
     }
 
+    /// <summary>Opens the store with the current build, for a test that writes beside the silos.</summary>
+    public async Task<PostgresBlockStore> OpenStoreAsync()
+    {
+        if (_database is null) await OpenAsync();
+        return _store;
+    }
+
+    /// <summary>Returns the number that an SQL query selects.</summary>
+    public async Task<long> SelectAsync(string sql)
+    {
+        await using NpgsqlCommand select = _database.Source.CreateCommand(sql);
+        return (long)(await select.ExecuteScalarAsync(Token))!;
+    }
+
     /// <summary>Posts a range from the given height to the tip.</summary>
     /// <returns>The range ID.</returns>
     public async Task<string> PostAsync(int first = 1)

@@ -60,6 +60,25 @@ public sealed class PostgresRequirementsTests : IAsyncLifetime
         Assert.Contains(text, finding.Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("all", "-1", "-1", true)]
+    [InlineData("none", "1s", "-1", true)]
+    [InlineData("all", "1s", "1kB", false)]
+    [InlineData("ddl", "-1", "-1", false)]
+    public async Task Server_that_would_log_whole_blocks_is_reported(
+        string statements, string duration, string length, bool isReported)
+    {
+        await ExecuteAsync($"""
+            CREATE FUNCTION current_setting(setting text) RETURNS text LANGUAGE sql AS $$ SELECT CASE setting
+              WHEN 'log_statement' THEN '{statements}' WHEN 'log_min_duration_statement' THEN '{duration}'
+              WHEN 'log_parameter_max_length' THEN '{length}' END $$
+            """);
+
+        IReadOnlyList<PostgresFinding> findings = await PostgresRequirements.CheckAsync(Shadowed, Token);
+
+        Assert.Equal(isReported, findings.Any(static f => f.Text.Contains("log_parameter_max_length", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task Asynchronous_standby_and_few_free_connections_are_notices()
     {
