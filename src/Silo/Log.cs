@@ -79,6 +79,9 @@ internal static partial class Log
         "Moving fork choice of chain {ChainId} to silo {Silo}: its trusted sources are unreachable from this silo")]
     public static partial void ForkChoiceRerouted(ILogger logger, ulong chainId, string silo);
 
+    [LoggerMessage(5089, LogLevel.Information, "Moving peer {PeerId} to silo {Silo}, which has fewer peers")]
+    public static partial void PeerRebalanced(ILogger logger, string peerId, string silo);
+
     [LoggerMessage(5086, LogLevel.Warning,
         "Handover of {Grain} timed out: it is waiting for the database or another silo. If it does not move before this silo "
             + "exits, it resumes once another silo can read its state from the database")]

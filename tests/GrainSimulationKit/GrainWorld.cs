@@ -243,6 +243,7 @@ internal sealed class GrainWorld
         silo.Add<IHeadSourcePoller>(chains);
         silo.Add<IPeerLinks>(Links);
         silo.Add<IPeerRequestSender>(Links);
+        silo.Add<IPeerPlacement>(new SingleSiloPlacement());
         silo.Add<IStoreQueue>(Writer);
         silo.Add<IByteBudget>(Budget);
         silo.Add<NextRangeId>(() => $"range-{++_rangesNamed}");

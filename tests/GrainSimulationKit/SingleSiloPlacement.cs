@@ -3,8 +3,8 @@ using OpSync.Grains.Cluster;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Keeps all nodes on the simulated silo. Only calls and reminders activate them.</summary>
-internal sealed class SingleSiloPlacement : INodePlacement
+/// <summary>Keeps all nodes and peers on the simulated silo. Only calls and reminders activate them.</summary>
+internal sealed class SingleSiloPlacement : INodePlacement, IPeerPlacement
 {
     public string? SiloName => null;
 
@@ -19,4 +19,6 @@ internal sealed class SingleSiloPlacement : INodePlacement
     }
 
     public NodeHandoff? TakeHandoff(string node) => null;
+
+    public SiloAddress? FindDestination(PeerKey peer) => null;
 }

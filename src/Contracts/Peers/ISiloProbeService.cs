@@ -5,7 +5,7 @@ namespace OpSync.Contracts.Peers;
 
 /// <summary>Responds on every silo, without the store or the grain directory.</summary>
 /// <remarks>Orleans addresses a grain service by the full name of its interface, so this one must not be renamed.</remarks>
-[Alias("opsync.ISiloProbeService"), Version(1)]
+[Alias("opsync.ISiloProbeService"), Version(2)]
 public interface ISiloProbeService : IGrainService
 {
     /// <summary>Returns the silo's state from memory.</summary>
@@ -16,6 +16,13 @@ public interface ISiloProbeService : IGrainService
     /// <param name="origin">Scheme, host and port of the node.</param>
     [Alias("can-reach")]
     Task<bool> CanReach(string origin);
+
+    /// <summary>
+    /// Asks the silo to take over a peer, to which it connects first. Call this only if it reports
+    /// <see cref="SiloProbeReport.HostedPeers"/>.
+    /// </summary>
+    [Alias("offer-peer")]
+    Task<PeerMoveResult> OfferPeer(PeerMoveOffer offer);
 }
 
 /// <summary>The state that a silo reports to the other silos.</summary>
@@ -42,4 +49,7 @@ public sealed record SiloProbeReport(
 
     /// <summary>Whether the silo has <c>alerts.heartbeat</c>; null up to 0.5.0.</summary>
     [Id(21)] public bool? HasHeartbeat { get; init; }
+
+    /// <summary>Null if the silo takes over no peers: up to 0.6.0, and before it has counted its own.</summary>
+    [Id(40)] public HostedPeerCounts? HostedPeers { get; init; }
 }

@@ -4,10 +4,12 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Storing;
+using OpSync.Grains.Cluster;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
+using Orleans.Runtime.Placement;
 
 namespace OpSync.Grains.Peers;
 
@@ -21,12 +23,14 @@ namespace OpSync.Grains.Peers;
 /// banned   PeerPolicy       by an operator, or for reported outcomes and proven misbehavior unless it is static or
 ///                           protected; a tick detects the expiry
 /// stored   FlushAsync       immediately after a setup, a ban or an operator's action; a changed score within 5 s
+/// moved    IPeerPlacement   to a silo with fewer peers, once its requests have ended and its score is stored
 /// </code>
 /// </remarks>
 [GrainType("peer")]
 internal sealed class PeerGrain(
     [PersistentState("peer", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IPeerLinks links,
+    IPeerPlacement placement,
     IBlockStores stores,
     IPeerRequestSender sender,
     IOptionsMonitor<PeerPolicyOptions> peerOptions,
@@ -45,6 +49,9 @@ internal sealed class PeerGrain(
     /// in effect without the grain.
     /// </summary>
     private static readonly TimeSpan KeepActiveMax = TimeSpan.FromHours(25);
+
+    /// <summary>The response while the grain waits to move. After this reason, a range may send the same request again.</summary>
+    private static readonly FetchBatchResult Moving = new(0, TimeSpan.FromMilliseconds(250), RefusalReason.InFlightFull);
 
     private readonly long _start = time.GetTimestamp();
     private readonly PeerConnection _connection = new();
@@ -132,8 +139,11 @@ internal sealed class PeerGrain(
         return BuildReport();
     }
 
-    public async Task<FetchBatchResult> Fetch(FetchBatch fetch) =>
-        await ConfirmEpochAsync() ? _dispatcher.Fetch(fetch, _link, _policy, Now) : PeerDispatcher.NotConnected;
+    public async Task<FetchBatchResult> Fetch(FetchBatch fetch)
+    {
+        if (placement.FindDestination(Key) is not null) return Moving;
+        return await ConfirmEpochAsync() ? _dispatcher.Fetch(fetch, _link, _policy, Now) : PeerDispatcher.NotConnected;
+    }
 
     public Task<PeerResponse> Send(ulong chainId, PeerRequest request) =>
         _dispatcher.SendAsync(chainId, request, _link, _policy, Now);
@@ -160,6 +170,7 @@ internal sealed class PeerGrain(
         _dirty = true;
         if (_policy.InFlightCeiling != ceiling) Publish(force: false);
         await OnSanctionAsync(worst);
+        await MoveIfDrainedAsync();
     }
 
     public Task ReportVerified(int blocks)
@@ -290,6 +301,15 @@ internal sealed class PeerGrain(
         if (_evidence.IsDue(_policy.PendingPenalties, Now)) await ResolvePenaltiesAsync();
         Publish(force: _publisher.IsDue);
         if (_dirty && Now - _flushedAt >= FlushPeriod) await TryAsync(FlushAsync());
+        await MoveIfDrainedAsync();
+    }
+
+    /// <summary>Leaving would cancel open requests, and the next activation has only what is stored.</summary>
+    private async Task MoveIfDrainedAsync()
+    {
+        if (placement.FindDestination(Key) is not { } silo || links.CountOpen(Key) > 0) return;
+        if (!await TryAsync(FlushAsync())) return;
+        GrainContext.Migrate(new Dictionary<string, object> { [IPlacementDirector.PlacementHintKey] = silo });
     }
 
     private void RenewPolicy()

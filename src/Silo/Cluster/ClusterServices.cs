@@ -29,6 +29,10 @@ internal static class ClusterServices
         services.AddSingleton<INodePlacement>(static s => s.GetRequiredService<NodePlacement>());
         services.AddHostedService<HeadRelocator>();
         services.AddHostedService<ChainRebalancer>();
+        services.AddSingleton<PeerRouteProbe>();
+        services.AddSingleton<PeerRebalancer>();
+        services.AddSingleton<IPeerPlacement>(static s => s.GetRequiredService<PeerRebalancer>());
+        services.AddHostedService(static s => s.GetRequiredService<PeerRebalancer>());
         services.AddSingleton<LocalActivations>();
         services.AddSingleton<IConfigureGrainContextProvider>(static s => s.GetRequiredService<LocalActivations>());
     }

@@ -8,14 +8,17 @@ namespace OpSync.Silo.Cluster;
 /// <summary>Responds to the probes of other silos.</summary>
 internal sealed class SiloProbeService(
     GrainId id, Orleans.Runtime.Silo silo, ILoggerFactory logs, ClusterMonitor cluster, NodeRouteProbe routes,
-    ReloadableOptions<SiloSettings> settings)
+    PeerRebalancer rebalancer, ReloadableOptions<SiloSettings> settings)
     : GrainService(id, silo, logs), ISiloProbeService
 {
     public Task<SiloProbeReport> GetReport() => Task.FromResult(cluster.DescribeSelf() with
     {
         AcceptsChains = true,
         HasHeartbeat = settings.CurrentValue.Webhooks.Heartbeat is not null,
+        HostedPeers = rebalancer.Counts,
     });
 
     public Task<bool> CanReach(string origin) => routes.CanReachAsync(origin);
+
+    public Task<PeerMoveResult> OfferPeer(PeerMoveOffer offer) => rebalancer.ConsiderAsync(offer);
 }

@@ -11,6 +11,7 @@ using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Yamux;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Fetching;
+using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Peers;
 
@@ -72,6 +73,10 @@ internal sealed class PeerLink : SourceLink
             }
         }
     }
+
+    /// <summary>Null unless the peer has advertised the blocks of a chain.</summary>
+    public HostedPeer? Hosted =>
+        _chains is { Length: > 0 } ? new HostedPeer(Key.Value, Volatile.Read(ref _addresses), _mayGrantMore, IsConnected) : null;
 
     /// <remarks>
     /// Dials in the background, and again whenever the connection is lost. A new address is tried immediately, even during

@@ -158,6 +158,9 @@ internal sealed class PeerLinks(
     public IReadOnlyList<PeerKey> Serving(ulong chainId) =>
         [.. PeerLinksOnly.Where(l => l.Serves(chainId) && swarm.Value.IsConnected(l.Id)).Select(static l => l.Key)];
 
+    /// <summary>Peers that serve blocks and have a link here, connected or not.</summary>
+    public IEnumerable<HostedPeer> Hosted => PeerLinksOnly.Select(static l => l.Hosted).OfType<HostedPeer>();
+
     /// <summary>Other OpSync peers that are connected here and hold a chain.</summary>
     public IEnumerable<PeerKey> Holding(ulong chainId) =>
         PeerLinksOnly.Where(l => l.SupportsSpans(chainId) && swarm.Value.IsConnected(l.Id)).Select(static l => l.Key);

@@ -107,6 +107,10 @@ internal sealed class FleetCluster : IAsyncDisposable
         await ClientsAdvanceAsync();
     }
 
+    /// <summary>Starts another OpSync peer with the sequencer's blocks. The caller disposes it.</summary>
+    public Task<ServeNode> StartPeerAsync() =>
+        DemoPeer.ServeAsync(_chain.Spec, _sequencerData.Blocks, inBulk: true, gossip: null, _stop.Token);
+
     /// <summary>Returns the silo of a grain, without activating it.</summary>
     public InProcessSiloHandle? FindSilo(IAddressable grain) =>
         Silos.FirstOrDefault(s => Get<LocalActivations>(s).All.Any(a => a.GrainId == grain.GetGrainId()));

@@ -1,0 +1,142 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Peers;
+using OpSync.Grains.Cluster;
+using OpSync.Libp2p.Identity;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Libp2p.Swarms;
+using OpSync.Silo.Cluster;
+using OpSync.Silo.Peers;
+using OpSync.Silo.Serving;
+using OpSync.SiloKit;
+using OpSync.TestKit;
+using Orleans.TestingHost;
+using Xunit;
+using static OpSync.Grains.Tests.Cluster.FleetCluster;
+
+namespace OpSync.Grains.Tests.Cluster;
+
+/// <summary>The grains of peers move to silos that have fewer.</summary>
+public sealed class PeerMigrationTests
+{
+    [Fact]
+    public async Task Peer_moves_only_after_its_open_requests_have_ended_and_keeps_its_score()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync(
+            new WorldOptions { Silos = 2, Services = static s => s.AddSingleton<IPeerPlacement, ScriptedPlacement>() });
+        ScriptedPeer peer = ScriptedPeer.Honest("peer").Held();
+        await world.AddAsync(peer);
+        IPeerGrain grain = world.Peer("peer");
+        await grain.Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Failed, 0, TimeSpan.FromMilliseconds(5))]));
+        string range = await world.PostAsync(6, 8);
+        await UntilAsync(() => world.ScriptedPeers.Log.Length == 3, "Not every block was requested.");
+        IServiceProvider other = world.Silos.Services.Single(s => !Hosts(s));
+        ScriptedPlacement placement = (ScriptedPlacement)world.Silos.Services.Single(Hosts).GetRequiredService<IPeerPlacement>();
+
+        placement.Destination = other.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+
+        Assert.Equal(0, (await grain.Fetch(PeerMessages.Order(1))).Accepted);
+        int checks = placement.Checks;
+        await UntilAsync(() => placement.Checks >= checks + 2, "The grain's timer does not run.");
+        Assert.False(Hosts(other));
+        peer.LetGo();
+        await UntilAsync(() => Hosts(other), "The grain did not move.");
+
+        await world.EndAsync(range);
+        await world.EndAsync(await world.PostAsync(3, 5));
+        await world.AssertHoldsAsync(3, 8);
+        Assert.Empty(world.ScriptedPeers.AskedTwice());
+        PeerReport report = await TestTime.UntilAsync(() => grain.GetReport(), static r => r.Ok == 6);
+        Assert.Equal(1, report.Failed);
+
+        bool Hosts(IServiceProvider silo) => silo.GetRequiredService<LocalActivations>().Find(grain) is not null;
+    }
+
+    [Fact, Long]
+    public async Task Six_peers_are_spread_over_three_silos_also_after_a_restart_and_inbound_only_peers_stay()
+    {
+        await using FleetCluster fleet = new();
+        await fleet.StartAsync(silos: 1, clients: 0);
+        InProcessSiloHandle first = fleet.Silos[0];
+        List<IAsyncDisposable> servers = [];
+        List<IPeerGrain> peers = [fleet.Grains.GetPeer($"{fleet.Sequencer.Addresses[0].PeerId}")];
+        List<IPeerGrain> inboundOnly = [];
+        try
+        {
+            for (int i = 0; i < 5; i++)
+            {
+                ServeNode server = await fleet.StartPeerAsync();
+                servers.Add(server);
+                peers.Add(await AddAsync(server.Addresses[0].PeerId!, server.Addresses[0]));
+            }
+
+            for (int i = 0; i < 2; i++) inboundOnly.Add(await AddInboundOnlyAsync());
+
+            await fleet.Cluster.StartAdditionalSiloAsync();
+            InProcessSiloHandle restarted = await fleet.Cluster.StartAdditionalSiloAsync();
+            await UntilSpreadAsync();
+            await fleet.Cluster.StopSiloAsync(restarted);
+            await UntilConnectedAsync([.. peers, .. inboundOnly]);
+            await fleet.Cluster.StartAdditionalSiloAsync();
+            await UntilSpreadAsync();
+
+            Assert.All(inboundOnly, peer => Assert.Equal(first, fleet.FindSilo(peer)));
+        }
+        finally
+        {
+            foreach (IAsyncDisposable server in servers) await server.DisposeAsync();
+        }
+
+        // The calls also reactivate the grains that Orleans ends when a silo leaves.
+        Task UntilSpreadAsync() => SiloWorld.UntilAsync(
+            async () => (await Task.WhenAll(peers.Concat(inboundOnly).Select(static p => p.GetReport())))
+                .All(static r => r.Connected) && fleet.Silos.All(HasItsShare),
+            () => $"Not spread evenly: {string.Join(", ", fleet.Silos.Select(static s => Get<PeerRebalancer>(s).Counts))}");
+
+        bool HasItsShare(InProcessSiloHandle silo) => peers.Count(peer => fleet.FindSilo(peer) == silo) == 2
+            && Get<PeerRebalancer>(silo).Counts == new HostedPeerCounts(2, silo == first ? 2 : 0);
+
+        async Task<IPeerGrain> AddAsync(PeerId id, Multiaddr address)
+        {
+            IPeerGrain peer = fleet.Grains.GetPeer($"{id}");
+            await peer.Configure(new PeerSetup(TestChain.Id, [$"{address}"], Configured: true));
+            await UntilConnectedAsync([peer]);
+            return peer;
+        }
+
+        async Task<IPeerGrain> AddInboundOnlyAsync()
+        {
+            SwarmOptions opNode = new() { AgentVersion = "optimism" };
+            Swarm swarm = new(opNode, PeerIdentity.Create(KeyType.Ed25519), NullLogger.Instance, TimeProvider.System);
+            servers.Add(swarm);
+            swarm.Handle(PayloadByNumber.ProtocolId(TestChain.Id), static (_, _) => ValueTask.CompletedTask);
+            DialResult dial = await swarm.DialAsync(
+                null, Get<SwarmHolder>(first).Value.ListenAddresses, TestContext.Current.CancellationToken);
+            Assert.True(dial.IsConnected);
+            Assert.True(Multiaddr.TryParse($"/ip4/127.0.0.1/tcp/{FreePort.Find()}", out Multiaddr? closed));
+            return await AddAsync(swarm.LocalPeer, closed.WithPeerId(swarm.LocalPeer));
+        }
+    }
+
+    private static async Task UntilConnectedAsync(List<IPeerGrain> peers)
+    {
+        foreach (IPeerGrain peer in peers)
+            await SiloWorld.UntilAsync(async () => (await peer.GetReport()).Connected, "A peer is not connected.");
+    }
+
+    private sealed class ScriptedPlacement : IPeerPlacement
+    {
+        private int _checks;
+
+        public SiloAddress? Destination { get; set; }
+
+        public int Checks => Volatile.Read(ref _checks);
+
+        public SiloAddress? FindDestination(PeerKey peer)
+        {
+            Interlocked.Increment(ref _checks);
+            return Destination;
+        }
+    }
+}
