@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.InteropServices;
-using System.Runtime.Loader;
 using Microsoft.Win32.SafeHandles;
 
 namespace OpSync.Cli;
@@ -13,20 +12,30 @@ namespace OpSync.Cli;
 /// </remarks>
 internal static partial class NativeLibraries
 {
-    /// <summary>The runtime asks again for each assembly that uses a library.</summary>
+    private const string Folder = "native/";
+
+    private static readonly Assembly Own = typeof(NativeLibraries).Assembly;
+
+    /// <summary>The runtime asks again for each function of a library.</summary>
     private static readonly ConcurrentDictionary<string, nint> Loaded = new();
 
-    /// <summary>
-    /// Registers a resolver that loads the libraries on demand. Libraries next to the executable take precedence.
-    /// </summary>
-    public static void Provide() =>
-        AssemblyLoadContext.Default.ResolvingUnmanagedDll += static (_, name) => Loaded.GetOrAdd(name, Load);
+    /// <summary>The assemblies that import one of the libraries.</summary>
+    private static readonly string[] Importers = ["OpSync.Codec", "Geralt", "SQLitePCLRaw.provider.e_sqlite3"];
+
+    /// <summary>Loads the libraries on demand. Each takes precedence over the system's copy, which may be too old.</summary>
+    public static void Provide()
+    {
+        // Other builds have the libraries as files, which the runtime finds first.
+        if (!Array.Exists(Own.GetManifestResourceNames(), static n => n.StartsWith(Folder, StringComparison.Ordinal))) return;
+        foreach (string importer in Importers)
+            NativeLibrary.SetDllImportResolver(Assembly.Load(importer), static (name, _, _) => Loaded.GetOrAdd(name, Load));
+    }
 
     private static nint Load(string name)
     {
         string file = name.StartsWith("lib", StringComparison.Ordinal) ? name : "lib" + name;
         if (!file.EndsWith(".so", StringComparison.Ordinal)) file += ".so";
-        using Stream? library = Assembly.GetExecutingAssembly().GetManifestResourceStream("native/" + file);
+        using Stream? library = Own.GetManifestResourceStream(Folder + file);
         if (library is null) return 0;
         int memory = CreateMemoryFile(file, 0);
         if (memory < 0) throw new IOException($"There is no memory for {file}: {Marshal.GetLastPInvokeErrorMessage()}.");

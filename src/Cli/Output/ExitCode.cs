@@ -40,7 +40,8 @@ internal static class ExitCode
     /// </summary>
     public static bool IsFault(Exception e) =>
         e is not (UsageException or CommandFailedException or DeadlineException or IOException or UnauthorizedAccessException
-            or System.Net.Sockets.SocketException or TimeoutException or HttpRequestException or RemoteException);
+            or System.Net.Sockets.SocketException or TimeoutException or HttpRequestException or RemoteException
+            or PlatformNotSupportedException);
 }
 
 /// <summary>The timeout given on the command line expired. The exit code is 3.</summary>

@@ -52,8 +52,8 @@ public sealed class NodeKey : IDisposable
     /// <summary>False for another length, for 0, and for the order of the group and above.</summary>
     public static bool TryCreate(ReadOnlySpan<byte> secret, [NotNullWhen(true)] out NodeKey? key)
     {
-        byte[] nativeForm = new byte[Secp256k1Ecdsa.NativePointSize];
-        bool isKey = secret.Length == SecretSize && Secp256k1Ecdsa.Library.EcPubkeyCreate(nativeForm, secret);
+        byte[] nativeForm = new byte[Libsecp256k1.PointSize];
+        bool isKey = secret.Length == SecretSize && Libsecp256k1.TryCreatePoint(nativeForm, secret);
         key = isKey ? new NodeKey(secret, nativeForm) : null;
         return isKey;
     }
@@ -62,31 +62,25 @@ public sealed class NodeKey : IDisposable
     /// <param name="signature">Receives r and s, 64 bytes, and the recovery id if there is room for it.</param>
     public void Sign(ReadOnlySpan<byte> hash, Span<byte> signature)
     {
-        Span<byte> signed = stackalloc byte[RecoverableSize];
-        Span<byte> scalars = signature[..NodePublicKey.SignatureSize];
         if (hash.Length != Hash32.Size) throw new ArgumentException($"A hash has {Hash32.Size} bytes.", nameof(hash));
-        if (!Secp256k1Ecdsa.Library.EcdsaSignRecoverable(signed, hash, _secret)) throw Disposed();
-        Secp256k1Ecdsa.Library.EcdsaRecoverableSignatureSerializeCompact(scalars, out int recoveryId, signed);
+        if (!Libsecp256k1.TrySign(signature, out int recoveryId, hash, _secret)) throw Disposed();
         if (signature.Length >= RecoverableSize) signature[RecoverableSize - 1] = (byte)recoveryId;
     }
 
     /// <summary>Signs a hash in DER, as libp2p has it.</summary>
     public byte[] SignDer(ReadOnlySpan<byte> hash)
     {
-        Span<byte> signed = stackalloc byte[NodePublicKey.SignatureSize];
         Span<byte> der = stackalloc byte[DerSizeMax];
         if (hash.Length != Hash32.Size) throw new ArgumentException($"A hash has {Hash32.Size} bytes.", nameof(hash));
-        if (!Secp256k1Ecdsa.Library.EcdsaSign(signed, hash, _secret)) throw Disposed();
-        nuint size = DerSizeMax;
-        Secp256k1Ecdsa.Library.EcdsaSignatureSerializeDer(der, ref size, signed);
-        return der[..(int)size].ToArray();
+        if (!Libsecp256k1.TrySignDer(der, out int size, hash, _secret)) throw Disposed();
+        return der[..size].ToArray();
     }
 
     /// <summary>The secret that both keys share, as the point that discv5 uses.</summary>
     /// <param name="compressed">Receives 33 bytes: 02 or 03, and x. The caller erases them.</param>
     public void AgreeOnPoint(NodePublicKey other, Span<byte> compressed)
     {
-        if (!NativeEcdh.TryMultiply(other, _secret, compressed)) throw Disposed();
+        if (!Libsecp256k1.TryMultiply(compressed, other.NativeForm, _secret)) throw Disposed();
     }
 
     /// <summary>The secret that both keys share, as the coordinate x that RLPx uses.</summary>

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
-using Secp256k1Net;
 
 namespace OpSync.Codec.Secp256k1;
 
@@ -27,8 +26,7 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
     internal NodePublicKey(byte[] nativeForm)
     {
         _nativeForm = nativeForm;
-        nuint size = UncompressedSize;
-        Secp256k1Ecdsa.Library.EcPubkeySerialize(_uncompressed, ref size, nativeForm, Secp256k1EcFlags.Uncompressed);
+        Libsecp256k1.WriteUncompressed(_uncompressed, nativeForm);
         Id = Keccak256.Hash(Point);
     }
 
@@ -62,8 +60,8 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
             UncompressedSize => bytes[0] == 4,
             _ => false,
         };
-        byte[] nativeForm = new byte[Secp256k1Ecdsa.NativePointSize];
-        if (!isKnownForm || !Secp256k1Ecdsa.Library.EcPubkeyParse(nativeForm, bytes)) return false;
+        byte[] nativeForm = new byte[Libsecp256k1.PointSize];
+        if (!isKnownForm || !Libsecp256k1.TryParsePoint(nativeForm, bytes)) return false;
         key = new NodePublicKey(nativeForm);
         return true;
     }
@@ -85,24 +83,12 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
     }
 
     /// <summary>Whether the key signed a hash. A signature with a high s is refused, as geth does.</summary>
-    public bool Verify(ReadOnlySpan<byte> hash, ReadOnlySpan<byte> signature)
-    {
-        Span<byte> read = stackalloc byte[SignatureSize];
-        return hash.Length == Hash32.Size && signature.Length == SignatureSize
-            && Secp256k1Ecdsa.Library.EcdsaSignatureParseCompact(read, signature)
-            && Secp256k1Ecdsa.Library.EcdsaVerify(read, hash, _nativeForm);
-    }
+    public bool Verify(ReadOnlySpan<byte> hash, ReadOnlySpan<byte> signature) =>
+        hash.Length == Hash32.Size && signature.Length == SignatureSize && Libsecp256k1.Verify(_nativeForm, hash, signature);
 
     /// <summary>The same for a signature in DER, as libp2p has it: with a low or a high s.</summary>
-    public bool VerifyDer(ReadOnlySpan<byte> hash, ReadOnlySpan<byte> signature)
-    {
-        Span<byte> read = stackalloc byte[SignatureSize];
-        Span<byte> low = stackalloc byte[SignatureSize];
-        if (hash.Length != Hash32.Size || signature.IsEmpty) return false;
-        if (!Secp256k1Ecdsa.Library.EcdsaSignatureParseDer(read, signature)) return false;
-        Secp256k1Ecdsa.Library.EcdsaSignatureNormalize(low, read);
-        return Secp256k1Ecdsa.Library.EcdsaVerify(low, hash, _nativeForm);
-    }
+    public bool VerifyDer(ReadOnlySpan<byte> hash, ReadOnlySpan<byte> signature) =>
+        hash.Length == Hash32.Size && Libsecp256k1.VerifyDer(_nativeForm, hash, signature);
 
     /// <inheritdoc/>
     public bool Equals(NodePublicKey? other) => other is not null && Point.SequenceEqual(other.Point);

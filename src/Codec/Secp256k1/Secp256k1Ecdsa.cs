@@ -1,6 +1,5 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
-using Secp256k1Net;
 
 namespace OpSync.Codec.Secp256k1;
 
@@ -10,9 +9,6 @@ namespace OpSync.Codec.Secp256k1;
 /// <remarks>Uses bitcoin-core's libsecp256k1. Handles only public values and allocates nothing.</remarks>
 public static class Secp256k1Ecdsa
 {
-    /// <summary>Shared by all threads, because the library only reads its context.</summary>
-    internal static readonly Secp256k1Net.Secp256k1 Library = new();
-
     /// <summary>Bytes of a signed hash.</summary>
     public const int HashSize = 32;
 
@@ -21,12 +17,6 @@ public static class Secp256k1Ecdsa
 
     /// <summary>Bytes of an uncompressed public key: 04, x and y. SEC 1, section 2.3.3.</summary>
     public const int PublicKeySize = 65;
-
-    /// <summary>Bytes of a point in the library's own form.</summary>
-    internal const int NativePointSize = 64;
-
-    /// <summary>Bytes of a recoverable signature in the library's own form.</summary>
-    internal const int NativeSignatureSize = 65;
 
     /// <summary>Recovers the public key from a signature. SEC 1, section 4.1.6.</summary>
     /// <param name="hash">The signed 32-byte hash.</param>
@@ -41,10 +31,10 @@ public static class Secp256k1Ecdsa
     {
         ThrowIfTooSmall(publicKey);
         if (hash.Length != HashSize || signature.Length != SignatureSize || signature[64] > 1) return false;
-        Span<byte> read = stackalloc byte[NativeSignatureSize];
-        Span<byte> point = stackalloc byte[NativePointSize];
-        return Library.EcdsaRecoverableSignatureParseCompact(read, signature[..64], signature[64])
-            && Library.EcdsaRecover(point, read, hash) && TryWrite(point, publicKey);
+        Span<byte> point = stackalloc byte[Libsecp256k1.PointSize];
+        if (!Libsecp256k1.TryRecover(point, hash, signature, signature[64])) return false;
+        Libsecp256k1.WriteUncompressed(publicKey, point);
+        return true;
     }
 
     /// <summary>As <see cref="TryRecover"/>, for callers that know the signer by its address.</summary>
@@ -66,12 +56,6 @@ public static class Secp256k1Ecdsa
             throw new ArgumentException($"A key has {PublicKeySize} bytes.", nameof(publicKey));
         Hash32 hash = Keccak256.Hash(publicKey[1..]);
         return new Address(hash.Bytes[(Hash32.Size - Address.Size)..]);
-    }
-
-    private static bool TryWrite(ReadOnlySpan<byte> point, Span<byte> publicKey)
-    {
-        nuint size = PublicKeySize;
-        return Library.EcPubkeySerialize(publicKey[..PublicKeySize], ref size, point, Secp256k1EcFlags.Uncompressed);
     }
 
     private static void ThrowIfTooSmall(Span<byte> publicKey)

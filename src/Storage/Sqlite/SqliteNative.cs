@@ -13,7 +13,18 @@ public static class SqliteNative
 
     private static readonly Lazy<string> Loaded = new(static () =>
     {
-        Batteries_V2.Init();
+        try
+        {
+            Batteries_V2.Init();
+        }
+        catch (Exception e) when (OperatingSystem.IsLinux() && e.GetBaseException() is DllNotFoundException)
+        {
+            throw new PlatformNotSupportedException(
+                "OpSync cannot load its SQLite library, which needs glibc 2.34 or later: use a newer system, the image, or "
+                    + "PostgreSQL.",
+                e);
+        }
+
         raw.sqlite3_soft_heap_limit64(MemoryMax);
         return raw.sqlite3_libversion().utf8_to_string();
     });

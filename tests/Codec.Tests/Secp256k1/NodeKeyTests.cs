@@ -38,7 +38,7 @@ public class NodeKeyTests
         Assert.Equal(point[1..], x);
     }
 
-    /// <summary>A delegate for the native callback could be collected during the call: see <see cref="NativeEcdh"/>.</summary>
+    /// <summary>A delegate for the native callback could be collected during the call: see <see cref="Libsecp256k1"/>.</summary>
     [Fact]
     public void Ecdh_allocates_nothing_that_the_garbage_collector_could_free()
     {
