@@ -185,6 +185,9 @@ internal sealed class Database : IDisposable
             if (code != raw.SQLITE_OK) throw database.Failure(code);
             raw.sqlite3_extended_result_codes(handle, 1);
             raw.sqlite3_busy_timeout(handle, (int)busyTimeout.TotalMilliseconds);
+
+            // On macOS, a plain fsync leaves the data in the disk's cache. Other systems ignore this setting.
+            database.Execute("PRAGMA fullfsync = ON");
             return database;
         }
         catch
