@@ -175,6 +175,7 @@ public sealed class SettingsTableTests
     }
 
     [Theory]
+    [InlineData("\"prod\"\n  \n", "prod")]
     [InlineData("\"prod\"", "prod")]       // docker run --env-file passes the quotes through
     [InlineData("'prod'", "prod")]
     [InlineData("prod\r", "prod")]         // a Windows line ending

@@ -15,6 +15,7 @@ public sealed class ConnectionStringTests : IDisposable
 
     [Theory]
     [InlineData("postgres://db.example", "Host=db.example")]
+    [InlineData("postgres://db.example/app\n  \n", "Host=db.example;Database=app")]
     [InlineData(
         "postgresql://app:p%40ss;w@db.example:6432/app",
         "Host=db.example;Port=6432;Database=app;Username=app;Password='p@ss;w'")]

@@ -48,7 +48,8 @@ public sealed class PostgresConnectionString
     /// <param name="environment">Returns the value of an environment variable, or null.</param>
     internal static PostgresConnectionString Parse(string text, Func<string, string?> environment)
     {
-        if (UrlForm.Matches(text)) return WithLibpqTls(ParseLibpqForm(UrlForm.Split(text)), environment, isReleasedForm: true);
+        if (UrlForm.Matches(text))
+            return WithLibpqTls(ParseLibpqForm(UrlForm.Split(text.TrimEnd())), environment, isReleasedForm: true);
 
         // Some strings fit two forms, such as "options=-c a=b;host=db". The semicolon form is older, so it takes precedence.
         bool isKeywordForm = KeywordForm.Matches(text);
