@@ -123,6 +123,7 @@ public sealed class AccessTests
     [Fact]
     public async Task Blocked_address_is_disconnected_and_rejected_until_it_is_unblocked()
     {
+        Skip.UnlessLoopbackAliases();
         await using RpcHost host = await RpcHost.StartAsync(
             Samples.Settings(), "/ip4/127.0.0.1/tcp/0");
         using PeerIdentity blockedKey = PeerIdentity.Create(KeyType.Ed25519), besideKey = PeerIdentity.Create(KeyType.Ed25519);

@@ -1,3 +1,6 @@
+using System.Net;
+using System.Net.Sockets;
+
 namespace OpSync.TestKit;
 
 /// <summary>Skips a test if part of its environment is missing.</summary>
@@ -27,6 +30,20 @@ public static class Skip
 
     /// <summary>Skips unless the test runs on Linux.</summary>
     public static void UnlessLinux() => Unless(OperatingSystem.IsLinux(), "Needs Linux.");
+
+    /// <summary>Skips unless all of 127.0.0.0/8 is local, as on Linux. macOS has only 127.0.0.1.</summary>
+    public static void UnlessLoopbackAliases()
+    {
+        using Socket probe = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            probe.Bind(IPEndPoint.Parse("127.0.0.2:0"));
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressNotAvailable)
+        {
+            Unless(false, "Needs 127.0.0.2 and 127.0.0.3 on the loopback interface.");
+        }
+    }
 
     /// <summary>The full path of an executable on the search path, or null.</summary>
     public static string? FindTool(string name)

@@ -123,6 +123,7 @@ public sealed class TopologyCheckTests : IDisposable
     [Fact]
     public async Task Host_of_the_only_source_and_peer_is_named_until_another_host_gossips()
     {
+        Skip.UnlessLoopbackAliases();
         await using LiveChain chain = await LiveChain.StartAsync(_temp.Path);
         using Socket closed = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         closed.Bind(IPEndPoint.Parse("127.0.0.2:0"));

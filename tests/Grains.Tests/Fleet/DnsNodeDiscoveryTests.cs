@@ -27,6 +27,7 @@ public sealed class DnsNodeDiscoveryTests
     [Fact]
     public async Task Discovered_clients_are_driven_kept_on_DNS_errors_and_removed_once_down_and_unlisted()
     {
+        Skip.UnlessLoopbackAliases();
         await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
         {
             Following = new FollowOptions { Depth = FollowOptions.All },

@@ -80,7 +80,7 @@ public sealed class FleetGrainTests
         await FeedAsync(world, "well", well);
         await FeedAsync(world, "stuck", stuck);
         await SiloWorld.UntilAsync(
-            async () => well.Head == 50
+            async () => well.Head == 50 && stuck.HasStuckCall
                 && (await ReportAsync()).Note?.Contains("sending blocks", StringComparison.Ordinal) == true,
             "It does not work on a block.");
         IFleetGrain turn = world.Grains.GetFleet();

@@ -205,6 +205,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
     [Fact]
     public async Task Client_is_reached_at_its_last_resolved_address_without_waiting_for_the_others()
     {
+        Skip.UnlessLoopbackAliases();
         await using ExecutionClient client = Client();
         Assert.True(EnodeUrl.TryParse(client.Url, out EnodeUrl? url));
         using BlackholePort deaf = new("127.0.0.2", url.TcpPort);

@@ -17,6 +17,7 @@ public sealed class OutboundHttpHandlerTests
     [Fact]
     public async Task Unresponsive_address_falls_back_to_the_next_one()
     {
+        Skip.UnlessLoopbackAliases();
         using NamedServer server = new("127.0.0.1", 0, "there");
         using BlackholePort deaf = new("127.0.0.2", server.Port);
         using JsonRpcClient rpc = Client(PatientTime.Instance, "127.0.0.2", "127.0.0.1");
@@ -26,6 +27,7 @@ public sealed class OutboundHttpHandlerTests
     [Fact]
     public async Task DNS_change_is_followed_even_while_the_old_host_still_responds()
     {
+        Skip.UnlessLoopbackAliases();
         FakeTime time = new();
         string[] addresses = ["127.0.0.1"];
         using NamedServer old = new("127.0.0.1", 0, "old"), next = new("127.0.0.2", old.Port, "new");
