@@ -28,6 +28,9 @@ internal sealed class NodeCommands(ServiceWorld world, Replica replica)
 
     public string AliasName => $"{Name}-again";
 
+    /// <summary>The secret with which the alias was added. The operator does not rotate it.</summary>
+    public byte AliasSecret { get; private set; }
+
     /// <summary>The definition that the operator wants now.</summary>
     public NodeDefinition Wanted => replica.Has(ServiceEventKind.RemoveNode) ? default : new NodeDefinition(
         Exists: true, replica.Has(ServiceEventKind.ObserveNode) ? NodeSetup.Observe : replica.Plan.Driver, replica.Secret);
@@ -93,6 +96,7 @@ internal sealed class NodeCommands(ServiceWorld world, Replica replica)
             Engine = ConfigFiles.UrlOf(Name + ConfigFiles.Alias, Replica.EnginePort),
             JwtSecret = Convert.ToHexStringLower(ConfigFiles.SecretOf(replica.Secret)),
         };
+        AliasSecret = replica.Secret;
         return IsSuccess(await process.CallAsync(NodeEndpoints.AddAsync, ("body", post)));
     }
 

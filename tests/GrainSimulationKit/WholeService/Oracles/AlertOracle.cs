@@ -319,7 +319,7 @@ internal sealed class AlertOracle(ServiceWorld world)
         Crash or UncleanCrash or Restore or EngineLost or WrongToken => false,
         Unpublished => replica.Has(WrongToken),
         PortClosed or PortFailing or PortHanging => false,
-        ListedTwice => !CanPoll(instance, replica),
+        ListedTwice => !CanPoll(instance, replica) || replica.Has(EngineLost, instance),   // the alias has only that port
         SlowClient => !CanSeeNewBlocks(instance, replica) || !GetsBlocks(instance, replica),
         _ => !CanSeeNewBlocks(instance, replica),
     };

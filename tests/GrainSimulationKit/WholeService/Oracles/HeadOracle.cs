@@ -40,6 +40,7 @@ internal sealed class HeadOracle(ServiceWorld world)
     private readonly Dictionary<TrueChain, ulong> _finalizedWhenQuiet = [];
     private readonly Dictionary<Replica, Instance> _lastSenders = [];
     private readonly Dictionary<Replica, BlockId> _lastAdvances = [];   // the last head that OpSync set
+    private readonly Dictionary<Replica, Instance[]> _lastDrivers = [];
     private readonly Dictionary<Replica, long> _lowestLags = [];
 
     /// <summary>Height of the highest block that OpSync sent as finalized.</summary>
@@ -238,6 +239,10 @@ internal sealed class HeadOracle(ServiceWorld world)
     private void CheckTags(Replica replica, Instance[] drivers)
     {
         Queue<(ulong Safe, ulong Finalized)> due = _dueTags[replica];
+
+        // One instance can stop in the second in which the other starts. No running instance has then had the earlier heads.
+        if (!drivers.Intersect(_lastDrivers.GetValueOrDefault(replica, [])).Any()) due.Clear();
+        _lastDrivers[replica] = drivers;
 
         // A client that follows the safe or finalized head can already have every block of the remaining instance.
         Instance? sender = _lastSenders.GetValueOrDefault(replica);

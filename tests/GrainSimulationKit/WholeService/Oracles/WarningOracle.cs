@@ -166,6 +166,7 @@ internal sealed class WarningOracle(ServiceWorld world)
         recent = Array.FindAll(recent, e => CanAffect(e, instance, warning, replica));
         bool isAlias = replica is not null && warning.Node == world.Operator[replica].AliasName;
         if (recent.Any(e => causes.Contains(e.Kind))) return true;
+        if (isAlias && warning.Code == "nodeRefusing") return world.Operator[replica!].AliasSecret != replica!.Secret;
         if (!canFollowStop) return false;
 
         ServiceEvent[] stops =
