@@ -19,6 +19,12 @@ namespace OpSync.Modules.Fleet.Engine;
 /// </remarks>
 internal sealed class DriverFailover(EngineDriverOptions options)
 {
+    /// <summary>Two instances that probe together miss each other in about one of eight probes.</summary>
+    private const int ReorgProbes = 3;
+
+    /// <summary>The other instance of a pair may take over a client whose head has stalled for this long.</summary>
+    private static readonly TimeSpan SlowReorg = TimeSpan.FromSeconds(2);
+
     /// <summary>A driver at the tip delivers a new block within this time, even if it is probing.</summary>
     private static readonly TimeSpan UsualDelay = TimeSpan.FromSeconds(3);
 
@@ -61,6 +67,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private Instant? _pollSentAt;
     private bool _wasPollLate;
     private bool _isContested;
+    private Instant? _reorgAt;                                  // from a reorg until the client has all blocks
+    private int _reorgProbesLeft;
     private Stage? _stageBeforeIsolation;                       // null unless its silo may have been replaced
     private OtherDriver _otherDriver = InitialOtherDriver(options);
     private Evidence _evidence;
@@ -103,7 +111,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     {
         None,
 
-        /// <summary>An op-node on the client's host is at the tip.</summary>
+        /// <summary>An op-node on the client's host is at the tip, or a silent instance may have taken over.</summary>
         Indirect,
 
         /// <summary>The client has heads that OpSync did not send.</summary>
@@ -329,6 +337,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         ulong behind = top.Number - Math.Min(top.Number, _known.Head);
         bool hasAll = behind == 0 && !isReorgedOut;
         _newerAt = hasAll ? null : _newerAt ?? now;
+        RecordReorg(hasAll, isReorgedOut, now);
         bool isFar = behind * options.BlockTime >= _stallThreshold;
         TimeSpan stalledFor = now - _movedAt;
         TimeSpan newer = now - (_newerAt ?? now);
@@ -351,6 +360,26 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             default:
                 return false;
         }
+    }
+
+    /// <summary>
+    /// An instance that cannot hear this one takes a slow reorg for a stall. Both then send each block at the same moment, which
+    /// only a probe reveals.
+    /// </summary>
+    private void RecordReorg(bool hasAll, bool isReorgedOut, Instant now)
+    {
+        if (!hasAll)
+        {
+            if (isReorgedOut) _reorgAt ??= now;
+            return;
+        }
+
+        if (now - _reorgAt >= SlowReorg) _reorgProbesLeft = ReorgProbes;
+        if (!_isContested || !IsActive) _reorgProbesLeft = 0;
+        _reorgAt = null;
+        if (_reorgProbesLeft == 0 || _stage != Stage.Active || _evidence != Evidence.None) return;
+        _reorgProbesLeft--;
+        AddEvidence(Evidence.Indirect, now);
     }
 
     /// <summary>After an old poll, as after a freeze, the stall counts only up to that poll.</summary>

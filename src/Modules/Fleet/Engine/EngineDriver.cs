@@ -107,6 +107,9 @@ internal sealed class EngineDriver : NodeDriver
 
         // The owner continues an EL sync, so this instance's target and timers would be outdated after its next claim.
         if (!Ownership.IsOwner) EndElSync();
+
+        // A new client gets one attempt at EL sync. A second one after a takeover would only prolong its stall.
+        if (change.Takeover?.Driver == ClientDriver.Owner) _elSync.OnBegun();
     }
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)

@@ -397,7 +397,11 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private async Task<NodeSyncTarget?> FindLaggingTargetAsync(
         NodeFollowDistance distance, NodeSyncTarget? tip, CancellationToken stop)
     {
-        if (tip is { } newest && newest.HeightOf(distance, _driven.Chain) is { } height)
+        // Finality continues while the safe head is unknown, as after a source's execution-layer sync.
+        BlockId? finalized = tip?.Finalized;
+        bool hasFinalityPassed = finalized?.Number > Target?.Top.Number;
+        ulong? fallback = hasFinalityPassed ? finalized?.Number : null;
+        if (tip is { } newest && (newest.HeightOf(distance, _driven.Chain) ?? fallback) is { } height)
         {
             try
             {
@@ -409,7 +413,8 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
             }
         }
 
-        return Target is { } previous ? new NodeSyncTarget(previous.Top) : null;
+        if (Target is not { } previous) return null;
+        return new NodeSyncTarget(previous.Top, Finalized: hasFinalityPassed ? null : finalized);
     }
 
     /// <summary>

@@ -17,7 +17,8 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
     private static readonly TimeSpan HeadTolerance = TimeSpan.FromSeconds(5);
 
     private readonly RpcPortTracker _tracker = new(history);
-    private readonly Queue<ulong> _recentHeads = new();
+    private readonly List<(long Poll, BlockId Id)> _recentHeads = [];
+    private long _polls;
     private int _pollsUntilStill;
 
     public RpcPortHistory History => _tracker.History;
@@ -41,6 +42,8 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
         NodeAddress engine, ChainSpec chain, BlockId? engineHead, bool isUnauthorized, CancellationToken stop)
     {
         if (NodePorts.RpcOf(engine) is not { } rpc) return;
+        _polls++;
+        _recentHeads.RemoveAll(h => h.Poll <= _polls - CachedPollsMax);
         RecordEngineHead(engineHead);
         bool isUncompared = isUnauthorized || engineHead is null;
         (BlockId? polled, NodeRpcResponse? error) = await silo.ReadHeadAsync(rpc, checksChain: isUncompared, stop);
@@ -55,10 +58,11 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
         }
 
         (BlockId? current, NodeRpcResponse? engineError) = await silo.ReadHeadAsync(engine, checksChain: false, stop);
-        if (current is not { } before) _tracker.OnUnverified();
+        if (current is not { } before || IsReorging(before)) _tracker.OnUnverified();
         else if (await ContradictsAsync(engine, rpc, before, tolerance + ProgressTo(before), stop)) _tracker.OnContradiction();
         else _tracker.OnPolled(error: null);
 
+        RecordEngineHead(current);   // a driver that waits for a slow call has an old head
         bool isEngineLost = engineError is { Status: NodeStatusCode.Unreachable or NodeStatusCode.Timeout };
         bool isEngineUp = engineError is null or { Status: NodeStatusCode.Forbidden };
         bool usesPort = isUnauthorized ? isEngineUp : isEngineLost;
@@ -68,12 +72,15 @@ internal sealed class RpcPortMonitor(NodeServices silo, RpcPortHistory history)
 
     private void RecordEngineHead(BlockId? head)
     {
-        if (head is { } known) _recentHeads.Enqueue(known.Number);
-        if (_recentHeads.Count > CachedPollsMax) _recentHeads.Dequeue();
+        if (head is { } known) _recentHeads.Add((_polls, known));
     }
 
     /// <summary>Returns how far the client has advanced recently. During a catch-up, a cached head trails by that much.</summary>
-    private ulong ProgressTo(BlockId head) => head.Number - _recentHeads.Append(head.Number).Min();
+    private ulong ProgressTo(BlockId head) =>
+        head.Number - _recentHeads.Select(static h => h.Id.Number).Append(head.Number).Min();
+
+    /// <summary>True if the head has recently fallen or changed its branch. A cache may then still have the old one.</summary>
+    private bool IsReorging(BlockId head) => _recentHeads.Exists(h => h.Id.Number >= head.Number && h.Id != head);
 
     /// <summary>Reads the port between two reads of the Engine API, because the head moves fast during a catch-up.</summary>
     private async Task<bool> ContradictsAsync(

@@ -79,6 +79,7 @@ internal sealed class PairGrain(
     public async Task<PairSyncMessage?> Exchange(PairSyncMessage message)
     {
         if (link.Address is null) return null;
+        view?.OnMessage();
         await OnMessageAsync(message);
         PairEntry[] entries = [.. message.Decisions.Where(static e => DecisionKey.Parse(e.Key) is not null)];
         foreach (PairEntry entry in entries) _acknowledged[entry.Key] = (entry.Others, entry.Own);

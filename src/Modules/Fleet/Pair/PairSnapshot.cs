@@ -23,6 +23,9 @@ internal readonly record struct PairSnapshot(
     /// <summary>Time since it was sent a resume that it has not acknowledged, and may still apply; or null.</summary>
     public TimeSpan? ResumePendingFor { get; init; }
 
-    /// <summary>True while a graceful stop explains why the instance does not respond.</summary>
+    /// <summary>True if it was already unreachable when it announced its stop, which thus does not explain the silence.</summary>
+    public bool WasUnreachable { get; init; }
+
+    /// <summary>True from its announcement of a graceful stop until it responds, or that takes too long.</summary>
     public bool IsStopped => StoppedFor < RestartTimeMax;
 }

@@ -16,6 +16,9 @@ internal sealed class PairView(TimeProvider time)
     /// <summary>A restarted instance sends heartbeats up to this long before its gateway responds.</summary>
     private static readonly TimeSpan StartupTime = TimeSpan.FromSeconds(60);
 
+    /// <summary>A process ends within this time of its announcement, so a later message is from a new one.</summary>
+    private static readonly TimeSpan ExitTime = TimeSpan.FromSeconds(10);
+
     private readonly Lock _lock = new();
     private volatile Task _suspension = Task.CompletedTask;
     private Dictionary<string, NodeReport>? _nodes;
@@ -23,9 +26,12 @@ internal sealed class PairView(TimeProvider time)
     private long? _polledAt;
     private long? _stoppedAt;
     private long? _restartedAt;
+    private long? _messagedAt;   // the first message after the stop
+    private long? _failingSince;
     private long? _resumeSentAt;
     private long _connectedAt;
     private bool _isSecond;
+    private bool _wasUnreachable;
 
     /// <summary>Incomplete while this instance must not call its nodes, because it is handing them over.</summary>
     public Task Suspension { get => _suspension; set => _suspension = value; }
@@ -40,6 +46,7 @@ internal sealed class PairView(TimeProvider time)
                 return new PairSnapshot(null, time.GetElapsedTime(_requestedAt), StoppedFor: time.GetElapsedTime(stoppedAt))
                 {
                     NodesAtStop = _nodes,
+                    WasUnreachable = _wasUnreachable,
                     ResumePendingFor = resumePendingFor,
                 };
             }
@@ -62,11 +69,13 @@ internal sealed class PairView(TimeProvider time)
         Dictionary<string, NodeReport>? byName = nodes?.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name);
         lock (_lock)
         {
-            bool mustRespond = _restartedAt is { } restartedAt && time.GetElapsedTime(restartedAt) >= StartupTime;
+            bool mustRespond = (_restartedAt ?? _messagedAt) is { } restartedAt
+                && time.GetElapsedTime(restartedAt) >= StartupTime;
             bool isAbsent = nodes is null && !mustRespond;
             if (_stoppedAt is { } at && (isAbsent || time.GetElapsedTime(at, requestedAt) < ShutdownTime)) return;
             if (_nodes is null || _stoppedAt is not null) _connectedAt = time.GetTimestamp();
             _nodes = byName;
+            _failingSince = nodes is null ? _failingSince ?? requestedAt : null;
             _requestedAt = requestedAt;
             _polledAt = time.GetTimestamp();
             _stoppedAt = null;
@@ -89,8 +98,19 @@ internal sealed class PairView(TimeProvider time)
     {
         lock (_lock)
         {
+            _wasUnreachable = _failingSince is { } since && time.GetElapsedTime(since) >= ResponseTtl;
             _stoppedAt = time.GetTimestamp();
             _restartedAt = null;
+            _messagedAt = null;
+        }
+    }
+
+    /// <summary>Records a request from the other instance. Without heartbeats, only that shows its restart.</summary>
+    public void OnMessage()
+    {
+        lock (_lock)
+        {
+            if (_stoppedAt is { } at && time.GetElapsedTime(at) > ExitTime) _messagedAt ??= time.GetTimestamp();
         }
     }
 

@@ -151,7 +151,8 @@ internal sealed class PairMember(EngineDriverOptions options, DriverFailover fai
 
         bool hasBegun = owner.IsDriving && !previous.IsDriving;
         bool hasReconnected = owner.ReachesClient && !previous.ReachesClient;
-        if (hasBegun || hasReconnected) _need.Restart();
+        bool hasBackfilled = previous.Supply == BlockSupply.AfterBackfill && owner.Supply == BlockSupply.NextBlock;
+        if (hasBegun || hasReconnected || hasBackfilled) _need.Restart();
         else if (owner.Supply > previous.Supply) _need.RestartStall();
     }
 

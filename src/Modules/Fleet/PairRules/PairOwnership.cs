@@ -99,13 +99,16 @@ internal static class PairOwnership
     /// <summary>A hung driver or a slow link looks like a slow client. Only driving the client distinguishes them.</summary>
     private static bool IsTrialDue(OwnershipState own, OwnershipState owner, ClientNeed client)
     {
-        if (client.IsTrialDelayed || own.Supply <= BlockSupply.Unconfirmed || own.Supply < owner.Supply) return false;
+        if (client.IsTrialDelayed || own.Supply <= BlockSupply.Unconfirmed) return false;
 
         // An owner that stands by for an op-node delays its failover on purpose.
         if (!owner.IsDriving && owner.CallTime < AbleOwnerStall) return false;
 
-        // A client that waits for a backfill is expected to stall, but the owner's sources may never complete it.
-        if (own.Supply == BlockSupply.AfterBackfill) return client.StalledFor >= HungCall && !client.WasDriven;
-        return client.StalledFor >= AbleOwnerStall || client.IsFallingBehind;
+        if (own.Supply != BlockSupply.AfterBackfill)
+            return own.Supply >= owner.Supply && (client.StalledFor >= AbleOwnerStall || client.IsFallingBehind);
+
+        // Only the owner backfills, so the standby lacks old blocks even if its link is the better one. If both lack them, the
+        // client is expected to stall, but the owner's sources may never complete the backfill.
+        return !client.WasDriven && (own.Supply < owner.Supply ? client.IsFallingBehind : client.StalledFor >= HungCall);
     }
 }

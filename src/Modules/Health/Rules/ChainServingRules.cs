@@ -6,7 +6,8 @@ namespace OpSync.Modules.Health.Rules;
 
 /// <summary>Reports a chain whose replicas all fail their health checks, or pass them only by failing open.</summary>
 /// <param name="served">The persisted list of the chains of which a replica has ever served.</param>
-internal sealed class ChainServingRules(List<ulong> served)
+/// <param name="openAtStart">The incidents that were open before a restart.</param>
+internal sealed class ChainServingRules(List<ulong> served, IReadOnlyList<Incident>? openAtStart = null)
 {
     /// <summary>
     /// A stalled replica fails its check after 30 s, so the incident opens within 2 minutes of the stall, and later than the
@@ -27,6 +28,7 @@ internal sealed class ChainServingRules(List<ulong> served)
     private static readonly Condition[] Startup = [Conditions.TipUnknown, Conditions.ChainCatchingUp, Conditions.NodeCatchingUp];
 
     private readonly HashSet<ulong> _explained = [];   // chains whose current outage has had another critical incident
+    private readonly HashSet<ulong> _evaluated = [];
 
     public IEnumerable<HealthFinding> Evaluate(HealthInputs inputs)
     {
@@ -50,6 +52,7 @@ internal sealed class ChainServingRules(List<ulong> served)
         ulong id = chain.Spec.ChainId;
         NodeReport[] replicas = FindReplicas(chain.Nodes);
         if (replicas is []) return null;
+        if (_evaluated.Add(id) && IsReported(replicas, CriticalOf(id, openAtStart ?? []))) _explained.Add(id);
 
         // Failing open only lets some of these replicas pass, so it does not change the result.
         List<(string Name, ServingStatus Status)> failing = [];
@@ -69,7 +72,7 @@ internal sealed class ChainServingRules(List<ulong> served)
         bool hasServed = served.Contains(id);
         bool isStarting = replicas.Any(IsBooting) || findings.Any(static f => Startup.Contains(f.Condition));
         bool isFirstSync = isStarting && !hasServed;
-        Incident[] critical = [.. open.Where(i => i.Level == Severity.Critical && (i.ChainId ?? id) == id)];
+        Incident[] critical = CriticalOf(id, open);
         bool isOpen = critical.Any(static i => i.Code == Conditions.NoReplicaServing.Code);
         if (!isOpen && isFirstSync) return null;
         if (!isOpen && IsReported(replicas, critical))
@@ -105,6 +108,9 @@ internal sealed class ChainServingRules(List<ulong> served)
         NodeReport[] atTip = Array.FindAll(replicas, static n => n.KeptAt is null);
         return atTip is [] ? replicas : atTip;
     }
+
+    private static Incident[] CriticalOf(ulong chainId, IReadOnlyList<Incident> incidents) =>
+        [.. incidents.Where(i => i.Level == Severity.Critical && (i.ChainId ?? chainId) == chainId)];
 
     /// <summary>A replica that never reports a head gets its own incident.</summary>
     private static bool IsBooting(NodeReport replica) => replica is { Head: null, State: not NodeState.Paused };

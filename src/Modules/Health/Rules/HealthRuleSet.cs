@@ -14,7 +14,8 @@ internal sealed class HealthRuleSet(HealthMonitorDocument document, IHeadSourceP
     private readonly ResumedDetectionRules _resumed = new(document);
     private readonly HeadAgeRules _headAges = new(document.HeadProgress, document.MarkChanged);
     private readonly ProgressTracker _progress = new(document);
-    private readonly ChainServingRules _serving = new(document.ServedChains);
+    private readonly ChainServingRules _serving = new(
+        document.ServedChains, [.. document.Incidents.Where(static i => i.Ended is null)]);
 
     public ProbeRules Probes { get; } = new(document.Probes);
 

@@ -26,7 +26,7 @@ internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IRea
 
     public IEnumerable<HealthFinding> Evaluate(IEnumerable<Incident> incidents, DateTimeOffset now)
     {
-        if (other is null || view.IsStopped) yield break;
+        if (other is null || view is { IsStopped: true, WasUnreachable: false }) yield break;
         NodeReport[] takenOver =
             [.. nodes.Where(n => n.Failover is { IsFromPair: true, FailbackAt: null } f && now - f.At < FailoverShown)];
         if (other.Problem is not null && !view.IsConnecting)
@@ -74,7 +74,7 @@ internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IRea
     {
         string state = view switch
         {
-            { StoppedFor: not null } => "was stopped and has not returned",
+            { StoppedFor: not null, WasUnreachable: false } => "was stopped and has not returned",
             { Nodes: not null } => "does not accept updates",
             _ => "is unreachable",
         };
