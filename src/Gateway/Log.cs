@@ -30,6 +30,9 @@ internal static partial class Log
     [LoggerMessage(6010, LogLevel.Error, "{Part} failed and is restarting")]
     public static partial void PartFailed(ILogger logger, string part, Exception exception);
 
+    [LoggerMessage(6030, LogLevel.Warning, "This gateway cannot read chain {ChainId} from the database: {Reason}")]
+    public static partial void StoreUnreadable(ILogger logger, ulong chainId, string reason);
+
     [LoggerMessage(6011, LogLevel.Warning,
         "The open file limit of {Files} allows only {Connections} HTTP connections instead of {Wanted} "
             + "(http.limits.connections). Raise it with LimitNOFILE in a systemd unit, nofile in a container, or 'ulimit -n'")]

@@ -244,7 +244,7 @@ internal static class ServerHost
             return;
         }
 
-        services.AddSingleton(_ => new PostgresGatewayStores(config.Postgres!));
+        services.AddSingleton(_ => new PostgresGatewayStores(config.Postgres!, config.Chains.Select(static c => c.Spec.ChainId)));
         services.AddSingleton<IPayloadReader>(static s =>
         {
             PostgresGatewayStores stores = s.GetRequiredService<PostgresGatewayStores>();

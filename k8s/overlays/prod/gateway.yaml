@@ -4,4 +4,5 @@ metadata:
   name: opsync-gateway
 spec:
   minReplicas: 2
-  maxReplicas: 10
+  # With three silos, PostgreSQL's default max_connections of 100 allows no more.
+  maxReplicas: 5

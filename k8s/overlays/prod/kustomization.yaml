@@ -1,4 +1,4 @@
-# Three silos on separate Kubernetes nodes, each with its own libp2p address, and 2 to 10 gateways.
+# Three silos on separate Kubernetes nodes, each with its own libp2p address, and 2 to 5 gateways.
 # ../prod-monitoring adds metrics and alerts.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

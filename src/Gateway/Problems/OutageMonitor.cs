@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
@@ -23,6 +24,9 @@ internal sealed class OutageMonitor(
     /// another silo responds to the next probe.
     /// </summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>For each chain, why the last read on the gateway's own connection has failed.</summary>
+    private readonly ConcurrentDictionary<ulong, string> _ownFaults = [];
 
     /// <summary>Index of the chain that the next probe reads first. It advances when that read fails.</summary>
     private int _next;
@@ -76,9 +80,18 @@ internal sealed class OutageMonitor(
         if (!await RespondsAsync(() => grains.GetReader(chain.ChainId).Read(query))) return false;
         if (payloads is null) return true;
         using CancellationTokenSource done = new();
-        bool canRead = await RespondsAsync(() => payloads.ReadAsync(chain.ChainId, query, isPooled: false, done.Token));
+        bool canRead = await RespondsAsync(
+            () => payloads.ReadAsync(chain.ChainId, query, isPooled: false, done.Token), e => LogOnce(chain.ChainId, e.Message));
+        if (canRead) _ownFaults.TryRemove(chain.ChainId, out _);
         await done.CancelAsync();   // a late probe must not stay in the queue for a connection
         return canRead;
+    }
+
+    /// <summary>The silos can read the chain, so nothing else reports why this gateway cannot.</summary>
+    private void LogOnce(ulong chainId, string fault)
+    {
+        if (_ownFaults.GetValueOrDefault(chainId) != fault) Log.StoreUnreadable(log, chainId, fault);
+        _ownFaults[chainId] = fault;
     }
 
     private async Task FindSilosWithoutDatabaseAsync()
@@ -89,7 +102,7 @@ internal sealed class OutageMonitor(
             : [];
     }
 
-    private async Task<bool> RespondsAsync(Func<Task> call)
+    private async Task<bool> RespondsAsync(Func<Task> call, Action<Exception>? onFailure = null)
     {
         OutageFilter.IsProbe = true;
         try
@@ -99,6 +112,7 @@ internal sealed class OutageMonitor(
         }
         catch (Exception e) when (TransientErrors.IsTransient(e) || e is InvalidOperationException)
         {
+            onFailure?.Invoke(e);
             return false;
         }
     }

@@ -5,13 +5,20 @@ namespace OpSync.Storage.Postgres;
 
 /// <summary>The block stores from which a gateway reads. It connects on demand, and never creates a chain.</summary>
 /// <remarks>Thread-safe. A read holds a connection only while it copies one page into memory.</remarks>
-public sealed class PostgresGatewayStores(PostgresOptions options, TimeProvider? time = null) : IAsyncDisposable
+public sealed class PostgresGatewayStores : IAsyncDisposable
 {
     /// <summary>Default pool size. Half of it reads blocks, and the rest is rarely opened.</summary>
     private const int ConnectionsMax = 8;
 
-    private readonly PostgresDatabase _database = PostgresDatabase.Create(options with { ConnectionsMax = ConnectionsMax }, time);
+    private readonly PostgresDatabase _database;
     private readonly ConcurrentDictionary<ulong, PostgresBlockStore> _stores = [];
+
+    /// <param name="chainIds">All chains. Each is limited to its share of the connections before the others are read.</param>
+    public PostgresGatewayStores(PostgresOptions options, IEnumerable<ulong> chainIds)
+    {
+        _database = PostgresDatabase.Create(options with { ConnectionsMax = ConnectionsMax, IsForReads = true }, time: null);
+        foreach (ulong chainId in chainIds) _database.ReadGateOf(chainId);
+    }
 
     /// <summary>Returns a chain's store, or null if no silo has created it yet.</summary>
     /// <exception cref="DatabaseRefusedException">The chain ID is bound to another genesis.</exception>

@@ -44,6 +44,9 @@ public sealed record PostgresOptions
     /// </summary>
     public long PageLength { get; init; } = 65_536;
 
+    /// <summary>True if the pool only reads. No failed write then tells it to leave a previous primary.</summary>
+    internal bool IsForReads { get; init; }
+
     /// <summary>Settings that must match the other cluster members; null outside a cluster.</summary>
     public MemberSettings? Manner { get; init; }
 
@@ -88,6 +91,7 @@ public sealed record PostgresOptions
     {
         NpgsqlConnectionStringBuilder text = Complete();
         if (!IsGiven(text, "Max Auto Prepare")) text.MaxAutoPrepare = PreparedStatementsMax;
+        if (IsForReads && !IsGiven(text, "Connection Lifetime")) text.ConnectionLifetime = LifetimeSeconds;
 
         // No call leaves session state behind, apart from the initializer's settings.
         text.NoResetOnClose = true;

@@ -45,7 +45,7 @@ public sealed class PostgresBlockStoreTests : BlockStoreContract
     {
         TestChain chain = new(1);
         await Store.AppendAsync(chain.Items(1, 3), Token);
-        await using PostgresGatewayStores gateway = new(_options!);
+        await using PostgresGatewayStores gateway = new(_options!, chainIds: []);
 
         IBlockStore? found = await gateway.FindAsync(TestChain.Identity, Token);
 
