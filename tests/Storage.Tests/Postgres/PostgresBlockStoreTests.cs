@@ -34,6 +34,7 @@ public sealed class PostgresBlockStoreTests : BlockStoreContract
         JsonNode plan = JsonNode.Parse((string)text!)![0]!["Plan"]!;
         Assert.Equal(256, (double)plan["Actual Rows"]!);
         Assert.InRange(CountScannedRows(plan), 2 * 256, 2_000 + 256);
+        Assert.DoesNotContain("Join Filter", (string)text!, StringComparison.Ordinal);
 
         static double CountScannedRows(JsonNode node) => node["Relation Name"] is null
             ? node["Plans"]?.AsArray().Sum(static child => CountScannedRows(child!)) ?? 0
