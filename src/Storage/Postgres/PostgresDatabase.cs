@@ -298,19 +298,12 @@ public sealed class PostgresDatabase : IAsyncDisposable
         NpgsqlDataSourceBuilder builder = new(text.ConnectionString);
         StandbySessionEvictor standby = new(time ?? TimeProvider.System);
         string settings = options.Manner?.ToString() ?? "";
-        bool usesLiveness = options.UsesTcpLiveness();
         builder.UsePhysicalConnectionInitializer(
-            c => Initialize(ConfigureSocket(c), settings, standby), c => InitializeAsync(ConfigureSocket(c), settings, standby));
+            c => Initialize(c, settings, standby), c => InitializeAsync(c, settings, standby));
         string server = $"PostgreSQL at {text.Host}:{text.Port}/{text.Database ?? text.Username}";
         NpgsqlDataSource source = Build(builder);
         standby.Source = source;
         return new PostgresDatabase(source, standby, options, text.MaxPoolSize, server, time ?? TimeProvider.System);
-
-        NpgsqlConnection ConfigureSocket(NpgsqlConnection connection)
-        {
-            if (usesLiveness && NpgsqlSockets.Find(connection) is { } socket) TcpLiveness.Apply(socket);
-            return connection;
-        }
     }
 
     private static NpgsqlDataSource Build(NpgsqlDataSourceBuilder builder)

@@ -75,14 +75,6 @@ public sealed record PostgresOptions
     {
         NpgsqlConnectionStringBuilder text = Complete();
         if (!IsGiven(text, "Connection Lifetime")) text.ConnectionLifetime = LifetimeSeconds;
-
-        // Such a pool gives no access to its sockets, so the command timeout stands in for the user timeout.
-        if (UsesTcpLiveness())
-        {
-            text.TcpKeepAliveTime = TcpLiveness.KeepaliveIdleSeconds;
-            text.TcpKeepAliveInterval = TcpLiveness.KeepaliveIntervalSeconds;
-        }
-
         return text.ConnectionString;
     }
 
@@ -99,9 +91,8 @@ public sealed record PostgresOptions
     }
 
     /// <summary>False for a Unix socket, and if the connection string has its own keepalive settings.</summary>
-    internal bool UsesTcpLiveness()
+    private static bool NeedsKeepalive(NpgsqlConnectionStringBuilder text)
     {
-        NpgsqlConnectionStringBuilder text = PostgresConnectionString.Parse(ConnectionString).Settings;
         bool isOff = IsGiven(text, "TCP Keepalive") && !text.TcpKeepAlive;
         return !isOff && text is { TcpKeepAliveTime: 0, TcpKeepAliveInterval: 0 } && !HostList.HasSocket(text.Host!);
     }
@@ -121,6 +112,14 @@ public sealed record PostgresOptions
         if (!IsGiven(text, "Read Buffer Size")) text.ReadBufferSize = 1 << 16;
         if (!IsGiven(text, "Write Buffer Size")) text.WriteBufferSize = 1 << 16;
         text.ApplicationName ??= "opsync";
+
+        // The command timeout covers unacknowledged data. TCP's user timeout would also end a session whose server stops reading
+        // for a few seconds, as behind a lock or during a disk stall.
+        if (NeedsKeepalive(text))
+        {
+            text.TcpKeepAliveTime = TcpLiveness.KeepaliveIdleSeconds;
+            text.TcpKeepAliveInterval = TcpLiveness.KeepaliveIntervalSeconds;
+        }
 
         // The driver would try to load a Kerberos library, which the container images lack, and print an error at each start.
         if (!IsGiven(text, "GSS Encryption Mode") && Environment.GetEnvironmentVariable("PGGSSENCMODE") is null)

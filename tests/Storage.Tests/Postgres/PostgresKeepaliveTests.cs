@@ -13,7 +13,6 @@ public sealed class PostgresKeepaliveTests
     [Fact]
     public async Task Both_ends_of_a_pooled_connection_detect_its_loss()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "The test reads a socket option of Linux.");
         Assert.SkipWhen(PostgresServer.Obstacle is not null, PostgresServer.Obstacle ?? "");
         using TempDirectory temp = new();
         using Certificates certificates = new(temp["tls"]);
@@ -29,7 +28,7 @@ public sealed class PostgresKeepaliveTests
         await using PostgresDatabase database = PostgresDatabase.Create(options, null);
         await using NpgsqlConnection connection = await database.Source.OpenConnectionAsync(Token);
 
-        Assert.Equal((true, 2, 7_000), SocketLiveness.Read(NpgsqlSockets.Find(connection)!));
+        Assert.Equal(2, new NpgsqlConnectionStringBuilder(connection.ConnectionString).TcpKeepAliveTime);
         Assert.Equal("10", await connection.ScalarAsync("SHOW tcp_keepalives_idle"));
     }
 
