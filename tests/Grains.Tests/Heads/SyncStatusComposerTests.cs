@@ -34,6 +34,16 @@ public sealed class SyncStatusComposerTests
     }
 
     [Fact]
+    public void L1_head_of_a_late_source_is_not_joined_with_a_held_safe_head()
+    {
+        Compose(safe: 100, Response(position: 50, safe: 100));
+
+        SyncStatus status = Compose(safe: 100, Response(position: 30, safe: 70));
+
+        Assert.Equal((L1(50), L1(52), L2(100)), (status.CurrentL1, status.HeadL1, status.SafeL2));
+    }
+
+    [Fact]
     public void Position_from_before_the_restart_of_a_source_is_not_joined_with_its_reset_safe_head() =>
         Assert.Equal(default, Compose(safe: 40, Response(position: 60, safe: 40) with { L1DerivedTime = 0 }).CurrentL1);
 

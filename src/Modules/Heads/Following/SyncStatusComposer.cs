@@ -12,7 +12,7 @@ namespace OpSync.Modules.Heads.Following;
 /// </remarks>
 internal sealed class SyncStatusComposer
 {
-    private (L1BlockRef Position, ulong SafeHeight) _derived;
+    private SyncStatus? _derived;   // the last response that had the agreed safe head and a position
     private (byte[] Status, Head? Safe, Head? Finalized, byte[] Composed)? _cached;
 
     /// <summary>Returns the status; null if no response has one.</summary>
@@ -39,15 +39,27 @@ internal sealed class SyncStatusComposer
     private SyncStatus Replace(SyncStatus reported, SourceUpdate source, L2BlockRef safe, L2BlockRef finalized)
     {
         bool hasSafe = reported.SafeL2.Id == safe.Id;
-        ulong safeHeight = safe.Id.Number;
 
         // A restarted source reports no position, and its status then has the one from before the restart.
-        if (hasSafe && reported.CurrentL1.Timestamp == source.L1DerivedTime) _derived = (reported.CurrentL1, safeHeight);
+        if (hasSafe && reported.CurrentL1.Timestamp == source.L1DerivedTime) _derived = reported;
 
         // An earlier position stays true for a higher safe head. Zero is what an op-node reports while it has none.
-        if (safeHeight < _derived.SafeHeight) _derived = default;
+        if (safe.Id.Number < _derived?.SafeL2.Id.Number) _derived = null;
 
-        SyncStatus status = reported with { CurrentL1 = _derived.Position };
+        SyncStatus status = reported with { CurrentL1 = _derived?.CurrentL1 ?? default };
+
+        // A late source's L1 head may precede the batch of the safe head.
+        if (_derived is { } derived && reported.HeadL1.Id.Number < derived.HeadL1.Id.Number)
+        {
+            status = status with
+            {
+                HeadL1 = derived.HeadL1,
+                SafeL1 = derived.SafeL1,
+                FinalizedL1 = derived.FinalizedL1,
+                CurrentL1Finalized = derived.CurrentL1Finalized,
+            };
+        }
+
         if (hasSafe && reported.FinalizedL2.Id == finalized.Id) return status;
 
         // The source's other L2 blocks may be non-canonical. With interop, its position also explains its local safe head.
