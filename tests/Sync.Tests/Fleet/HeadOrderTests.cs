@@ -64,6 +64,33 @@ public sealed class HeadOrderTests
     }
 
     [Fact]
+    public void Nethermind_with_unreadable_tags_gets_the_finalized_block_while_the_chain_has_no_safe_head()
+    {
+        EngineWorld world = Create(nameof(ClientKind.Nethermind));
+        world.GiveFork(from: 400, to: 250, finalized: 138);
+        (world.HasSafe, world.FailsTagQueries) = (false, true);
+
+        world.RunUntil(() => world.Engine.Finalized is null || world.IsAtTip);
+
+        Assert.Equal(world.At(260), world.Engine.Finalized);
+    }
+
+    [Fact]
+    public void Safe_block_that_rose_while_it_was_unreadable_is_not_lowered()
+    {
+        EngineWorld world = Create(nameof(ClientKind.Reth));
+        world.RunUntilTip();   // safe 280, finalized 260
+        (world.HasSafe, world.FailsTagQueries) = (false, true);
+        world.RunFor(TimeSpan.FromMinutes(2));
+        world.Engine.Choose(world.At(300), safe: world.At(300), finalized: null);
+
+        world.Top = 330;   // finalized 290
+        world.RunUntilTip();
+
+        Assert.Equal(world.At(300), world.Engine.Safe);
+    }
+
+    [Fact]
     public void Op_geth_that_ignores_its_new_head_gets_no_tag_above_its_old_one()
     {
         EngineWorld world = Create(nameof(ClientKind.Geth));

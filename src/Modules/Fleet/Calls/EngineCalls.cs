@@ -19,8 +19,9 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
         (BlockId? latest, NodeRpcResponse? failure) = await BlockAsync("latest").ConfigureAwait(false);
         if (latest is not { } head) return (null, failure);
 
-        (BlockId? safe, NodeRpcResponse? safeFailure) = await BlockAsync("safe").ConfigureAwait(false);
+        // In this order, tags that rise between the two queries do not appear crossed.
         (BlockId? finalized, NodeRpcResponse? finalizedFailure) = await BlockAsync("finalized").ConfigureAwait(false);
+        (BlockId? safe, NodeRpcResponse? safeFailure) = await BlockAsync("safe").ConfigureAwait(false);
         (JsonElement syncing, failure) = await Rpc.CallAsync("eth_syncing", "[]").ConfigureAwait(false);
         if (failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable) return (null, failure);
         NodeHeads heads = new(head, Known(safe), Known(finalized), ProgressOf(syncing), client);

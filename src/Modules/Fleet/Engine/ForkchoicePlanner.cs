@@ -111,8 +111,11 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
             if (tags.Finalized?.Number > known.Unsafe.Number) tags = tags with { Finalized = null };
         }
 
+        // Without a tag, such a client would get a zero hash, which erases its own.
+        if (known.AreTagsKnown || heads.Traits.ZeroHash == ZeroHashEffect.Stored) return tags;
+
         // A finalized block alone can pass an unreadable safe block, and as the safe block it can lower that one.
-        return tags.Safe is null && known is { Safe: null, AreTagsKnown: false } ? default : tags;
+        return tags.Safe is not null || tags.Finalized?.Number <= known.Safe?.Number ? tags : default;
     }
 
     /// <summary>Drops the tags that would lower one that the client must keep.</summary>

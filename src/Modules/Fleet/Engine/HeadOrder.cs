@@ -10,11 +10,17 @@ namespace OpSync.Modules.Fleet.Engine;
 /// </remarks>
 internal sealed class HeadOrder(ClientHeads heads, BlockId? genesis)
 {
+    /// <summary>False after a failed query, when the client's safe block may be higher than the last known one.</summary>
+    private bool AreTagsCurrent => heads.Known is { AreTagsKnown: true };
+
     /// <summary>Returns the chain's tags, with the finalized block as safe if it would pass the client's safe block.</summary>
-    public HeadTags RaiseSafe(HeadTags tags) =>
-        tags is { Safe: null, Finalized: { } finalized } && (heads.Tags.Safe?.Number ?? 0) < finalized.Number
-            ? tags with { Safe = finalized }
-            : tags;
+    public HeadTags RaiseSafe(HeadTags tags)
+    {
+        // A client that stores a zero hash loses an unreadable safe block in any case.
+        bool mayRaise = AreTagsCurrent || heads.Traits.ZeroHash == ZeroHashEffect.Stored;
+        bool passesSafe = tags.Safe is null && HeightOf(heads.Tags.Safe) < HeightOf(tags.Finalized);
+        return mayRaise && passesSafe ? tags with { Safe = tags.Finalized } : tags;
+    }
 
     /// <summary>Returns the values for the tags that an update omits; null if the client's own ones stay in order.</summary>
     /// <param name="forkPoint">The common ancestor if the update reorgs the client; otherwise null.</param>
@@ -24,6 +30,9 @@ internal sealed class HeadOrder(ClientHeads heads, BlockId? genesis)
         BlockId? safe = sent.Safe ?? heads.Tags.Safe;
         bool isSafeDead = sent.Safe is null && IsDead(safe, heads.DeadSafe, forkPoint);
         bool dropsSafe = isSafeDead && HeightOf(safe) > head.Number;
+
+        // Every repair sets the safe block, which could lower a canonical one that the last poll failed to read.
+        if (sent.Safe is null && !isSafeDead && !AreTagsCurrent) return null;
 
         BlockId? finalized = sent.Finalized ?? heads.Tags.Finalized;
         bool isFinalizedDead = sent.Finalized is null && IsDead(finalized, heads.DeadFinalized, forkPoint);
