@@ -7,6 +7,12 @@ namespace OpSync.Silo.Http;
 public static class ConnectionErrorMessages
 {
     internal const string Refused = "connection refused";
+    internal const string Stalled = "the connection timed out: the server stopped reading, or a firewall drops the packets";
+
+    /// <summary>True if the kernel timed out an established connection. A failure to connect has no I/O exception.</summary>
+    internal static bool IsStalled(Exception e) =>
+        e is IOException { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut } }
+        || (e.InnerException is { } inner && IsStalled(inner));
 
     /// <summary>Returns the reason as a sentence fragment. It omits the host and path, which may be secret.</summary>
     public static string Describe(Exception e) => e switch

@@ -177,6 +177,8 @@ internal sealed class JsonRpcClient(
         HttpRequestException { StatusCode: { } status } => new CallProblem(
             $"the server returned HTTP status {(int)status}", "",
             CallFaults.Classify(status, "", hasRetryAfter: false), Code: (int)status),
+        _ when ConnectionErrorMessages.IsStalled(e) =>
+            new CallProblem(ConnectionErrorMessages.Stalled, e.Message, CallFault.Timeout),
         _ => new CallProblem(ConnectionErrorMessages.Describe(e), e.Message, CallFault.Unreachable),
     };
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using OpSync.Modules.Fleet.Calls;
@@ -226,6 +227,22 @@ public sealed class NodeRpcTests
             PatientTime.Instance, handler: new Answers(_ => Task.FromResult(++calls == 1 ? latest : answer)));
         EngineCalls engine = new(new NodeRpc(client, Node, PatientTime.Instance, Token), TestChain.Right.Spec);
         Assert.Equal(isKnown, (await engine.GetHeadsAsync("")).Heads!.AreTagsKnown);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Socket_timeout_is_an_unanswered_write_only_on_an_established_connection(bool isEstablished)
+    {
+        SocketException timeout = new((int)SocketError.TimedOut);
+        HttpRequestException failure = new("failed", isEstablished ? new IOException("failed", timeout) : timeout);
+        using JsonRpcClient client = new(PatientTime.Instance, handler: new Answers(_ => Task.FromException<string>(failure)));
+        NodeRpc rpc = new(client, Node, PatientTime.Instance, Token);
+
+        (_, NodeRpcResponse? error) = await rpc.WorkAsync("engine_forkchoiceUpdatedV3", "[]", JsonValueKind.Object);
+
+        Assert.Equal(isEstablished ? NodeStatusCode.Timeout : NodeStatusCode.Unreachable, error!.Status);
+        Assert.Equal(isEstablished, error.IsUnanswered);
     }
 
     /// <summary>In execution-layer sync mode, op-node reports every block that it receives as its head.</summary>

@@ -1,4 +1,5 @@
 using OpSync.Modules.Fleet.Driving;
+using OpSync.Modules.Fleet.Engine;
 using OpSync.SimulationKit.Fleet;
 
 namespace OpSync.Sync.Tests.Fleet;
@@ -65,6 +66,49 @@ public sealed class WriteRetryTests
         _world.RunUntilTip();
 
         Assert.Equal(TimeSpan.FromSeconds(30), _world.Choices.First().Attempt.Timeout);
+    }
+
+    [Theory]
+    [InlineData(101UL, 1)]
+    [InlineData(400UL, 0)]
+    public void New_head_resets_the_retries_only_if_it_has_reached_the_unanswered_block(ulong head, int retries)
+    {
+        WriteRetryTracker writes = new();
+        NodeStep.Push push = new(400, 400, null);
+        writes.Begin(push, _world.At(100), 0, _world.Now);
+        writes.OnUnanswered(_world.At(400), _world.Now);
+
+        Assert.Equal(retries, writes.Begin(push, _world.At(head), 0, _world.Now).Attempt.Retries);
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(600, 0)]
+    public void Time_without_writes_resets_the_retries_unless_it_is_one_jump_of_the_clock(int polls, int retries)
+    {
+        WriteRetryTracker writes = new();
+        NodeStep.Push push = new(400, 400, null);
+        writes.Begin(push, _world.At(399), 0, _world.Now);
+        writes.OnUnanswered(_world.At(400), _world.Now);
+        for (int i = 0; i < polls; i++)
+        {
+            _world.Freeze(TimeSpan.FromMinutes(10) / polls);
+            writes.Begin(new NodeStep.GetHeads(), _world.At(399), 0, _world.Now);
+        }
+
+        Assert.Equal(retries, writes.Begin(push, _world.At(399), 0, _world.Now).Attempt.Retries);
+    }
+
+    [Fact]
+    public void Cached_rejection_is_no_verdict_on_a_block_whose_first_response_was_lost()
+    {
+        DatabaseFaultDetector faults = new();
+        NodeRpcResponse cached = new(NodeStatusCode.Invalid, "links to previously rejected block");
+
+        Assert.Null(faults.Explain(Unanswered, _world.At(399), mayLackState: false));
+
+        Assert.NotNull(faults.Explain(cached, _world.At(399), mayLackState: false));
+        Assert.Null(faults.Explain(cached, _world.At(400), mayLackState: false));
     }
 
     private void ExecuteUntil(Instant doneAt) => _world.Intercept = step =>

@@ -81,10 +81,10 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
             endpoint, body, kind, timeout, end).ConfigureAwait(false);
         if (problem is { Fault: CallFault.Unreachable or CallFault.Timeout } or { Code: >= 300 and < 600 })
             Interlocked.Increment(ref _failedCalls);
-        return (result, problem is null ? null : Explain(problem));
+        return (result, problem is null ? null : Explain(problem, isWrite: method is null));
     }
 
-    private NodeRpcResponse Explain(CallProblem problem)
+    private NodeRpcResponse Explain(CallProblem problem, bool isWrite)
     {
         // go-ethereum returns this for a host name that is not in --authrpc.vhosts.
         if (problem.Code == 403 && problem.RemoteMessage.Contains("invalid host", StringComparison.OrdinalIgnoreCase))
@@ -108,6 +108,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
             IsSafeToShow(problem) ? problem.ShortRemoteMessage : problem.Text)
         {
             IsConnectionRefused = problem is { Fault: CallFault.Unreachable, Text: ConnectionErrorMessages.Refused },
+            IsUnanswered = isWrite && problem is { Fault: CallFault.Timeout, Text: ConnectionErrorMessages.Stalled },
             IsRateLimited = problem.Fault == CallFault.Limited,
             IsTransient = problem is { Fault: CallFault.Limited or CallFault.Unreachable or CallFault.Timeout }
                 or { Code: 408 or (>= 500 and < 600) },

@@ -123,7 +123,7 @@ internal abstract class NodeDriver(Instant now)
             NodeStepResult.Failed failed => failed.Response,
             _ => null,
         };
-        if (response is not null) RecordResponse(response, now);
+        if (response is not null) RecordResponse(response, (reply as NodeStepResult.Pushed)?.At, now);
         if (reply is NodeStepResult.HeadsReported polled) RecordPoll(polled.Heads, polled.Relation, now);
         if (reply is NodeStepResult.HeadsUnknown) _reported = null;
         Handle(reply, now);
@@ -133,7 +133,7 @@ internal abstract class NodeDriver(Instant now)
         UpdateFacts(before, now);
     }
 
-    private void RecordResponse(NodeRpcResponse response, Instant now)
+    private void RecordResponse(NodeRpcResponse response, BlockId? payload, Instant now)
     {
         IsUnauthorized = response.Status == NodeStatusCode.Forbidden;
         if (response.Status == NodeStatusCode.Unreachable)
@@ -143,7 +143,7 @@ internal abstract class NodeDriver(Instant now)
         }
 
         if (!response.IsUnanswered || _writes.Latest is not var (step, begunAt)) return;
-        _writes.OnUnanswered(now);
+        _writes.OnUnanswered(payload, now);
 
         // The node may still be working on the call.
         if (step is not NodeStep.Resend) Status = PendingCallStatus.During(Status, step, begunAt, now, IsReorging);

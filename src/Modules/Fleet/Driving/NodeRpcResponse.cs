@@ -8,7 +8,7 @@ internal sealed record NodeRpcResponse(NodeStatusCode Status, string Text = "", 
     /// <summary>True if the host is reachable, but nothing listens on the port.</summary>
     public bool IsConnectionRefused { get; init; }
 
-    /// <summary>True for the timeout of a write while the node responds to queries. The write may still take effect.</summary>
+    /// <summary>True for the timeout of a write to a node that is not known to be down. It may still take effect.</summary>
     public bool IsUnanswered { get; init; }
 
     /// <summary>True if the node or its proxy rejected the call with a rate limit.</summary>

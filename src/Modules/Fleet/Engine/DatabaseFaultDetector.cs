@@ -14,6 +14,7 @@ internal sealed class DatabaseFaultDetector
     private static readonly string[] PrunedPhrases = ["is pruned", "insufficient changesets", "history has expired"];
 
     private (ulong Height, string Text)? _cached;
+    private BlockId? _unanswered;   // its call was abandoned, so the only response with the cause may be lost
 
     /// <summary>Returns the cause and the advice; null if the response is not a fault of the database.</summary>
     /// <param name="at">The block concerned, or null.</param>
@@ -22,16 +23,19 @@ internal sealed class DatabaseFaultDetector
     {
         if (!IsCachedRejection(response))
         {
+            if (response.Status == NodeStatusCode.Timeout) _unanswered = at ?? _unanswered;
+            else if (response.Status == NodeStatusCode.Invalid && at == _unanswered) _unanswered = null;
+
             string? text = ExplainCause(response);
             if (response.Status == NodeStatusCode.Invalid) _cached = text is null ? null : (at?.Number ?? 0, text);
             return text;
         }
 
         if (at?.Number >= _cached?.Height) return _cached!.Value.Text;
-        return mayLackState
-            ? $"The client has rejected block {at?.Number} before, and no longer gives the cause. Restart it to see the cause. "
-                + "If it has pruned the state that this reorg needs, restore it from a snapshot."
-            : null;
+        string advice =
+            $"The client has rejected block {at?.Number} before, and no longer gives the cause. Restart it to see the cause.";
+        if (mayLackState) return $"{advice} If it has pruned the state that this reorg needs, restore it from a snapshot.";
+        return at is not null && at == _unanswered ? advice : null;
     }
 
     /// <summary>Records that the client has accepted a block.</summary>
