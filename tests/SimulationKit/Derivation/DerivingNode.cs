@@ -40,6 +40,9 @@ internal sealed class DerivingNode(IRollup rollup)
     /// <summary>Slots after a restart during which it derives nothing, and reports zero as its L1 position.</summary>
     public int StartDelay { get; init; }
 
+    /// <summary>True if its safe head database keeps its records, but gets no new ones.</summary>
+    public bool StopsRecording { get; set; }
+
     /// <summary>L1 blocks that it reads per slot.</summary>
     public int L1Speed { get; set; } = int.MaxValue;
 
@@ -202,7 +205,7 @@ internal sealed class DerivingNode(IRollup rollup)
         {
             Safe = block;
             _derived.Enqueue((CurrentL1.Number, block));
-            if (HasSafeHeadDatabase) _safeHeads.Add((IsLight ? block.Origin : CurrentL1, block));
+            if (HasSafeHeadDatabase && !StopsRecording) _safeHeads.Add((IsLight ? block.Origin : CurrentL1, block));
             if (!Executed.Contains(block)) Execute(block);
         }
     }

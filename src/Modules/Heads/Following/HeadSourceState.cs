@@ -186,7 +186,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         update.L1 > 0 ? update.L1 : update.Unsafe?.Id.Number ?? 0, update.Safe, update.PendingSafe, update.L1Time,
         update.L1DerivedTime)
     {
-        HidesDerivation = update.L1DerivedTime == 0 || !ToHeads(update).ReportsDerivation,
+        HidesDerivation = !ToHeads(update).ReportsDerivation,
     };
 
     /// <summary>Returns the combined status of the trusted sources, for display and for the gateways.</summary>

@@ -113,12 +113,14 @@ internal static class ForkChoiceTexts
         return rejected + "execution clients returned INVALID for it." + advice;
     }
 
-    /// <summary>Explains why fork choice does not use a proof; null if there is no fault.</summary>
+    /// <summary>Explains why fork choice does not use a proof; null if nothing needs repair.</summary>
     public static string? DescribeProofFault(ProofFault? fault) => fault switch
     {
         ProofFault.Unlinked => "no stored blocks link its block to the head",
         ProofFault.OtherBranch => "its block is on another branch. Check each node behind that URL",
         ProofFault.NotDerived => "the source has recorded a block that it did not derive from L1",
+        ProofFault.Outdated =>
+            "its last record is older than its finalized block. Either it has become a light node, or the requests fail",
         _ => null,
     };
 

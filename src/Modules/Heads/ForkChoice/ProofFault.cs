@@ -13,4 +13,10 @@ internal enum ProofFault
 
     /// <summary>The record's L1 block is not above the L1 origin of its block.</summary>
     NotDerived,
+
+    /// <summary>Inference confirms a higher block, because the source no longer adds records.</summary>
+    Outdated,
+
+    /// <summary>Inference confirms a higher block, as is normal while a proof waits for the Alt-DA windows.</summary>
+    AltDaWindow,
 }

@@ -28,16 +28,25 @@ internal sealed class SafeHeadProof(ForkChoiceContext context, SelectedChain cha
         return isLinked && IsDerived(record) ? confirmed : null;
     }
 
-    /// <summary>Returns the sources whose latest record confirms nothing, for the status. No head depends on it.</summary>
+    /// <summary>Returns the sources whose latest record is not their evidence, for the status. No head depends on it.</summary>
     public Dictionary<string, ProofFault> FindFaults()
     {
         Dictionary<string, ProofFault> faults = [];
         foreach (SourceBallot ballot in context.Sources.All)
         {
-            if (ballot.Reports is [.., { Proof: { } record }] && FindFault(record) is { } fault) faults[ballot.Name] = fault;
+            if (ballot.Reports is not [.., { Proof: { } record } report]) continue;
+            if ((FindFault(record) ?? CompareWithInference(record, report)) is { } fault) faults[ballot.Name] = fault;
         }
 
         return faults;
+    }
+
+    /// <summary>Fork choice uses whichever evidence confirms the higher block.</summary>
+    private ProofFault? CompareWithInference(SafeHeadRecord record, SourceHeads report)
+    {
+        BlockId? inferred = new InferredEvidence(context).FindConfirmed(report);
+        if (inferred is null || inferred.Value.Number <= record.SafeHead.Number) return null;
+        return context.Chain.AltDaWindow > 0 ? ProofFault.AltDaWindow : ProofFault.Outdated;
     }
 
     private ProofFault? FindFault(SafeHeadRecord record)

@@ -14,16 +14,21 @@ namespace OpSync.Modules.Health.Rules;
 /// </remarks>
 internal sealed class CatchUpRules(ProgressTracker progress)
 {
+    /// <summary>A restart of OpSync or a failed poll briefly hides sync stages that still advance.</summary>
+    private static readonly TimeSpan NodeGracePeriod = TimeSpan.FromSeconds(30);
+
     /// <summary>For each chain: its number of missing blocks, and its position when that number last changed.</summary>
     private readonly Dictionary<ulong, (ulong Missing, DateTimeOffset Position)> _backfills = [];
 
     /// <summary>Returns the finding to report for a node.</summary>
     /// <param name="found">The result of <see cref="NodeHealthRules.Evaluate"/>.</param>
-    /// <param name="clock">Monotonic time.</param>
-    public HealthFinding? CheckNode(ChainSnapshot chain, NodeReport node, HealthFinding? found, TimeSpan clock)
+    public HealthFinding? CheckNode(ChainSnapshot chain, NodeReport node, HealthFinding? found, HealthInputs inputs)
     {
+        // What a node loses during maintenance must not count against its catch-up afterward.
+        bool isInMaintenance = inputs.Restart is { } fleet && (fleet.IsDrained(node.Name) || fleet.Restarts(node.Name));
+        TimeSpan clock = inputs.Clock;
         ProgressKey key = new(chain.Spec.ChainId, node.Name, "unsafe");
-        if (node.LateSeconds <= NodeLagRules.LateSecondsMin)
+        if (isInMaintenance || node.LateSeconds <= NodeLagRules.LateSecondsMin)
         {
             progress.End(key);
             return found;
@@ -39,7 +44,7 @@ internal sealed class CatchUpRules(ProgressTracker progress)
 
         // The head waits for the sync stages too, and their new highs are progress.
         if (!isLosingGround || node is { State: NodeState.Syncing, IsElSyncAdvancing: true }) return found;
-        if (found!.Condition == Conditions.NodeBehind) return found with { GracePeriod = TimeSpan.Zero };
+        if (found!.Condition == Conditions.NodeBehind) return found with { GracePeriod = NodeGracePeriod };
 
         string cause = backfill is null ? "it advances" : "the backfill of its blocks advances";
         string text = string.Create(
@@ -48,7 +53,7 @@ internal sealed class CatchUpRules(ProgressTracker progress)
         {
             ChainId = node.ChainId,
             Node = node.Name,
-            GracePeriod = TimeSpan.Zero,
+            GracePeriod = NodeGracePeriod,
         };
     }
 

@@ -31,7 +31,8 @@ internal sealed class SourceProgressRules(ProgressTracker progress)
         {
             if (source.Position is not { } position) continue;
             Observation seen = new(snapshot.Spec, tip, index, source.Host, position, clock);
-            SlowSource? found = position.HidesDerivation ? CheckSafeHead(seen) : CheckL1Position(seen);
+            bool hasNoPosition = position.HidesDerivation || position.L1DerivedTime == 0;
+            SlowSource? found = hasNoPosition ? CheckSafeHead(seen) : CheckL1Position(seen);
 
             // Any other problem of the source has its own incident.
             if (found is not null && source.Trouble is null) slow.Add(found);

@@ -52,6 +52,23 @@ public sealed class SafeHeadProofTests
         Assert.Equal(99, _world.FinalizedHeight);
     }
 
+    /// <summary>An op-node that becomes a light node keeps responding with its last record.</summary>
+    [Theory]
+    [InlineData(0, false, null)]
+    [InlineData(0, true, nameof(ProofFault.Outdated))]
+    [InlineData(30, false, nameof(ProofFault.AltDaWindow))]
+    public void Record_is_not_the_evidence_once_inference_confirms_a_higher_block(int challengeWindow, bool isOld, string? fault)
+    {
+        _world = Create(Plan with { BatchInterval = 5, ChallengeWindow = challengeWindow });
+        DerivingNode node = AddSource(new DerivingNode(Rollup) { HasP2P = true, HasSafeHeadDatabase = true });
+        _world.RunUntil(150);
+        if (isOld) node.StopsRecording = true;
+        _world.RunUntil(220);
+
+        Assert.InRange(_world.FinalizedHeight, 151, Rollup.Reference.Finalized.Number);
+        Assert.Equal(fault, _world.Follower.Reconciler.Sources.FindProofFault("a")?.ToString());
+    }
+
     [Fact]
     public void Record_of_a_reorged_L1_block_is_not_used_before_the_source_has_read_that_far()
     {
