@@ -63,6 +63,9 @@ internal sealed record ServicePlan(ReplicaPlan[] Replicas, ServiceEvent[] Events
 
     public int InstanceCount => Deployment is Deployment.Pair or Deployment.Unpaired ? 2 : 1;
 
+    /// <summary>Omits a kind of event, so that a seed has the plan with which it once found a fault.</summary>
+    public ServicePlan Without(ServiceEventKind kind) => this with { Events = Array.FindAll(Events, e => e.Kind != kind) };
+
     /// <summary>True if an event targets a replica. An edit of one discovered replica applies to all of them.</summary>
     public bool Affects(ServiceEvent e, int replica)
     {

@@ -55,19 +55,19 @@ public sealed class PresetTests
     [InlineData(20021)]   // chainBehind opened although every block arrived
     [InlineData(30000)]   // an interrupted pause undid a resume that the other instance acknowledged 8 s later
     [InlineData(60005)]   // a poll hangs after its link has returned, and a partition then delays the tags
-    public void Pair_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Pair));
+    public void Pair_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunKnownSeed(seed, Preset.Pair));
 
     [Long]
     [Theory]
     [InlineData(20031)]   // op-reth reports a replaced block as finalized after it has left a dead branch
     [InlineData(40019)]   // after a crash, op-geth takes the tags of an update and ignores its head
     [InlineData(40035)]   // after a deep reorg, the first missing block has the height of a former safe head
-    public void Nodes_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Nodes));
+    public void Nodes_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunKnownSeed(seed, Preset.Nodes));
 
     [Long]
     [Theory]
     [InlineData(60028)]   // op-reth reaches the target of an abandoned EL sync during the first batch
-    public void Fleet_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunSeed(seed, Preset.Fleet));
+    public void Fleet_seed_that_found_a_fault_holds(int seed) => Assert.Null(RunKnownSeed(seed, Preset.Fleet));
 
     [Long]
     [Fact]
@@ -106,6 +106,9 @@ public sealed class PresetTests
     private static void Play(Preset preset, int seeds) => AssertNone(SeedRun.Play(seeds, seed => RunSeed(seed, preset)));
 
     private static string? RunSeed(int seed, Preset preset) => FailureReport.Of(PlanGenerator.FromSeed(seed, preset));
+
+    private static string? RunKnownSeed(int seed, Preset preset) =>
+        FailureReport.Of(PlanGenerator.FromSeed(seed, preset).Without(SourceSlow));
 
     private static void AssertNone(string failures) => Assert.True(failures.Length == 0, failures);
 }

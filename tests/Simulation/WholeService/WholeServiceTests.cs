@@ -319,7 +319,7 @@ public sealed class WholeServiceTests
     [InlineData(60361, 460)] // a paused client restarts with a rotated secret
     [InlineData(60375, 500)] // storeUnstable was missing for a minute after a restart
     public void Service_seed_that_found_a_fault_holds(int seed, int seconds) =>
-        Assert.Null(FailureReport.Of(PlanGenerator.FromSeed(seed) with { Seconds = seconds }));
+        Assert.Null(FailureReport.Of(PlanGenerator.FromSeed(seed).Without(SourceSlow) with { Seconds = seconds }));
 
     [Theory]
     [MemberData(nameof(RegressionNames))]

@@ -11,7 +11,13 @@ internal sealed class SourceGenerator(int seed)
     /// <summary>Just under 3 minutes, from which a source beside a prompt one has an incident.</summary>
     private const int ConfirmationsMax = 14;
 
+    /// <summary>At a quarter of L1's speed, a source is far behind after 400 s, and has its incident 10 minutes later.</summary>
+    private const int LastingSlowSeconds = 1_060;
+
     private readonly Random _random = new(seed ^ 0x5EED_0000);
+
+    /// <summary>Separate, so that slow derivation leaves the other faults of each seed as they are.</summary>
+    private readonly Random _slowness = new(seed ^ 0x510E_0000);
 
     public ServicePlan AddTo(ServicePlan plan)
     {
@@ -30,7 +36,22 @@ internal sealed class SourceGenerator(int seed)
             if (!plan.Events.Any(e => Overlap(e, added))) plan = plan with { Events = [.. plan.Events, added] };
         }
 
-        return plan;
+        if (_slowness.Next(6) != 0) return plan;
+        ServiceEvent slow = DrawSlowDerivation(plan);
+        return plan.Events.Any(e => Overlap(e, slow)) ? plan : plan with { Events = [.. plan.Events, slow] };
+    }
+
+    /// <remarks>Only a long run has the time for its incident. The fault then outlasts the others.</remarks>
+    private ServiceEvent DrawSlowDerivation(ServicePlan plan)
+    {
+        int at = _slowness.Next(FirstEventAt, 2 * FirstEventAt);
+        bool isLasting = plan.Seconds >= at + LastingSlowSeconds + 600;
+        int seconds = isLasting ? LastingSlowSeconds : _slowness.Next(Math.Max(1, plan.QuietAt - at));
+        return new ServiceEvent(at, SourceSlow, seconds, Size: isLasting ? 2 : _slowness.Next(1_000))
+        {
+            Chain = _slowness.Next(plan.ChainCount),
+            Source = _slowness.Next(plan.Sources.Length),
+        };
     }
 
     /// <summary>A node has one fault at a time.</summary>
