@@ -21,6 +21,8 @@ internal sealed class BlockSourceChecks(
     /// <summary>Maximum number of fleet clients to query. They serve production traffic.</summary>
     private const int ClientsMax = 3;
 
+    private const string UncheckedPeersText = "Discovered and devp2p peers were not checked.";
+
     /// <summary>The probes are not simultaneous, so heads whose timestamps differ by less than this count as equal.</summary>
     private static readonly TimeSpan HeadTolerance = TimeSpan.FromSeconds(20);
 
@@ -31,7 +33,10 @@ internal sealed class BlockSourceChecks(
             .Where(n => n.Setup.ChainId == chain.Spec.ChainId && n.Setup.Kind == NodeKind.Engine),
     ];
 
-    private string About => BackfillRule.AboutOf(chain.Name);
+    /// <summary>True to omit <see cref="BackfillCheck"/>, for which a running service's status has the data.</summary>
+    public bool IsInService { get; init; }
+
+    private string About => BackfillCheck.AboutOf(chain.Name);
 
     /// <summary>True if the service may have stored blocks, or peers and nodes that were added by command.</summary>
     private bool MayHaveData => config.Postgres is not null || Directory.Exists(chain.DataDir);
@@ -47,9 +52,9 @@ internal sealed class BlockSourceChecks(
         if (highest is not { } tip || tip <= genesis) return [CheckResult.Skipped(About, "no node reports a block to request.")];
 
         BlockSource[] sources = [.. ListSources(cancellationToken)];
-        Attempt[] attempts = await Task.WhenAll(sources.Select(s => s.TryAsync(OldHeight(s.Head ?? tip))));
-        CheckResult result = await CheckUnbatchedBlockAsync(sources) ?? Evaluate(attempts);
-        return await CheckLowestClientAsync(sources, tip) is { } lagging ? [result, lagging] : [result];
+        CheckResult? result = await CheckUnbatchedBlockAsync(sources);
+        if (!IsInService) result ??= Evaluate(await Task.WhenAll(sources.Select(s => s.TryAsync(OldHeight(s.Head ?? tip)))));
+        return [.. new[] { result, await CheckLowestClientAsync(sources, tip) }.OfType<CheckResult>()];
 
         ulong OldHeight(ulong head) => head > genesis + Depth ? head - Depth : genesis + 1;
     }
@@ -82,30 +87,19 @@ internal sealed class BlockSourceChecks(
 
     private CheckResult Evaluate(Attempt[] attempts)
     {
-        if (Array.Find(attempts, static a => a is { Failure: null, Source.IsDriven: false }) is { } independent)
-        {
-            return BackfillRule.Supplied(chain.Name, independent.Text);
-        }
+        FleetClient[] clients = [.. _clients.Select(ToClient)];
+        List<DataSource> sources = [.. attempts.Select(static a => new DataSource(a.Serves, a.Text, a.Source.Client))];
+        if (HasUncheckedPeers) sources.Add(new DataSource(Serves: null, UncheckedPeersText));
 
-        string details = Describe(attempts.Where(static a => a.Failure is not null));
-        string text = Array.Find(attempts, static a => a.Failure is null) is { } fleet
-            ? $"{fleet.Text} But while OpSync drives every client, none of them has a block that OpSync missed, for example "
-                + "during a restart."
-            : "No data source served an old block, so nodes can stall at the first block that OpSync misses.";
-        string[] dependents =
-        [
-            .. from client in _clients
-               where BackfillRule.DependsOnOpSync(client.Setup.Driver, client.Setup.SyncMode)
-               select client.Name,
-        ];
-        bool hasOtherClients = dependents.Length < _clients.Length
-            || config.NodeGroups.Any(g => g.Setup.ChainId == chain.Spec.ChainId && g.Canary is not null);
-
-        // A data source that lacks the old block may still serve a recent one.
-        bool mayBeSupplied = HasUncheckedPeers || MayHaveData || (config.Silo.NodeSources.IsOn && hasOtherClients)
-            || attempts.Any(static a => a is { Source.IsDriven: false, Failure: not BlockProbe.OnlyGossips });
-        return BackfillRule.Unsupplied(chain.Name, text + details, dependents, mayBeSupplied);
+        // Only some clients were queried, and a group's canary has another driver than the group.
+        bool hasCanary = config.NodeGroups.Any(g => g.Setup.ChainId == chain.Spec.ChainId && g.Canary is not null);
+        if (config.Silo.NodeSources.IsOn) sources.AddRange(clients.Select(static c => new DataSource(Serves: null, "", c)));
+        if (MayHaveData || (config.Silo.NodeSources.IsOn && hasCanary)) sources.Add(new DataSource(Serves: null, ""));
+        return BackfillCheck.Evaluate(chain.Name, sources, clients);
     }
+
+    private static FleetClient ToClient((string Name, NodeSetup Setup) node) =>
+        new(node.Name, node.Setup.Driver, node.Setup.SyncMode);
 
     /// <summary>Returns a result if no data source has the next block of the client that is furthest behind.</summary>
     private async Task<CheckResult?> CheckLowestClientAsync(BlockSource[] sources, ulong tip)
@@ -130,24 +124,25 @@ internal sealed class BlockSourceChecks(
     }
 
     private string Describe(IEnumerable<Attempt> failures) => string.Concat(failures.Select(static a => $" {a.Text}"))
-        + (HasUncheckedPeers ? " Discovered and devp2p peers were not checked." : "");
+        + (HasUncheckedPeers ? $" {UncheckedPeersText}" : "");
 
     private IEnumerable<BlockSource> ListSources(CancellationToken cancellationToken)
     {
         foreach (BlockEndpoint endpoint in chain.Endpoints)
         {
             ulong? head = probed.GetValueOrDefault(endpoint.Url)?.Head?.Number;
-            bool isDriven = _clients.Any(c => c.Setup is { IsReadOnly: false, Rpc: { } rpc }
-                && new Uri(rpc) == endpoint.Url && IsSameHead(HeadOf(c.Setup), head));
+            FleetClient? client = _clients
+                .Where(c => c.Setup.Rpc is { } rpc && new Uri(rpc) == endpoint.Url && IsSameHead(HeadOf(c.Setup), head))
+                .Select(ToClient).FirstOrDefault();
             yield return new BlockSource(
-                $"endpoint {endpoint.Address}", isDriven, head, n => probe.FetchAsync(endpoint.Url, null, n, cancellationToken));
+                $"endpoint {endpoint.Address}", client, head, n => probe.FetchAsync(endpoint.Url, null, n, cancellationToken));
         }
 
         foreach (NamedPeer peer in chain.Peers)
         {
             if (!Multiaddr.TryParse(peer.Address, out Multiaddr? address)) continue;
             yield return new BlockSource(
-                $"peer {ShortId.Within([peer.Id])(peer.Id)}", IsDriven: false, Head: null,
+                $"peer {ShortId.Within([peer.Id])(peer.Id)}", Client: null, Head: null,
                 n => probe.FetchAsync(address, n, cancellationToken));
         }
 
@@ -157,7 +152,7 @@ internal sealed class BlockSourceChecks(
         {
             JwtSecret? secret = node.JwtSecret is { } bytes ? new JwtSecret(bytes) : null;
             yield return new BlockSource(
-                $"node {name}", IsDriven: !node.IsReadOnly, HeadOf(node),
+                $"node {name}", ToClient((name, node)), HeadOf(node),
                 n => probe.FetchAsync(new Uri(node.Url), secret, n, cancellationToken));
         }
     }
@@ -169,15 +164,25 @@ internal sealed class BlockSourceChecks(
     private bool IsSameHead(ulong? one, ulong? other) => one is null || other is null
         || (chain.Spec.TimeOf(one.Value) - chain.Spec.TimeOf(other.Value)).Duration() <= HeadTolerance;
 
-    /// <param name="IsDriven">True for a client that may receive its blocks only from OpSync.</param>
+    /// <param name="Client">The fleet's client that responds at its address, or null.</param>
     /// <param name="Fetch">Fetches a block by number. Returns the reason for a failure, or null.</param>
-    private sealed record BlockSource(string Name, bool IsDriven, ulong? Head, Func<ulong, Task<string?>> Fetch)
+    private sealed record BlockSource(string Name, FleetClient? Client, ulong? Head, Func<ulong, Task<string?>> Fetch)
     {
+        public bool IsDriven => Client is { IsDriven: true };
+
         public async Task<Attempt> TryAsync(ulong number) => new(this, number, await Fetch(number));
     }
 
     private sealed record Attempt(BlockSource Source, ulong Number, string? Failure)
     {
+        /// <summary>A data source that lacks the old block may still serve a recent one.</summary>
+        public bool? Serves => Failure switch
+        {
+            null => true,
+            BlockProbe.OnlyGossips => false,
+            _ => null,
+        };
+
         public string Text => Failure is null
             ? $"Fetched block {Number} from {Source.Name} and verified its hash."
             : $"The {Source.Name} {Failure}.";

@@ -54,7 +54,8 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
                 checks.AddRange(await deadline.RunManyAsync("HA pair", () => pair.RunAsync(time)));
             }
 
-            checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, deadline, cancellationToken));
+            checks.AddRange(
+                await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, deadline, IsInService, cancellationToken));
             checks.AddRange(await new MethodAdvice(serviceConfig, prober).RunAsync(deadline, cancellationToken));
             if (!IsInService) checks.AddRange(await new GossipChecks(serviceConfig, rpc, time).RunAsync(cancellationToken));
         }
@@ -70,20 +71,22 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
     public static Task<IReadOnlyList<CheckResult>> CheckBlockSupplyAsync(
         ServiceConfig config, IReadOnlyDictionary<Uri, ProbedNode> probed, TimeProvider time,
         CancellationToken cancellationToken) =>
-        CheckBlockSupplyAsync(config, probed, time, new CheckDeadline(isEnabled: false, cancellationToken), cancellationToken);
+        CheckBlockSupplyAsync(
+            config, probed, time, new CheckDeadline(isEnabled: false, cancellationToken), isInService: false, cancellationToken);
 
     private static async Task<IReadOnlyList<CheckResult>> CheckBlockSupplyAsync(
         ServiceConfig config, IReadOnlyDictionary<Uri, ProbedNode> probed, TimeProvider time, CheckDeadline deadline,
-        CancellationToken cancellationToken)
+        bool isInService, CancellationToken cancellationToken)
     {
         using OutboundHttpHandler http = new(time);
         using JsonRpcClient rpc = new(time, Keys(config), http);
         List<CheckResult> checks = [];
         foreach (ChainConfig chain in config.Chains)
         {
-            BlockSourceChecks backfill = new(config, chain, new BlockProbe(chain.Spec, rpc, time), probed, time);
+            BlockSourceChecks backfill =
+                new(config, chain, new BlockProbe(chain.Spec, rpc, time), probed, time) { IsInService = isInService };
             checks.AddRange(await deadline.RunManyAsync(
-                BackfillRule.AboutOf(chain.Name), async () => await backfill.RunAsync(cancellationToken)));
+                BackfillCheck.AboutOf(chain.Name), async () => await backfill.RunAsync(cancellationToken)));
             checks.AddRange(SetupAdvice.FindMissingGossip(config, chain, probed));
             checks.AddRange(SetupAdvice.FindSinglePointsOfFailure(config, chain, probed));
             checks.AddRange(SetupAdvice.FindSourceClients(config, chain));
@@ -96,7 +99,7 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
     private static ServerHeaders Keys(ServiceConfig serviceConfig)
     {
         IEnumerable<Uri> urls = serviceConfig.Chains.SelectMany(
-            static c => c.Endpoints.Select(static e => e.Url).Append(c.Following.L1))
+            static c => c.Endpoints.Select(static e => e.Url).Append(c.Following.L1).Append(c.Following.HistorySource))
             .Concat(serviceConfig.Nodes.Values.Select(static n => new Uri(n.Url))).OfType<Uri>();
         var own = from chain in serviceConfig.Chains
                   from source in chain.Gateway.Sources

@@ -248,6 +248,12 @@ internal sealed class ConfigChecks(
             yield return deadline.RunAsync(about, () => CheckL1Async(about, chain, l1, cancellationToken));
         }
 
+        if (chain.Following.HistorySource is { } history)
+        {
+            string about = $"history source of {chain.Name}";
+            yield return deadline.RunAsync(about, () => CheckHistorySourceAsync(about, history, chain.Spec, cancellationToken));
+        }
+
         foreach (BlockEndpoint endpoint in chain.Endpoints)
         {
             string about = $"endpoint {endpoint.Address}";
@@ -305,7 +311,10 @@ internal sealed class ConfigChecks(
 
         CheckResult check = await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);
         check = check with { Subjects = [CheckResult.SourceSubject(chain, url.Authority)] };
-        if (await prober.LacksSafeHeadDatabaseAsync(found, cancellationToken)) check = check.NoSafeHeadDatabase();
+
+        // With Alt-DA, a proof trails the source's finalized head, so it would end no wait.
+        if (spec.AltDaWindow == 0 && await prober.LacksSafeHeadDatabaseAsync(found, cancellationToken))
+            check = check.NoSafeHeadDatabase();
         bool mayMiss = kind != SourceKind.Supernode && found.Fault is null && found.ChainId == chain
             && SetupAdvice.MayHaveInterop(spec);
         return mayMiss && !await prober.IsSupernodeAsync(url, cancellationToken) ? check.NoSupernode(spec) : check;
@@ -319,6 +328,31 @@ internal sealed class ConfigChecks(
         await sources;
         found = found.CompareWithSources(prober.Results.Values);
         return await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);
+    }
+
+    /// <summary>The service calls it only for an old range, so no incident shows that it has failed.</summary>
+    private async Task<CheckResult> CheckHistorySourceAsync(
+        string about, Uri url, ChainSpec chain, CancellationToken cancellationToken)
+    {
+        ProbedNode found = await prober.ProbeAsync(url, [], cancellationToken);
+        if (found.Kind is ProbedNodeKind.OpNode or ProbedNodeKind.Engine && found.Fault is null)
+        {
+            return new CheckResult(
+                about, Severity.Critical, $"Unexpected kind of node: {found.Software}.",
+                "Set chains[].historySource to an execution client's JSON-RPC URL, usually port 8545.")
+            {
+                IsProven = true,
+            };
+        }
+
+        // An old head is harmless, because only finalized blocks are requested.
+        CheckResult check =
+            NodeChecks.Evaluate(about, found with { Head = null }, later: null, chain.ChainId, isDriven: false, time.GetUtcNow());
+        if (check.NeedsAction || await prober.FindHistoryProblemAsync(url, chain.ChainId, cancellationToken) is not { } problem)
+            return check;
+        return new CheckResult(
+            about, Severity.Notice, $"The client reports no safe or finalized block yet, so it supplies no hashes ({problem}).",
+            "Use a client whose op-node derives from L1, and allow eth_getBlockByNumber with those tags in its proxy.");
     }
 
     private async Task<CheckResult> CheckL1Async(string about, ChainConfig chain, Uri url, CancellationToken cancellationToken)

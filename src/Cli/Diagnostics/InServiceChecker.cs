@@ -48,7 +48,7 @@ internal sealed class InServiceChecker(IServiceProvider services) : IServiceChec
         await runner.RunAsync(checks, stop.Token);
         if (CheckSiloConnections(config) is { } notice) checks.Add(notice);
         if (CheckHeartbeats(config) is { } mismatch) checks.Add(mismatch);
-        return [.. checks.Where(c => !IsCoveredByStatus(c, config)).Select(LimitSeverity).Select(static c => c.ToReport())];
+        return [.. checks.Where(c => !IsCoveredByStatus(c)).Select(LimitSeverity).Select(static c => c.ToReport())];
     }
 
     /// <summary>Only a notice, because a silo that has just joined is not connected yet.</summary>
@@ -78,10 +78,7 @@ internal sealed class InServiceChecker(IServiceProvider services) : IServiceChec
     internal static CheckResult LimitSeverity(CheckResult check) =>
         check is { NeedsAction: true, IsProven: false } ? check with { Level = Severity.Notice } : check;
 
-    /// <summary>Only the status has the discovered peers, which supply the blocks of a chain without endpoints.</summary>
-    internal static bool IsCoveredByStatus(CheckResult check, ServiceConfig config) =>
-        check is { IsSkipped: true, IsUnknown: false }
-        || config.Chains.Any(c => c.Endpoints.Count == 0 && check.Subjects.Contains(BackfillRule.AboutOf(c.Name)));
+    internal static bool IsCoveredByStatus(CheckResult check) => check is { IsSkipped: true, IsUnknown: false };
 
     /// <summary>Returns the responding nodes, including those from commands and DNS; null if a grain does not respond.</summary>
     private async Task<Dictionary<string, NodeSetup>?> TryListNodesAsync(CancellationToken stop)

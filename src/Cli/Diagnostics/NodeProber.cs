@@ -67,6 +67,15 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
         return reader.LacksDatabase;
     }
 
+    /// <summary>Requests the heads that the service needs from a history source. Returns why that failed, or null.</summary>
+    public async Task<string?> FindHistoryProblemAsync(Uri url, ulong chainId, CancellationToken cancellationToken)
+    {
+        SourceBlockReader reader = new(rpc, chainId);
+        SourceEndpoint source = new(url, SourceKind.Execution, []);
+        return (await reader.FindTaggedAsync(source, "safe", cancellationToken)).Problem
+            ?? (await reader.FindTaggedAsync(source, "finalized", cancellationToken)).Problem;
+    }
+
     /// <summary>True if an op-node reports that it builds blocks. That needs its admin API.</summary>
     public async Task<bool> IsSequencingAsync(ProbedNode node, CancellationToken cancellationToken)
     {

@@ -25,9 +25,9 @@ internal static class ServiceChecks
         }
 
         List<CheckResult> checks = [.. Evaluate(status, nodes, chains)];
-        foreach (ChainJson chain in status.Chains)
+        foreach (ChainDetailJson chain in chains)
         {
-            if (await ServiceBackfillCheck.RunAsync(client, chain, nodes, cancellationToken) is { } check) checks.Add(check);
+            if (await ServiceDataSources.CheckAsync(client, chain, nodes, cancellationToken) is { } check) checks.Add(check);
         }
 
         return (checks, status.Verdict?.Text ?? "The health status is unavailable.");

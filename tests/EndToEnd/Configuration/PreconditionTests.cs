@@ -77,6 +77,26 @@ public sealed class PreconditionTests : IDisposable
         Assert.Equal((Severity.Critical, Severity.Notice), (failure.Level, InServiceChecker.LimitSeverity(failure).Level));
     }
 
+    [Theory]
+    [InlineData(DevnetBlocks.ChainId, true, false)]
+    [InlineData(DevnetBlocks.ChainId, false, false)]
+    [InlineData(10UL, true, true)]
+    public async Task History_source_needs_the_right_chain_and_a_finalized_block(ulong chainId, bool hasFinalized, bool fails)
+    {
+        await using RpcEndpoint client =
+            new(chainId, which => which == "finalized" && !hasFinalized ? null : DevnetBlocks.Find("latest"))
+            {
+                Listed = ["eth_chainId", "eth_getBlockByNumber"],
+            };
+        Write($", \"source\": \"{client.Url}\", \"historySource\": \"{client.Url}\"");
+
+        List<CheckResult> checks = await CheckInServiceAsync(Parse());
+
+        CheckResult check = Assert.Single(checks, static c => c.About == "history source of chain-901");
+        Assert.Equal(fails, check.NeedsAction);
+        Assert.Equal(hasFinalized, !check.Text.Contains("supplies no hashes", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Op_geth_on_a_chain_with_Karst_and_a_pod_without_a_name_are_notices()
     {
@@ -155,10 +175,10 @@ public sealed class PreconditionTests : IDisposable
 
         await new ConfigCheckRunner(config, PatientTime.Instance) { IsInService = true }.RunAsync(checks, timeout.Token);
 
-        checks.RemoveAll(c => InServiceChecker.IsCoveredByStatus(c, config));
+        checks.RemoveAll(InServiceChecker.IsCoveredByStatus);
         Assert.Contains(checks, static c => c is { About: "signer of op-mainnet", IsSkipped: false });
         Assert.Contains(checks, static c => c is { About: "source of op-mainnet", IsUnknown: true });
-        Assert.Contains(checks, static c => c.About == BackfillRule.AboutOf("op-mainnet") && c.IsUnknown);
+        Assert.Contains(checks, static c => c.About == BackfillCheck.AboutOf("op-mainnet") && c.IsUnknown);
         Assert.DoesNotContain(checks, static c => c.NeedsAction);
     }
 

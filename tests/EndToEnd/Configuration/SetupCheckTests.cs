@@ -47,14 +47,17 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
     /// <summary>The chart's <c>helm test</c> runs <c>doctor --gateway</c>.</summary>
     [Long]
     [Theory]
-    [InlineData(false, "warning")]
-    [InlineData(true, "ok")]
-    public async Task Sole_driver_needs_an_endpoint_both_offline_and_in_the_running_service(bool hasEndpoint, string level)
+    [InlineData(false, false, "warning")]
+    [InlineData(true, true, "warning")]
+    [InlineData(true, false, "ok")]
+    public async Task Sole_driver_needs_an_endpoint_outside_the_fleet_both_offline_and_in_the_running_service(
+        bool hasEndpoint, bool isReplica, string level)
     {
         await using LiveChain chain = await LiveChain.StartAsync(_temp.Path);
         await using ScriptedEngine replica = chain.CreateReplica(head: 20);
-        await InitAsync(chain.SourceUrl, replica.Url);
+        await InitAsync(chain.SourceUrl, isReplica ? chain.Client.Url : replica.Url);
         Edit(static json => json["nodes"]![0]!["driver"] = "opsync");
+        if (isReplica) Edit(json => json["nodes"]![0]!["rpc"] = $"{chain.Rpc.Url}");
         if (hasEndpoint) Edit(json => json["chains"]![0]!["endpoints"] = $"{chain.Rpc.Url}");
 
         Assert.Equal(level, (string?)(await DoctorAsync("backfill"))["level"]);
@@ -63,8 +66,11 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
         await using Service service = await Service.StartAsAsync("up", "--config", Config);
         await TestTime.UntilAsync(() => Task.FromResult(chain.OpNode.HasSubscriber), static isConnected => isConnected);
         await TestTime.UntilAsync(
+            () => service.Http.GetStringAsync($"/v1/chains/{chain.Spec.ChainId}", TestContext.Current.CancellationToken),
+            text => !hasEndpoint || JsonNode.Parse(text)!["usablePeers"]!.AsArray().Count > 0);
+        await TestTime.UntilAsync(
             async () => (await Opsync.RunAsync("doctor", "--json", "--gateway", service.Address)).Json,
-            json => (bool?)json["ok"] == hasEndpoint && json["trials"]!.AsArray().Any(IsExpected),
+            json => (bool?)json["ok"] == (level == "ok") && json["trials"]!.AsArray().Any(IsExpected),
             static json => json.ToJsonString());
 
         bool IsExpected(JsonNode? check) =>

@@ -5,6 +5,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Modules.Fleet.Driving;
 using OpSync.Modules.Fleet.Engine;
 using OpSync.Modules.Fleet.Pair;
+using OpSync.Silo.Http;
 
 namespace OpSync.Modules.Fleet.Nodes;
 
@@ -44,7 +45,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             KeptAt = Settings.KeptAt,
             IsPaired = silo.Pair.Address is not null,
             HasRpc = Settings.Rpc is not null,
-            RpcId = Settings.Rpc is { } rpc ? EndpointKey.Of(new Uri(rpc)).Value : null,
+            RpcId = Settings.Rpc is { } rpc ? ToEndpointId(new Uri(rpc)) : null,
             State = status.State,
             Text = status.Text,
             Since = status.Since,
@@ -90,6 +91,10 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         Text = "Cannot decrypt the node's settings. Restore the service's identity key or cluster.secret, or add the node again.",
         Since = silo.Time.GetUtcNow(),
     };
+
+    /// <summary>A discovered node's URL has its address, but an endpoint has the name under which it was found.</summary>
+    private static string ToEndpointId(Uri rpc) =>
+        EndpointKey.Of(PinnedUrl.NameIn(rpc) is { } name ? new UriBuilder(rpc) { Host = name }.Uri : rpc).Value;
 
     /// <summary>A driver reports the tip while it sends block after block, however slow the client is.</summary>
     private static bool IsFallingBehind(NodeReport report) =>

@@ -6,8 +6,8 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>The backfill check of a running service whose chain has no usable peer or endpoint.</summary>
-public sealed class ServiceBackfillCheckTests
+/// <summary>The backfill check of a running service.</summary>
+public sealed class ServiceDataSourcesTests
 {
     private static readonly NodeReport Driven = new() { Name = "a", ChainId = 10, Address = "", Driver = NodeSetup.SoleDriver };
     private static readonly PeerReport Peer = new() { PeerId = "peer", Chains = [10], Connected = true };
@@ -23,7 +23,19 @@ public sealed class ServiceBackfillCheckTests
         NodeReport[] nodes = [Driven, Driven with { Name = "b", Driver = driver }];
         PeerReport[] sources = [Peer with { PeerId = "node:a" }, Peer with { PeerId = "node:b", Connected = isConnected }];
 
-        Assert.Equal(expected, ServiceBackfillCheck.Evaluate("chain", nodes, sources).Level);
+        Assert.Equal(expected, ServiceDataSources.Check("chain", nodes, [], sources).Level);
+    }
+
+    [Theory]
+    [InlineData(NodeSetup.SoleDriver, "rpc:b:8545", Severity.Warning)]
+    [InlineData(null, "rpc:b:8545", Severity.Notice)]
+    [InlineData(NodeSetup.Observe, "rpc:b:8545", null)]
+    [InlineData(NodeSetup.SoleDriver, "rpc:provider", null)]
+    public void Usable_endpoint_that_is_a_replica_counts_as_that_replica(string? driver, string endpoint, Severity? expected)
+    {
+        NodeReport[] nodes = [Driven, Driven with { Name = "b", Driver = driver, RpcId = "rpc:b:8545" }];
+
+        Assert.Equal(expected, ServiceDataSources.Check("chain", nodes, [endpoint], [Peer with { PeerId = endpoint }]).Level);
     }
 
     [Fact]
@@ -44,5 +56,5 @@ public sealed class ServiceBackfillCheckTests
     }
 
     private static Severity? LevelOf(NodeReport node, params PeerReport[] sources) =>
-        ServiceBackfillCheck.Evaluate("chain", [node], sources).Level;
+        ServiceDataSources.Check("chain", [node], [], sources).Level;
 }
