@@ -49,8 +49,7 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
         {
             Response response = await state.Pending;
             state.Pending = null;
-            state.HasFailed = response.Result is null;
-            if (!state.HasFailed)
+            if (response.Result is not null)
             {
                 state.Last = response;
                 state.AskedAt = null;
@@ -72,7 +71,8 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
         if (state.Last.Result is not { } result)
         {
             known.Add(state.Read.Key);
-            if (!isOverdue && !state.HasFailed) return;
+
+            // A subscriber may still have the item from an earlier feed, so a heartbeat must not vouch for it.
             stale.Add(StaleItemJson.Of(state.Read.Key, age: null));
             if (isOverdue && state.Read.Substitute is { } substitute) Set(state.Read.Key, substitute(state.Last.At));
             return;
@@ -119,8 +119,6 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
 
         /// <summary>When the first attempt since the last successful response started.</summary>
         public long? AskedAt { get; set; }
-
-        public bool HasFailed { get; set; }
 
         public ReadState[] Children { get; set; } = [];
     }
