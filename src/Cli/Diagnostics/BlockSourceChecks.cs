@@ -53,8 +53,14 @@ internal sealed class BlockSourceChecks(
 
         BlockSource[] sources = [.. ListSources(cancellationToken)];
         CheckResult? result = await CheckUnbatchedBlockAsync(sources);
-        if (!IsInService) result ??= Evaluate(await Task.WhenAll(sources.Select(s => s.TryAsync(OldHeight(s.Head ?? tip)))));
-        return [.. new[] { result, await CheckLowestClientAsync(sources, tip) }.OfType<CheckResult>()];
+        if (!IsInService) result ??= Evaluate(await TryOldBlockAsync(sources));
+
+        // The status shows that an endpoint responds, but not that it has old blocks. The list begins with the endpoints.
+        CheckResult? endpoints = IsInService ? FindFailures(await TryOldBlockAsync(sources.Take(chain.Endpoints.Count))) : null;
+        return [.. new[] { result, endpoints, await CheckLowestClientAsync(sources, tip) }.OfType<CheckResult>()];
+
+        Task<Attempt[]> TryOldBlockAsync(IEnumerable<BlockSource> some) =>
+            Task.WhenAll(some.Select(s => s.TryAsync(OldHeight(s.Head ?? tip))));
 
         ulong OldHeight(ulong head) => head > genesis + Depth ? head - Depth : genesis + 1;
     }
@@ -96,6 +102,14 @@ internal sealed class BlockSourceChecks(
         if (config.Silo.NodeSources.IsOn) sources.AddRange(clients.Select(static c => new DataSource(Serves: null, "", c)));
         if (MayHaveData || (config.Silo.NodeSources.IsOn && hasCanary)) sources.Add(new DataSource(Serves: null, ""));
         return BackfillCheck.Evaluate(chain.Name, sources, clients);
+    }
+
+    private CheckResult? FindFailures(Attempt[] attempts)
+    {
+        string[] failures = [.. attempts.Where(static a => a.Failure is not null).Select(static a => a.Text)];
+        return failures is [] ? null : new CheckResult(
+            $"endpoints of {chain.Name}", Severity.Notice, string.Join(' ', failures),
+            "Use an endpoint that keeps old blocks, or restored replicas and old ranges depend on other data sources.");
     }
 
     private static FleetClient ToClient((string Name, NodeSetup Setup) node) =>

@@ -66,6 +66,7 @@ internal sealed class ConfigReloader(
     private string? _fault;
     private string? _lostSecrets;
     private string? _lostKey;
+    private string? _lostClusterSecret;
     private bool _hasFailed;   // in the current reconcile pass
 
     /// <summary>The configuration that is in effect.</summary>
@@ -110,6 +111,10 @@ internal sealed class ConfigReloader(
         ConfigDiff changes = ConfigDiff.Find(started, Running, wanted, time);
         _running = changes.Plan;
         _warnings = changes.Warnings;
+        _lostClusterSecret = started.ClusterSecret is { } secret && wanted.ClusterSecret?.Reveal() != secret.Reveal()
+            ? "cluster.secret has changed. After a restart, the silo may have another peer ID, and be unable to decrypt "
+                + "the nodes that a command added. Restore the previous value."
+            : null;
         SetFailedChains(wanted.FailedChains.UnionBy(FindAwaitingRestart(wanted), static f => f.Label));
         foreach (ConfigChange step in changes.Steps)
         {
@@ -371,7 +376,7 @@ internal sealed class ConfigReloader(
     {
         stop.ThrowIfCancellationRequested();   // a late report would restore the one that StopAsync clears
         bool isUnstable = services.GetService<WriteFailureTracker>()?.IsUnstable(time.GetElapsedTime(0)) == true;
-        string secrets = $"{_lostSecrets} {_lostKey}".Trim();
+        string secrets = string.Join(' ', new[] { _lostSecrets, _lostKey, _lostClusterSecret }.OfType<string>());
         _status = _status with { HasFailingWrites = isUnstable, SecretsInMemory = secrets.Length > 0 ? secrets : null };
         if (_status.IsHealthy
             ? _lastReported is null
