@@ -2,6 +2,7 @@ using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Storage;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Demo;
 
@@ -11,7 +12,7 @@ public sealed class DemoFleet : IAsyncDisposable
     /// <summary>Starts at the tip and has no op-node.</summary>
     public const string SyncedNode = "replica-1";
 
-    /// <summary>Starts at genesis and has no op-node.</summary>
+    /// <summary>Starts at <see cref="OldBlocks"/> and has no op-node.</summary>
     public const string LaggingNode = "replica-2";
 
     /// <summary>Is driven by its own op-node unless that is stopped.</summary>
@@ -22,35 +23,45 @@ public sealed class DemoFleet : IAsyncDisposable
 
     public const int NodeCount = 4;
 
-    /// <summary>Length of the chain at startup.</summary>
-    public const int InitialBlocks = 1_000;
+    /// <summary>Number of blocks that <see cref="LaggingNode"/> lacks at startup.</summary>
+    public const int LagBlocks = 1_000;
+
+    /// <summary>Number of blocks below those. No replica needs them, so they remain for a caller's range.</summary>
+    public const int OldBlocks = 2_000;
 
     private readonly List<DemoProcess> _processes = [];
     private readonly List<DemoEngine> _clients = [];
     private DataDirectory? _sequencerStore;
     private DemoOpNode? _source;
     private DemoOpNode? _opNode;
+    private string _directory = "";
+
+    private string Rollup => Path.Combine(_directory, "rollup.json");
+
+    private string SequencerData => Path.Combine(_directory, "sequencer");
 
     /// <summary>Starts all components.</summary>
     /// <param name="directory">An empty directory for the configuration and the data.</param>
     /// <returns>The URL of OpSync's dashboard and API.</returns>
     public async Task<Uri> StartAsync(string directory, bool verbose, CancellationToken cancellationToken)
     {
-        string rollup = Path.Combine(directory, "rollup.json");
-        string sequencerData = Path.Combine(directory, "sequencer");
+        _directory = directory;
         string[] sequencer = (await StartProcessAsync(
-            "demo-sequencer", "--rollup", rollup, "--data-dir", sequencerData, "--profile", "small", "--block-ms", "1000",
-            "--blocks", InitialBlocks.ToString(CultureInfo.InvariantCulture))).Split(' ');
+            cancellationToken, "demo-sequencer", "--rollup", Rollup, "--data-dir", SequencerData, "--profile", "small",
+            "--block-ms", "1000", "--blocks", (OldBlocks + LagBlocks).ToString(CultureInfo.InvariantCulture))).Split(' ');
         if (!RollupConfig.TryRead(
-            await File.ReadAllBytesAsync(rollup, cancellationToken), out ChainSpec? chain, out string? error))
+            await File.ReadAllBytesAsync(Rollup, cancellationToken), out ChainSpec? chain, out string? error))
         {
             throw new IOException($"The demo sequencer wrote an invalid rollup config: {error}.");
         }
 
-        _sequencerStore = DataDirectory.OpenReader(sequencerData, ChainIdentity.Of(chain));
+        _sequencerStore = DataDirectory.OpenReader(SequencerData, ChainIdentity.Of(chain));
         BlockId tip = await _sequencerStore.Blocks.GetHeadAsync(TrustRank.Signed, cancellationToken)
             ?? throw new IOException("The demo sequencer stored no blocks.");
-        foreach (BlockId head in (BlockId[])[tip, chain.Genesis, tip]) _clients.Add(new DemoEngine(chain.ChainId, head));
+        CanonicalEntry old = await _sequencerStore.Blocks.GetCanonicalAsync(OldBlocks, cancellationToken)
+            ?? throw new IOException($"The demo sequencer did not store block {OldBlocks}.");
+        foreach (BlockId head in (BlockId[])[tip, new BlockId(OldBlocks, old.Hash), tip])
+            _clients.Add(new DemoEngine(chain.ChainId, head));
         _source = new DemoOpNode(chain, _sequencerStore.Blocks, tip.Number, client: null);
         _opNode = new DemoOpNode(chain, _sequencerStore.Blocks, tip.Number, _clients[2]);
 
@@ -69,20 +80,19 @@ public sealed class DemoFleet : IAsyncDisposable
                 { "name": "{{OpNode}}", "opNode": "{{_opNode.Url}}" }
               ],
               "fetch": { "fromNodes": false },   // the stubs keep no transactions
-              "p2p": { "listen": "none", "peerRate": 100000 },
+              "p2p": { "listen": "none", "peerRate": 400 },   // a range takes some seconds
               "http": { "listen": "127.0.0.1:0" },
               "log": { "level": "{{(verbose ? "information" : "error")}}" }
             }
 
             """, cancellationToken);
-        return new Uri(await StartProcessAsync("up", "--config", config));
-
-        Task<string> StartProcessAsync(params string[] arguments)
-        {
-            _processes.Add(DemoProcess.Start(directory, arguments));
-            return _processes[^1].ReadLineAsync(cancellationToken);
-        }
+        return new Uri(await StartProcessAsync(cancellationToken, "up", "--config", config));
     }
+
+    /// <summary>Starts a peer that serves forged blocks of the sequencer's chain.</summary>
+    /// <returns>The peer's multiaddr.</returns>
+    public Task<string> StartLyingPeerAsync(CancellationToken cancellationToken) => StartProcessAsync(
+        cancellationToken, "demo-peer", "--rollup", Rollup, "--data-dir", SequencerData, "--role", nameof(DemoRole.Lying));
 
     /// <summary>Stops the op-node of <see cref="FailoverNode"/>.</summary>
     /// <returns>The height of the last block that the op-node delivered.</returns>
@@ -103,5 +113,12 @@ public sealed class DemoFleet : IAsyncDisposable
         if (_opNode is not null) await _opNode.DisposeAsync();
         if (_sequencerStore is not null) await _sequencerStore.DisposeAsync();
         foreach (DemoEngine client in _clients) await client.DisposeAsync();
+    }
+
+    /// <returns>The first line that the process prints.</returns>
+    private Task<string> StartProcessAsync(CancellationToken cancellationToken, params string[] arguments)
+    {
+        _processes.Add(DemoProcess.Start(_directory, arguments));
+        return _processes[^1].ReadLineAsync(cancellationToken);
     }
 }

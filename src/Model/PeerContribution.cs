@@ -6,4 +6,10 @@ namespace OpSync.Model;
 /// <param name="Peer">The peer's ID or name.</param>
 /// <param name="Blocks">Blocks received, whether or not they were stored.</param>
 /// <param name="Bytes">Total size of those blocks.</param>
-public readonly record struct PeerContribution([property: JsonPropertyName("peerId")] PeerKey Peer, long Blocks, long Bytes);
+public readonly record struct PeerContribution([property: JsonPropertyName("peerId")] PeerKey Peer, long Blocks, long Bytes)
+{
+    /// <summary>
+    /// The silo that last sent the peer a request of this open range. Absent outside a cluster, and if a silo runs 0.6.0.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
+}

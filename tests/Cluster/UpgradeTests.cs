@@ -35,5 +35,6 @@ public sealed class UpgradeTests(ClusterFixture fixture)
         }
 
         await deployment.AssertCompleteAsync();
+        await deployment.SaysAsync("/v1/status", "\"gateways\":[{");
     }
 }

@@ -106,8 +106,10 @@ public sealed class OutageMonitorTests : IDisposable
     {
         foreach (ulong id in Ids) _faults[id] = Failure;
         await ProbeAsync();
+        Assert.StartsWith("A silo or the database has not responded", _outages.Current?.Text, StringComparison.Ordinal);
         await ProbeAsync();
         Assert.True(_outages.Current is { What: UnavailableComponent.Database, IsConfirmed: true });
+        Assert.StartsWith("The database has not responded", _outages.Current?.Text, StringComparison.Ordinal);
         Assert.Single(await ProbeAsync());
 
         _faults.Remove(Ids[1]);

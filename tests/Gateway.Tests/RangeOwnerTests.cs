@@ -61,6 +61,26 @@ public sealed class RangeOwnerTests
         Assert.Equal("range-ended", (string)(await DeleteAsync(syncer, path, HttpStatusCode.Conflict))["code"]!);
     }
 
+    [Fact]
+    public async Task Range_names_the_tokens_that_posted_it_and_keeps_the_last_one_after_its_end()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
+        string path = await PostAsync(gateway.Client, 50);
+        Assert.Equal("[\"admin\"]", await PostedByAsync());
+
+        await PostAsync(syncer, 50);
+        Assert.Equal("[\"admin\",\"syncer\"]", await PostedByAsync());
+
+        await CancelAsync(gateway.Client, path);
+        Assert.Equal("[\"syncer\"]", await PostedByAsync());
+
+        Assert.Equal(("cancelled", "ended"), await CancelAsync(syncer, path));
+        Assert.Equal("[\"syncer\"]", await PostedByAsync());
+
+        async Task<string?> PostedByAsync() => (await gateway.GetAsync(path))["postedBy"]?.ToJsonString();
+    }
+
     /// <param name="hasPreviousSilo">True if a silo of 0.6.0 forwards the calls, and fails those that it does not know.</param>
     private static Task<TestGateway> OpenAsync(bool hasPreviousSilo)
     {

@@ -24,7 +24,7 @@ internal static class FleetDemo
 
             Part 2: keep three replicas at the tip. The replicas are stubs that serve the Engine API.
               {DemoFleet.SyncedNode} has no op-node.
-              {DemoFleet.LaggingNode} has no op-node and joins {DemoFleet.InitialBlocks} blocks behind.
+              {DemoFleet.LaggingNode} has no op-node and joins {DemoFleet.LagBlocks} blocks behind.
               {DemoFleet.FailoverNode} is driven by {DemoFleet.OpNode}, so OpSync is on standby for it.
             Starting a sequencer, a trusted source and 'opsync up' ...
             """);
@@ -34,6 +34,7 @@ internal static class FleetDemo
         try
         {
             if (!await ShowFailoverAsync(fleet, url, cancellationToken)) return ExitCode.Incomplete;
+            if (keepRunning) await RangeDemo.RunAsync(fleet, url, admin?.Token, cancellationToken);
             onDone();
             if (!keepRunning) return ExitCode.Done;
 

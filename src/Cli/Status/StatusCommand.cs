@@ -2,7 +2,9 @@ using System.CommandLine;
 using OpSync.Cli.Nodes;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Status;
@@ -10,10 +12,13 @@ namespace OpSync.Cli.Status;
 /// <c>opsync status</c>: shows a summary and the health status of a running service.
 internal static class StatusCommand
 {
+    /// <summary>Number of open ranges that are read. Each costs the gateway one grain call.</summary>
+    private const int RangesMax = 16;
+
     private static readonly TimeSpan WatchPeriod = TimeSpan.FromSeconds(2);
 
-    /// <summary>Timeout for the progress of a rolling restart, which must not hold up the status during an outage.</summary>
-    private static readonly TimeSpan RolloutTimeout = TimeSpan.FromSeconds(3);
+    /// <summary>Timeout for a rolling restart and for the ranges, which must not hold up the status during an outage.</summary>
+    private static readonly TimeSpan DetailTimeout = TimeSpan.FromSeconds(3);
 
     public static Command Create()
     {
@@ -64,10 +69,20 @@ internal static class StatusCommand
                 snapshot = snapshot with
                 {
                     Nodes = [.. snapshot.Nodes.Select(static n => n with { Serving = ServingStatus.Unknown })],
+                    Status = WithoutActivity(snapshot.Status),
+                    Ranges = null,
                     Error = $"No update since {snapshot.TakenAt:HH:mm:ss}: {e.Message}",
                 };
             }
         }
+    }
+
+    /// <summary>Removes the rates and counts that would suggest ongoing work in an old status.</summary>
+    private static StatusJson WithoutActivity(StatusJson status)
+    {
+        if (status.Verdict is not { Silos: { } known } health) return status;
+        SiloReport[] silos = [.. known.Select(static s => s with { Activity = null })];
+        return status with { Verdict = health with { Silos = silos, Gateways = null } };
     }
 
     private static string[] Draw(Snapshot snapshot, bool isWide, int? height)
@@ -75,7 +90,7 @@ internal static class StatusCommand
         StatusLayout layout = StatusLayout.OfConsole(isWide);
         string[] footer = snapshot.Error is { } error ? ["", .. Terminal.Wrap(error, layout.Width ?? int.MaxValue)] : [];
         IReadOnlyList<string> lines = StatusView.Draw(
-            snapshot.Status, snapshot.Nodes, layout with { Height = height - footer.Length }, snapshot.Rollout);
+            snapshot.Status, snapshot.Nodes, layout with { Height = height - footer.Length }, snapshot.Rollout, snapshot.Ranges);
         return [.. lines, .. footer];
     }
 
@@ -86,17 +101,39 @@ internal static class StatusCommand
         if (isJson) return new Snapshot(chain, status, [], Rollout: null);
         IReadOnlyList<NodeReport> nodes = status.Nodes ?? await NodesCommand.AllAsync(client, cancellationToken);
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(RolloutTimeout);
+        timeout.CancelAfter(DetailTimeout);
+        Task<IReadOnlyList<RangeReport>?> ranges = FindRangesAsync(client, status, chain, timeout.Token);
+        Task<RollingRestartReport?> rollout = FindRolloutAsync(client, chain, timeout.Token);
+        await Task.WhenAll(ranges, rollout);
+        return new Snapshot(chain, status, nodes, await rollout) { Ranges = await ranges };
+    }
+
+    private static async Task<RollingRestartReport?> FindRolloutAsync(
+        GatewayClient client, string? chain, CancellationToken timeout)
+    {
         try
         {
-            RollingRestartReport? rollout =
-                await client.FindAsync<RollingRestartReport>(RemoteChain.AddTo(RollingRestartRunner.Path, chain), timeout.Token);
-            return new Snapshot(chain, status, nodes, rollout);
+            return await client.FindAsync<RollingRestartReport>(RemoteChain.AddTo(RollingRestartRunner.Path, chain), timeout);
         }
         catch (Exception e) when (e is RemoteException or OperationCanceledException)
         {
-            return new Snapshot(
-                chain, status, nodes, new RollingRestartReport { Refusal = "Rolling restart status is unavailable." });
+            return new RollingRestartReport { Refusal = "Rolling restart status is unavailable." };
+        }
+    }
+
+    /// <summary>Returns the first page of the open ranges; null if it is unavailable.</summary>
+    private static async Task<IReadOnlyList<RangeReport>?> FindRangesAsync(
+        GatewayClient client, StatusJson status, string? chain, CancellationToken timeout)
+    {
+        if (status.Chains.All(static c => c.OpenRanges == 0)) return [];
+        try
+        {
+            string path = RemoteChain.AddTo($"/v1/ranges?state=open&limit={RangesMax}", chain);
+            return (await client.GetAsync<PageJson<RangeReport>>(path, timeout)).Items;
+        }
+        catch (Exception e) when (e is RemoteException or OperationCanceledException)
+        {
+            return null;
         }
     }
 
@@ -104,6 +141,9 @@ internal static class StatusCommand
         string? Chain, StatusJson Status, IReadOnlyList<NodeReport> Nodes, RollingRestartReport? Rollout)
     {
         public DateTimeOffset TakenAt { get; } = TimeProvider.System.GetLocalNow();
+
+        /// <summary>The newest open ranges; null if unknown.</summary>
+        public IReadOnlyList<RangeReport>? Ranges { get; init; }
 
         /// <summary>Why the snapshot is stale; null if it is current.</summary>
         public string? Error { get; init; }

@@ -3,9 +3,9 @@ using OpSync.Cli.Nodes;
 using OpSync.Cli.Output;
 using OpSync.Cli.States;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
 using OpSync.Gateway.Json;
 
@@ -13,7 +13,8 @@ namespace OpSync.Cli.Status;
 
 /// <summary>Renders a one-screen summary of a service: the replicas' health checks, nodes, chains, and its health.</summary>
 /// <param name="isCompact">True to shorten each problem to one line.</param>
-internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
+internal sealed class StatusView(
+    StatusLayout layout, (IReadOnlyList<RangeReport>? Newest, int Open) ranges, bool isCompact = false)
 {
     /// <summary>Suggest a retention policy if the disk will be full in fewer days than this.</summary>
     private const int LowDiskDays = 90;
@@ -27,9 +28,11 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
     private readonly List<string> _lines = [];
 
     /// <param name="rollout">The latest rolling restart; null if unknown.</param>
+    /// <param name="ranges">The newest open ranges; null if unknown.</param>
     public static IReadOnlyList<string> Draw(
-        StatusJson status, IReadOnlyList<NodeReport> nodes, StatusLayout layout, RollingRestartReport? rollout = null) =>
-        new StatusView(layout).Render(status, nodes, rollout);
+        StatusJson status, IReadOnlyList<NodeReport> nodes, StatusLayout layout, RollingRestartReport? rollout = null,
+        IReadOnlyList<RangeReport>? ranges = null) =>
+        new StatusView(layout, (ranges, status.Chains.Sum(static c => c.OpenRanges))).Render(status, nodes, rollout);
 
     private string[] Render(StatusJson status, IReadOnlyList<NodeReport> nodes, RollingRestartReport? rollout)
     {
@@ -71,7 +74,8 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
                 section.Fold(sections.Sum(static s => s.Height) - available, kept);
         }
 
-        if (health.IsFolded && !isCompact) return new StatusView(layout, isCompact: true).Render(status, nodes, rollout);
+        if (health.IsFolded && !isCompact)
+            return new StatusView(layout, ranges, isCompact: true).Render(status, nodes, rollout);
         return [.. sections.SelectMany(static s => s.Lines)];
 
         Incident? ProblemOf(NodeReport node) => Array.Find(problems, t => t.Node == node.Name);
@@ -119,7 +123,8 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
                 section.Fold(sections.Sum(static s => s.Height) - available, kept);
         }
 
-        if (health.IsFolded && !isCompact) return new StatusView(layout, isCompact: true).Render(status, nodes, rollout);
+        if (health.IsFolded && !isCompact)
+            return new StatusView(layout, ranges, isCompact: true).Render(status, nodes, rollout);
         return [.. sections.SelectMany(static s => s.Lines)];
 
         bool IsFailing(NodeReport node) => !IsNodeHealthy(node, OfNode(node), rollout) || ServingSummary.IsOutOfService(node);
@@ -159,16 +164,19 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
         if (status.Verdict?.Pair?.Note is { } drivers) Add(drivers);
         if (status.Verdict?.Pair is { Problem: null, Verdict: { } pairStatus } pair)
             Add($"Other instance of the HA pair ({pair.Address}): {pairStatus}");
+        AddRanges(status);
         if (status.Verdict?.Silos is not [_, ..] silos) return;
-        AddTable(silos, [
-            new("silo", static s => s.Name),
-            new("state", static s => DisplayFormat.Humanize(EnumText<SiloState>.Of(s.State)))
-            {
-                Tone = static s => s.Problem is null ? Tone.Plain : Tone.Bad,
-            },
-            new("nodes", s => $"{nodes.Count(n => n.Silo == s.Name)}", 1),
-            new("address", static s => s.Address, 2),
-        ]);
+        AddTable(silos, ClusterColumns.OfSilos(nodes));
+        if (status.Verdict.Gateways is { } gateways) AddTable(gateways, ClusterColumns.OfGateways);
+        else Add("The gateways and their streams are unknown.", Tone.Quiet);
+    }
+
+    private void AddRanges(StatusJson status)
+    {
+        bool isCluster = status.Verdict?.Silos is not null;
+        (string Text, int Indent)[] lines = [.. RangeSummary.Describe(ranges.Newest, ranges.Open, isCluster, layout.IsWide)];
+        if (lines.Length > 0) _lines.Add("");
+        foreach ((string text, int indent) in lines) Add(text, indent: indent);
     }
 
     /// <summary>Returns the columns of <c>opsync nodes</c>, with the serving status and, if needed, the chain's name.</summary>
@@ -194,7 +202,7 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
         new("peers", PeersOf, 4),
         new("missing", static c => c.From is null ? "-" : $"{c.Missing}") { IsDetail = true },
         new("open ranges", static c => $"{c.OpenRanges}") { IsDetail = true },
-        new("streams", static c => $"{c.OpenStreams}") { IsDetail = true },
+        new("streams", static c => c.OpenStreams is { } open ? $"{open}" : RangeFacts.Unknown) { IsDetail = true },
         new("blocks", static c => $"{c.Blocks}") { IsDetail = true },
         new("unsafe", static c => c.Unsafe?.Number.ToString(CultureInfo.InvariantCulture) ?? "-") { IsDetail = true },
         new("id", static c => $"{c.ChainId}") { IsDetail = true },
@@ -235,6 +243,8 @@ internal sealed class StatusView(StatusLayout layout, bool isCompact = false)
             Add($"{chain.Name}: {good.Length} of {sources.Length} trusted sources are in the quorum{which}.");
         }
 
+        if (chain.OpenStreams is > 0 and int streams && !layout.IsWide)
+            Add($"{chain.Name}: {Plural.Of(streams, "open stream")}.");
         AddEvidence(chain);
         if (chain is { Safe: { } safe, LocalSafe: { } derived } && derived.Number > safe.Number)
             Add($"{chain.Name}: L1 has blocks up to {derived.Number}; those above {safe.Number} wait for other chains.");

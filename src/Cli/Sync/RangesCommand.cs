@@ -76,7 +76,10 @@ internal static class RangesCommand
     private static void PrintMore(RangeReport range)
     {
         Line("stored", $"{range.Stored} of {range.Total} blocks");
-        if (range.State < RangeState.Complete)
+        if (range.State < RangeState.Complete) Line("blocks", RangeFacts.DescribeStages(range));
+        Line("posted by", RangeFacts.DescribeCallers(range));
+        if (range.Silo is { } silo) Line("silo", silo);
+        if (range is { State: RangeState.Running, IsStalled: false })
         {
             Line("speed", string.Create(
                 CultureInfo.InvariantCulture, $"{range.BlocksPerSecond:F1} blocks/s, {range.BytesPerSecond / 1e6:F1} MB/s"));
@@ -97,8 +100,9 @@ internal static class RangesCommand
             Line("hash conflict", $"block {c.Number} must be {c.Expected}, {c.Source} has {c.Found}");
         foreach (PeerContribution share in range.Shares)
         {
+            string via = share.Silo is null ? "" : $", on {share.Silo}";
             Line("from", string.Create(
-                CultureInfo.InvariantCulture, $"{share.Peer}  {share.Blocks} blocks, {share.Bytes / 1e6:F1} MB"));
+                CultureInfo.InvariantCulture, $"{share.Peer}  {share.Blocks} blocks, {share.Bytes / 1e6:F1} MB{via}"));
         }
 
         static void Time(string name, DateTimeOffset? time)
@@ -121,7 +125,7 @@ internal static class RangesCommand
             new("state", static r => DisplayFormat.Humanize(r.StatusLabel)) { Tone = ToneOf },
             new("stored", static r => string.Create(
                 CultureInfo.InvariantCulture, $"{Math.Floor(1_000.0 * r.Stored / r.Total) / 10:F1} %"), 1),
-            new("blocks/s", static r => r.State < RangeState.Complete
+            new("blocks/s", static r => r is { State: RangeState.Running, IsStalled: false }
                 ? r.BlocksPerSecond.ToString("F0", CultureInfo.InvariantCulture) : "-", 3),
             new("stall reason", static r => r.StallText) { IsText = true });
     }

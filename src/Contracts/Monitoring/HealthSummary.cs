@@ -62,6 +62,12 @@ public sealed record HealthSummary
     /// <summary>The silos, by name; null outside a cluster.</summary>
     [Id(4), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public SiloReport[]? Silos { get; init; }
 
+    /// <summary>
+    /// The gateways that have reported in the last seconds, by name. Those of 0.6.0 do not report. Null if none is known, and
+    /// outside a cluster.
+    /// </summary>
+    [Id(50), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public GatewayReport[]? Gateways { get; init; }
+
     /// <summary>The results of observe mode, by chain; null if no node is observed.</summary>
     [Id(100), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public ObservationReport[]? Observed { get; init; }
 

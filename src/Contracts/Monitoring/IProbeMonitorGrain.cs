@@ -23,7 +23,14 @@ public interface IProbeMonitorGrain : IGrainWithIntegerKey
 [GenerateSerializer, Immutable, Alias("opsync.probe-report")]
 public sealed record ProbeReport(
     [property: Id(0)] string[] AcceptedTokens, [property: Id(1)] RejectedProbe[] Rejected,
-    [property: Id(2)] string[] UnknownNodes);
+    [property: Id(2)] string[] UnknownNodes)
+{
+    /// <summary>
+    /// The sender's own status, or null. It is part of this message because a silo of 0.6.0 skips an unknown member, but fails
+    /// an unknown call.
+    /// </summary>
+    [Id(50)] public GatewayReport? Gateway { get; init; }
+}
 
 /// <summary>The node of a rejected health request, and the fingerprint of its token.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.rejected-probe")]

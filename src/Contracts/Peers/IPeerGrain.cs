@@ -155,7 +155,11 @@ public sealed record FetchClaim([property: Id(0)] string Caller, [property: Id(1
 public sealed record FetchBatchResult(
     [property: Id(0)] int Accepted,
     [property: Id(1)] TimeSpan RetryAfter,
-    [property: Id(2)] RefusalReason Reason);
+    [property: Id(2)] RefusalReason Reason)
+{
+    /// <summary>The silo that sends the requests; null outside a cluster, and up to 0.6.0.</summary>
+    [Id(50)] public string? Silo { get; init; }
+}
 
 /// <summary>Completed requests of one peer.</summary>
 /// <param name="Items">At most 64, in completion order.</param>

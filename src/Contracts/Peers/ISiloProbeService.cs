@@ -1,3 +1,4 @@
+using OpSync.Contracts.Monitoring;
 using Orleans.CodeGeneration;
 using Orleans.Services;
 
@@ -52,4 +53,7 @@ public sealed record SiloProbeReport(
 
     /// <summary>Null if the silo takes over no peers: up to 0.6.0, and before it has counted its own.</summary>
     [Id(40)] public HostedPeerCounts? HostedPeers { get; init; }
+
+    /// <summary>The silo's work; null before its first measurement, and up to 0.6.0.</summary>
+    [Id(50)] public SiloActivity? Activity { get; init; }
 }

@@ -130,6 +130,9 @@ public sealed record RangeContext(
 
     /// <inheritdoc cref="RangePost.IsConfirmed"/>
     [Id(21)] public bool IsConfirmed { get; init; }
+
+    /// <summary>The value for <see cref="RangeReport.PostedBy"/>; null to keep the previous one.</summary>
+    [Id(50)] public string[]? PostedBy { get; init; }
 }
 
 /// <summary>Outcomes of requests of one range.</summary>

@@ -44,6 +44,32 @@ public sealed record RangeReport
     /// <summary>Number of heights in the range.</summary>
     [JsonRequired] public ulong Total { get => Last - First + 1; init { } }
 
+    /// <summary>
+    /// The number of heights in each stage, which add up to the total. Absent if unknown: the range has not started on its silo,
+    /// or that silo runs 0.6.0.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RangeStagesReport? Stages
+    {
+        get => RangeStagesReport.Of(this);
+        init => (QuarantinedHeights, RequestedHeights) = (value?.Quarantined, value?.Requested);
+    }
+
+    /// <summary>Heights of the range whose block was received and is not durable yet; null if unknown.</summary>
+    [Id(50), JsonIgnore] public ulong? QuarantinedHeights { get; init; }
+
+    /// <summary>Heights of the range that have no block and an in-flight request; null if unknown.</summary>
+    [Id(51), JsonIgnore] public ulong? RequestedHeights { get; init; }
+
+    /// <summary>
+    /// Names of the tokens that posted the range and have not withdrawn; an empty name for a caller without a token. Absent for
+    /// an automatic range, and if the callers were not recorded, as up to 0.6.0.
+    /// </summary>
+    [Id(52), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string[]? PostedBy { get; init; }
+
+    /// <summary>The silo that runs an open range. Absent outside a cluster, and if that silo runs 0.6.0.</summary>
+    [Id(53), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
+
     /// <summary>Payload bytes received by the current activation, or by the last one if the range has ended.</summary>
     [Id(6), JsonRequired] public long Bytes { get; init; }
 
@@ -83,22 +109,22 @@ public sealed record RangeReport
         init => (StallCode, StallText) = value is null ? (nameof(StallReason.None), "") : (value.Code, value.Text);
     }
 
-    /// <summary>Blocks that became durable per second, smoothed over the last seconds.</summary>
+    /// <summary>Blocks that became durable per second, smoothed over the last seconds; 0 while paused or stalled.</summary>
     [Id(14), JsonRequired]
-    public double BlocksPerSecond { get => State >= RangeState.Complete ? 0 : field; init => field = Math.Round(value, 1); }
+    public double BlocksPerSecond { get => HasNoRate ? 0 : field; init => field = Math.Round(value, 1); }
 
     /// <summary>Bytes of those blocks per second.</summary>
     [Id(15), JsonRequired]
-    public double BytesPerSecond { get => State >= RangeState.Complete ? 0 : field; init => field = Math.Round(value); }
+    public double BytesPerSecond { get => HasNoRate ? 0 : field; init => field = Math.Round(value); }
 
     /// <summary>Lower estimate of the remaining time at the recent rate; null if unknown.</summary>
-    [Id(16), JsonIgnore] public TimeSpan? TimeLeftLow { get; init; }
+    [Id(16), JsonIgnore] public TimeSpan? TimeLeftLow { get => IsHalted ? null : field; init; }
 
     /// <summary>Upper estimate of the remaining time; null if unknown.</summary>
-    [Id(17), JsonIgnore] public TimeSpan? TimeLeftHigh { get; init; }
+    [Id(17), JsonIgnore] public TimeSpan? TimeLeftHigh { get => IsHalted ? null : field; init; }
 
     /// <summary>Reason why the remaining time cannot be estimated; empty if it can.</summary>
-    [Id(18), JsonIgnore] public string TimeLeftUnknown { get; init; } = "";
+    [Id(18), JsonIgnore] public string TimeLeftUnknown { get => IsHalted && field is "" ? StallText : field; init; } = "";
 
     /// <summary>Estimated range of the remaining time, or the reason why there is no estimate.</summary>
     [JsonRequired]
@@ -185,6 +211,14 @@ public sealed record RangeReport
         { IsPruned: true } => "pruned",
         _ => EnumText<RangeState>.Of(State),
     };
+
+    /// <summary>
+    /// True while the range is paused or stalled. Its smoothed rate takes a minute to decay, and would suggest progress. The
+    /// getters apply this rule, so that it also covers the reports of 0.6.0.
+    /// </summary>
+    private bool IsHalted => State == RangeState.Paused || (IsStalled && StallCode != nameof(StallReason.None));
+
+    private bool HasNoRate => IsHalted || State >= RangeState.Complete;
 
     /// <summary>
     /// An ended range has no stall reason, so its code is its final state, or "contradicted" for a complete range with hash

@@ -85,16 +85,19 @@ internal sealed class RangeKeyConverter : IConverter<RangeKey, RangeKeySurrogate
 
 [GenerateSerializer, Immutable, Alias("opsync.peer-share")]
 internal readonly record struct PeerContributionSurrogate(
-    [property: Id(0)] string PeerId, [property: Id(1)] long Blocks, [property: Id(2)] long Bytes);
+    [property: Id(0)] string PeerId, [property: Id(1)] long Blocks, [property: Id(2)] long Bytes)
+{
+    [Id(50)] public string? Silo { get; init; }
+}
 
 [RegisterConverter]
 internal sealed class PeerContributionConverter : IConverter<PeerContribution, PeerContributionSurrogate>
 {
     public PeerContribution ConvertFromSurrogate(in PeerContributionSurrogate surrogate) =>
-        new(new PeerKey(surrogate.PeerId), surrogate.Blocks, surrogate.Bytes);
+        new(new PeerKey(surrogate.PeerId), surrogate.Blocks, surrogate.Bytes) { Silo = surrogate.Silo };
 
     public PeerContributionSurrogate ConvertToSurrogate(in PeerContribution value) =>
-        new(value.Peer.Value, value.Blocks, value.Bytes);
+        new(value.Peer.Value, value.Blocks, value.Bytes) { Silo = value.Silo };
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.peer-offer")]

@@ -1,6 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using System.Reflection;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http;
@@ -48,6 +49,7 @@ internal static class GatewayOpenApi
         [typeof(PageJson<StateReport>)] = "PageJsonOfStateSyncJson",
         [typeof(StoreReport)] = "StoreStatusJson",
         [typeof(StallReport)] = "StallJson",
+        [typeof(RangeStagesReport)] = "RangeStagesJson",
         [typeof(TimeLeftReport)] = "TimeLeftJson",
         [typeof(PeerContribution)] = "ShareJson",
         [typeof(PeerLedgerEntry)] = "LedgerJson",
@@ -118,11 +120,12 @@ internal static class GatewayOpenApi
         if (!SharedNames.ContainsKey(type) || type.IsGenericType || schema.Required is { Count: > 0 })
             return Task.CompletedTask;
 
-        // If a type marks no member as required, all are required. The library does not inspect nullable types.
+        // If a type marks no member as required, all are that are never omitted. The library does not inspect nullable types.
         schema.Required = new HashSet<string>();
         foreach (JsonPropertyInfo member in context.JsonTypeInfo.Options.GetTypeInfo(type).Properties)
         {
-            schema.Required.Add(member.Name);
+            bool mayBeAbsent = member.AttributeProvider?.IsDefined(typeof(JsonIgnoreAttribute), inherit: false) == true;
+            if (!mayBeAbsent) schema.Required.Add(member.Name);
             if (IsText(member.PropertyType) && schema.Properties?[member.Name] is OpenApiSchema text)
                 text.Type = JsonSchemaType.String;
         }

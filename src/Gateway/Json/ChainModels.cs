@@ -38,8 +38,8 @@ internal sealed record ChainJson
 
     [JsonRequired] public int OpenRanges { get; init; }
 
-    /// <summary>Open requests to the route /stream, on all gateways; omitted if there are none.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public int OpenStreams { get; init; }
+    /// <summary>Open requests to the route /stream, on all gateways; absent if unknown, as from a silo of 0.6.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public int? OpenStreams { get; init; }
 
     [JsonRequired] public int Peers { get; init; }
 

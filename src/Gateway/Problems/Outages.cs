@@ -43,9 +43,16 @@ internal enum UnavailableComponent
 internal sealed record Outage(UnavailableComponent What, DateTimeOffset Since, bool IsConfirmed = false)
 {
     /// <summary>A description that is safe to show to any caller.</summary>
-    public string Text => (What == UnavailableComponent.Silos ? "No silo has responded" : "The database has not responded")
-        + FormattableString.Invariant(
-            $" since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. Service resumes automatically when it does.");
+    public string Text => FormattableString.Invariant(
+        $"{Subject} since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. Service resumes automatically when it does.");
+
+    /// <summary>A read on a silo that has just died fails one probe in the same way as an outage of the database.</summary>
+    private string Subject => this switch
+    {
+        { What: UnavailableComponent.Silos } => "No silo has responded",
+        { IsConfirmed: true } => "The database has not responded",
+        _ => "A silo or the database has not responded",
+    };
 }
 
 /// <summary>A grain call was rejected without being sent because of an outage.</summary>

@@ -95,7 +95,7 @@ internal sealed class ChainViewCache(
             Blocks = blocks,
             Anchors = report.Anchors.Length,
             OpenRanges = report.RangeIds.Length,
-            OpenStreams = report.OpenStreams ?? 0,
+            OpenStreams = report.OpenStreams,
             Peers = report.PeerIds.Length,
             UsablePeers = report.UsablePeerIds.Length,
             GossipOnlyPeers = report.GossipOnlyPeerIds.Length,

@@ -33,6 +33,7 @@ internal sealed class PeerGrain(
     IPeerPlacement placement,
     IBlockStores stores,
     IPeerRequestSender sender,
+    INodePlacement silo,
     IOptionsMonitor<PeerPolicyOptions> peerOptions,
     IOptionsMonitor<RpcEndpointLimits> endpointOptions,
     TimeProvider time,
@@ -142,7 +143,9 @@ internal sealed class PeerGrain(
     public async Task<FetchBatchResult> Fetch(FetchBatch fetch)
     {
         if (placement.FindDestination(Key) is not null) return Moving;
-        return await ConfirmEpochAsync() ? _dispatcher.Fetch(fetch, _link, _policy, Now) : PeerDispatcher.NotConnected;
+        return await ConfirmEpochAsync()
+            ? _dispatcher.Fetch(fetch, _link, _policy, Now) with { Silo = silo.SiloName }
+            : PeerDispatcher.NotConnected;
     }
 
     public Task<PeerResponse> Send(ulong chainId, PeerRequest request) =>
@@ -475,5 +478,8 @@ internal sealed class PeerGrain(
     private PeerStatus GetStatus() => new(_link, _policy.Snapshot(Now, time.GetUtcNow()), GossipOnlyChains);
 
     private PeerReport BuildReport() =>
-        GetStatus().ToReport(Key, Document, links.CountOpen(Key), _dispatcher.Work.GetRecent(Now));
+        GetStatus().ToReport(Key, Document, links.CountOpen(Key), _dispatcher.Work.GetRecent(Now)) with
+        {
+            Silo = silo.SiloName,
+        };
 }

@@ -559,6 +559,7 @@ internal sealed class ChainGrain(
             AwaitsPruning = range.AwaitsPruning,
             IsConfirmed = range.IsConfirmed,
             Caller = RangeOwners.FindMostUrgent(range),
+            PostedBy = RangeOwners.ListCallers(range),
         };
     }
 

@@ -46,6 +46,10 @@ internal sealed class RangeDocument : IDocument
 
     public DateTimeOffset? Ended { get; set; }
 
+    /// <summary>See <see cref="RangeReport.PostedBy"/>. Stored because the chain forgets the owners of an ended range.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? PostedBy { get; set; }
+
     /// <summary>End of the hold on a completed range's blocks; null for an internal range.</summary>
     public DateTimeOffset? ReadableUntil { get; set; }
 
@@ -101,6 +105,7 @@ internal sealed class RangeDocument : IDocument
         PreferredPeer = request.PreferredPeer,
         Deadline = request.Deadline,
         IsInternal = request.IsInternal,
+        PostedBy = request.Context.PostedBy,
         State = RangeState.Running,
     };
 

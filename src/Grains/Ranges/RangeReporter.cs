@@ -6,14 +6,19 @@ using OpSync.Sync.Ranges;
 namespace OpSync.Grains.Ranges;
 
 /// <summary>Builds a range's reports from its document, its core, and the bytes and conflicts of this activation.</summary>
-internal sealed class RangeReporter(TimeProvider time, ILogger log)
+/// <param name="silo">Name of this silo; null outside a cluster.</param>
+internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log)
 {
     private const int ConflictsMax = 16;
+
+    /// <summary>Maximum number of peers whose silo is recorded. The record then starts anew with the next requests.</summary>
+    private const int PeersMax = 1_024;
 
     private const string AwaitsPruningText =
         "Blocks at these heights are about to be pruned. The range starts afterward, so that its blocks stay readable.";
 
     private readonly List<HashConflict> _conflicts = [];
+    private readonly Dictionary<PeerKey, string?> _peerSilos = [];
 
     public long BytesReceived { get; set; }
 
@@ -30,6 +35,13 @@ internal sealed class RangeReporter(TimeProvider time, ILogger log)
         _conflicts.Add(found);
     }
 
+    /// <summary>Records the silo that has accepted requests for a peer.</summary>
+    public void RecordPeerSilo(PeerKey peer, string? name)
+    {
+        if (_peerSilos.Count == PeersMax && !_peerSilos.ContainsKey(peer)) _peerSilos.Clear();
+        _peerSilos[peer] = name;
+    }
+
     /// <summary>Copies the totals of an ended range to its document, for the reports of later activations.</summary>
     public void RecordTotals(RangeDocument document, RangeStatus? end, int priority)
     {
@@ -43,11 +55,16 @@ internal sealed class RangeReporter(TimeProvider time, ILogger log)
     /// <summary>Adds the progress of this activation to a persisted report.</summary>
     public RangeReport AddProgress(RangeReport persisted, bool awaitsPruning, RangeRunner? runner, HeaderDownloader? headers)
     {
+        bool isOpen = persisted.State is RangeState.Running or RangeState.Paused;
+        if (isOpen) persisted = persisted with { Silo = silo };
         if (awaitsPruning && persisted.State == RangeState.Running)
             return persisted with { Stall = StallReason.WaitingForPruning, StallText = AwaitsPruningText };
         if (runner is not { Status: { } status }) return persisted;
+        (ulong quarantined, ulong requested) = runner.CountPending();
         return persisted with
         {
+            QuarantinedHeights = quarantined,
+            RequestedHeights = requested,
             Stored = status.Stored,
             Bytes = BytesReceived,
             Cursor = status.Cursor,
@@ -62,7 +79,7 @@ internal sealed class RangeReporter(TimeProvider time, ILogger log)
             TimeLeftLow = status.TimeLeft.Low,
             TimeLeftHigh = status.TimeLeft.High,
             TimeLeftUnknown = status.TimeLeft.Unknown ?? "",
-            Shares = [.. status.Shares],
+            Shares = [.. status.Shares.Select(s => s with { Silo = isOpen ? _peerSilos.GetValueOrDefault(s.Peer) : null })],
             Requests = status.Requests,
             Copies = status.Hedges,
             Priority = runner.Priority,
@@ -87,6 +104,7 @@ internal sealed class RangeReporter(TimeProvider time, ILogger log)
             StallText = written.HasEnded() ? document.EndText : "",
             Contradictions = [.. document.Contradictions],
             Shares = [.. document.Shares.Select(static s => s.ToShare())],
+            PostedBy = document.PostedBy,
             Deadline = document.Deadline,
             Began = document.Began,
             Ended = document.Ended,

@@ -4,6 +4,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
+using OpSync.Grains.Cluster;
 using OpSync.Grains.Documents;
 using OpSync.Grains.Fetching;
 using OpSync.Sync.Fetching;
@@ -30,6 +31,7 @@ internal sealed class SyncRangeGrain(
     IBlockStores stores,
     WindowShares shares,
     SourceFailoverClient failoverClient,
+    INodePlacement placement,
     IOptions<RangeSyncOptions> options,
     TimeProvider time,
     ILogger<SyncRangeGrain> log)
@@ -48,7 +50,7 @@ internal sealed class SyncRangeGrain(
 
     private readonly long _start = time.GetTimestamp();
     private readonly RangeEnding _ending = new(time);
-    private readonly RangeReporter _reporter = new(time, log);
+    private readonly RangeReporter _reporter = new(placement.SiloName, time, log);
     private readonly RangeTrace _trace = new();
     private RangeRunner? _runner;
     private HeaderDownloader? _headers;
@@ -126,6 +128,7 @@ internal sealed class SyncRangeGrain(
         _ending.ReadLimit = context.ReadLimit;
         _ending.IsConfirmed = context.IsConfirmed;
         _caller = context.Caller ?? "";
+        if (IsOpen) Document.PostedBy = context.PostedBy ?? Document.PostedBy;   // persisted with the next write
         _runner?.Priority = context.Priority;
         _headers?.SetSources(context.Peers);
         Step(new RangeEvent.Withheld(context.Withheld));
@@ -338,6 +341,7 @@ internal sealed class SyncRangeGrain(
         // If this activation was frozen, another one may have replaced it. Send nothing until the next tick has checked.
         FetchBatchResult? response = Epoch.IsHeld ? await Calls.FetchAsync(peer, batch) : null;
         response ??= new FetchBatchResult(0, CallRetryDelay, RefusalReason.Unreachable);
+        if (response.Accepted > 0) _reporter.RecordPeerSilo(peer, response.Silo);
         _runner?.OnAccepted(peer, batch.Items, response.Accepted, response.RetryAfter, response.Reason);
     }
 

@@ -20,6 +20,8 @@ internal static class ClusterServices
         services.AddSingleton<ClusterMonitor>();
         services.AddHostedService(static s => s.GetRequiredService<ClusterMonitor>());
         if (settings.Cluster is not null) services.AddHostedService<MembershipRefresher>();
+        services.AddSingleton<SiloActivityMeter>();
+        if (settings.Cluster is not null) services.AddHostedService(static s => s.GetRequiredService<SiloActivityMeter>());
         services.AddSingleton<PlacementStrategy, HealthySiloPlacement>();
         services.AddSingleton<IGrainPropertiesProvider, ChainAdvertiser>();
         services.AddSingleton<ChainPlacementFilter>();

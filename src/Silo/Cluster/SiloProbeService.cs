@@ -8,7 +8,7 @@ namespace OpSync.Silo.Cluster;
 /// <summary>Responds to the probes of other silos.</summary>
 internal sealed class SiloProbeService(
     GrainId id, Orleans.Runtime.Silo silo, ILoggerFactory logs, ClusterMonitor cluster, NodeRouteProbe routes,
-    PeerRebalancer rebalancer, ReloadableOptions<SiloSettings> settings)
+    PeerRebalancer rebalancer, SiloActivityMeter activity, ReloadableOptions<SiloSettings> settings)
     : GrainService(id, silo, logs), ISiloProbeService
 {
     public Task<SiloProbeReport> GetReport() => Task.FromResult(cluster.DescribeSelf() with
@@ -16,6 +16,7 @@ internal sealed class SiloProbeService(
         AcceptsChains = true,
         HasHeartbeat = settings.CurrentValue.Webhooks.Heartbeat is not null,
         HostedPeers = rebalancer.Counts,
+        Activity = activity.Current,
     });
 
     public Task<bool> CanReach(string origin) => routes.CanReachAsync(origin);

@@ -12,6 +12,8 @@ internal sealed class FetchReporter
     private readonly GrainBatcher<RangeKey, FetchReply> _replies;
     private readonly GrainBatcher<PeerKey, CompletedRequest> _ends;
     private readonly Guid _sender = Guid.NewGuid();
+    private long _blocksReceived;
+    private long _bytesReceived;
 
     public FetchReporter(IGrainFactory grains, TimeProvider time, ILogger<FetchReporter> log)
     {
@@ -25,12 +27,20 @@ internal sealed class FetchReporter
     /// <summary>Total number of reports that were dropped.</summary>
     public long Dropped => _replies.Dropped + _ends.Dropped;
 
+    /// <summary>Total number of blocks that passed verification.</summary>
+    public long BlocksReceived => Interlocked.Read(ref _blocksReceived);
+
+    /// <summary>Total size of those blocks.</summary>
+    public long BytesReceived => Interlocked.Read(ref _bytesReceived);
+
     /// <summary>Reports a block that passed verification.</summary>
     /// <param name="fetched">The response that contained it.</param>
     /// <param name="facts">The fields that the verifier decoded.</param>
     /// <param name="isQueued">True if the block is queued in the store writer, false if it is in quarantine.</param>
     public void ReportSuccess(in FetchedResponse fetched, in BlockInfo facts, int size, bool isQueued)
     {
+        Interlocked.Increment(ref _blocksReceived);
+        Interlocked.Add(ref _bytesReceived, size);
         _replies.Post(fetched.Range, new FetchReply(
             fetched.Item.RequestId,
             fetched.Peer,

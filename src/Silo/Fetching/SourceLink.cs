@@ -54,6 +54,8 @@ internal abstract class SourceLink : IFetchSource
 
     public PeerKey Key { get; }
 
+    public bool HasConnection => State.Connected;
+
     public virtual bool RespondsInOneBatch => false;
 
     public virtual SemaphoreSlim? ExchangeSlots => null;

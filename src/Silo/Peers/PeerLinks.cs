@@ -55,6 +55,9 @@ internal sealed class PeerLinks(
 
     public long GetEpoch(PeerKey peer) => epochs.Get(peer);
 
+    /// <summary>Returns the number of connected data sources whose grains are on this silo.</summary>
+    public int CountConnected() => _links.Count(static link => link.Value.HasConnection);
+
     public bool IsGone(PeerKey peer) =>
         !transports.Any(t => t.Has(peer)) && !chains.Chains.Any(c => c.Options.Peers.Contains(peer.Value));
 

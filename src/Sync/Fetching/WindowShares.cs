@@ -77,6 +77,12 @@ public sealed class WindowShares(long bytes, int blocks, int chains = 1)
         lock (_lock) _claims.Remove(range);
     }
 
+    /// <summary>Returns the number of ranges with a current claim, which are the open ranges on this silo.</summary>
+    public int CountClaims(TimeSpan now)
+    {
+        lock (_lock) return _claims.Values.Count(claim => now - claim.UpdatedAt <= ClaimTimeout);
+    }
+
     private long QuotaOf(ulong chainId)
     {
         IEnumerable<long> taken = _claims.Where(c => c.Key.ChainId != chainId)

@@ -39,6 +39,9 @@ public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
 
     public RangeStatus Status => core.GetStatus(host.Now);
 
+    /// <inheritdoc cref="RangeSync.CountPending"/>
+    public (ulong Quarantined, ulong Requested) CountPending() => core.CountPending();
+
     /// <summary>Processes one event and executes the resulting commands.</summary>
     /// <remarks>
     /// A call that completes synchronously raises its event during the step. That event is queued until the step ends, because

@@ -65,6 +65,22 @@ internal sealed class RangeStatusBuilder(
         };
     }
 
+    /// <summary>Counts the heights of the target that are on their way to the store. Visits each height of the window.</summary>
+    public (ulong Quarantined, ulong Requested) CountPending()
+    {
+        ulong quarantined = 0;
+        ulong requested = 0;
+        for (long depth = _window.Base; depth < _window.Next; depth++)
+        {
+            if (!range.Target.Range.Contains(range.HeightAt(depth))) continue;   // between the target and its anchor
+            SlotState state = blocks[depth].State;
+            if (state is SlotState.Held or SlotState.Linked) quarantined++;
+            else if (state != SlotState.Durable && _window[depth].Open > 0) requested++;
+        }
+
+        return (quarantined, requested);
+    }
+
     /// <summary>Why the range ended unfinished at its deadline.</summary>
     public string DescribeMissedDeadline()
     {

@@ -99,6 +99,9 @@ public sealed class RangeSync
     /// <summary>Returns a status snapshot for display and for the API, without side effects.</summary>
     public RangeStatus GetStatus(TimeSpan now) => _report.Build(Result, _endText, now);
 
+    /// <inheritdoc cref="RangeStatusBuilder.CountPending"/>
+    public (ulong Quarantined, ulong Requested) CountPending() => _report.CountPending();
+
     /// <summary>
     /// Processes one event and all work that is due by <paramref name="now"/>, and returns the commands to execute.
     /// </summary>

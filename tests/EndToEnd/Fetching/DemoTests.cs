@@ -43,7 +43,13 @@ public sealed class DemoTests
             Assert.All([1, 2, 3], i => Assert.True(int.Parse(heads[2].Groups[i].Value) > int.Parse(heads[0].Groups[i].Value)));
             JsonArray nodes = (await Opsync.RunAsync("status", "--gateway", line, "--json"))
                 .ExpectExit(0).Json["nodes"]!.AsArray();
-            Assert.Equal(4, nodes.Count(static n => (long)n!["head"]!["number"]! > 1_000));
+            Assert.Equal(4, nodes.Count(static n => (long)n!["head"]!["number"]! > 3_000));
+
+            // The dashboard shows this range, with the banned peer among those that sent blocks.
+            JsonNode range = Assert.Single(await ListAsync("ranges", line))!;
+            JsonNode liar = Assert.Single(await ListAsync("peers", line), static p => (string?)p!["state"] == "banned")!;
+            Assert.Equal(("complete", 2_000), ((string?)range["state"], (int)range["stored"]!));
+            Assert.Contains((string?)liar["peerId"], range["shares"]!.AsArray().Select(static s => (string?)s!["peerId"]));
 
             // Both commands follow the chain until the program that reads their output exits.
             const string blocks = """grep -m 1010 '^{"type":"block"'""";
@@ -105,6 +111,9 @@ public sealed class DemoTests
             Assert.Equal(0, (long)peer["rejected"]! + (long)peer["malformed"]!);
         }
     }
+
+    private static async Task<JsonArray> ListAsync(string command, string gateway) =>
+        (await Opsync.RunAsync(command, "--gateway", gateway, "--json")).ExpectExit(0).Json["items"]!.AsArray();
 
     /// <summary>Returns all of stderr, and reports the <c>curl</c> command in it as soon as that is printed.</summary>
     private static async Task<string> ReadErrorsAsync(Process demo, TaskCompletionSource<string> curl)

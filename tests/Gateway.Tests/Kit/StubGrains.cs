@@ -148,7 +148,11 @@ internal static class StubGrains
             TimeLeftLow = null,
             TimeLeftHigh = null,
             TimeLeftUnknown = "It does not move.",
-            Shares = [new PeerContribution(new PeerKey(Peer), 17, 99_999)],
+            Shares = [new PeerContribution(new PeerKey(Peer), 17, 99_999) { Silo = "silo-2" }],
+            QuarantinedHeights = 2,
+            RequestedHeights = 4,
+            PostedBy = ["", "indexer"],
+            Silo = "silo-1",
             Requests = 40,
             Copies = 3,
             Deadline = At.AddHours(1),
@@ -210,6 +214,7 @@ internal static class StubGrains
             Ranges = [new PeerWork(TestChain.Id, Full)],
             Ledger = [new PeerLedgerEntry(At, "late", -0.126)],
             Found = true,
+            Silo = "silo-2",
         };
     }
 

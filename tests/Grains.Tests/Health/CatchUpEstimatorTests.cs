@@ -42,6 +42,18 @@ public sealed class CatchUpEstimatorTests
         Assert.Equal(("Catching up: 9 blocks.", HealthState.CatchingUp, true), Summarize("Catching up: 9 blocks."));
     }
 
+    [Fact]
+    public void Headline_does_not_blame_the_store_for_a_call_that_failed_with_a_silo()
+    {
+        ChainSnapshot chain = Well with { Chain = new(TestChain.Id, [], [], [], [], [], []), IsStoreUnreadable = true };
+        HealthFinding[] findings = [.. ChainHealthRules.Evaluate(chain, DateTimeOffset.UnixEpoch)];
+        HealthFinding silo = new(Conditions.SiloLost, "Silo a stopped responding.");
+
+        Assert.Equal(
+            "Possible problem: A part of the chain's status is unavailable.", CatchUpEstimator.Describe([chain], findings));
+        Assert.Equal("Possible problem: Silo a stopped responding.", CatchUpEstimator.Describe([chain], [.. findings, silo]));
+    }
+
     /// <summary>The tip advances while a node catches up.</summary>
     [Fact]
     public void Node_lag_is_measured_from_the_latest_block()

@@ -45,6 +45,19 @@ public sealed class ClusterHealthRulesTests
         Assert.StartsWith(text, finding.Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("a 90", SiloState.Active, true)]
+    [InlineData("a 90", SiloState.Unreachable, false)]
+    [InlineData("a 90 lost 1", SiloState.Active, false)]
+    public void Last_activity_of_a_silo_is_listed_only_while_it_responds(string process, SiloState probed, bool isListed)
+    {
+        SiloActivity last = new(Ranges: 1, Peers: 2, BlocksPerSecond: 3, BytesPerSecond: 4);
+
+        SiloReport silo = Assert.Single(SiloListBuilder.Build([ToEntry(process, 0)], _ => probed, Now, _ => last));
+
+        Assert.Equal(isListed ? last : null, silo.Activity);
+    }
+
     private static MembershipEntry ToEntry(string process, int index)
     {
         string[] parts = process.Split(' ');

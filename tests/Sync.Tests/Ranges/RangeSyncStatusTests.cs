@@ -48,6 +48,33 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
+    public void Pending_heights_are_counted_once_and_only_within_the_target()
+    {
+        Script script = new Script(Script.Target(1, 8, anchor: 10)).Peers(5, "a");
+        Assert.Equal((0UL, 3UL), script.Core.CountPending());   // 10 and 9 only link the target to its anchor
+
+        script.Good(7);
+        Assert.Equal((1UL, 3UL), script.Core.CountPending());
+
+        script.Good(10).Good(9).Good(8);
+        Assert.Equal((2UL, 5UL), script.Core.CountPending());
+
+        script.Ack(10, 9, 8, 7);
+        Assert.Equal((2UL, (0UL, 5UL)), (script.Status.Stored, script.Core.CountPending()));
+    }
+
+    [Fact]
+    public void Download_rate_is_unknown_at_first_and_zero_5_s_after_the_last_block()
+    {
+        DownloadRateWindow window = new();
+        Assert.Null(window.Add(TimeSpan.Zero, 100, 7_000));
+        Assert.Equal((20.0, 500.0), window.Add(TimeSpan.FromSeconds(1), 120, 7_500));
+        for (int second = 2; second < 6; second++)
+            Assert.Equal((20.0 / second, 500.0 / second), window.Add(TimeSpan.FromSeconds(second), 120, 7_500));
+        Assert.Equal((0.0, 0.0), window.Add(TimeSpan.FromSeconds(6), 120, 7_500));
+    }
+
+    [Fact]
     public void No_peers_stall_lists_the_unavailable_peers_and_the_reasons()
     {
         Script script = new Script(1, 100);

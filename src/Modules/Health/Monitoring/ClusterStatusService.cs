@@ -13,7 +13,8 @@ namespace OpSync.Modules.Health.Monitoring;
 /// </summary>
 internal sealed class ClusterStatusService(
     ClusterMonitor monitor, IClusterMembershipService membership, IMembershipTable table, ILocalSiloDetails self,
-    SiloSettings settings, TimeProvider time, ILogger<ClusterStatusService> log) : BackgroundService, IClusterStatus
+    SiloActivityMeter activity, SiloSettings settings, TimeProvider time, ILogger<ClusterStatusService> log)
+    : BackgroundService, IClusterStatus
 {
     private volatile MembershipEntry[]? _entries;
     private MembershipVersion? _version;
@@ -22,7 +23,11 @@ internal sealed class ClusterStatusService(
     {
         ClusterHealth health = monitor.Current;
         return new ClusterSnapshot(
-            health.IsDatabaseDown, _entries is { } entries ? SiloListBuilder.Build(entries, StateOf, time.GetUtcNow()) : null);
+            health.IsDatabaseDown,
+            _entries is { } entries ? SiloListBuilder.Build(entries, StateOf, time.GetUtcNow(), ActivityOf) : null);
+
+        SiloActivity? ActivityOf(SiloAddress silo) =>
+            silo.Equals(self.SiloAddress) ? activity.Current : health.Find(silo)?.Report?.Activity;
 
         SiloState StateOf(SiloAddress silo) => silo.Equals(self.SiloAddress) && health.HasMissedStoreProbe
             ? SiloState.NoDatabase

@@ -54,6 +54,7 @@ internal sealed class HealthMonitorGrain(
     private readonly HealthEventLog _events = new(log, time.GetUtcNow());
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
+    private readonly GatewayTracker _gateways = new();
     private readonly PendingCalls _calls = new();
     private readonly long _activatedAt = time.GetTimestamp();
     private IncidentTracker _tracker = null!;   // these are set on activation, once the document is loaded
@@ -120,6 +121,7 @@ internal sealed class HealthMonitorGrain(
             Delay = CatchUpEstimator.Describe(chains, _tracker.Pending, isRejoining),
             Pair = inputs.Pair.BuildReport(Environment.MachineName),
             Silos = _cluster.Silos,
+            Gateways = _gateways.List(inputs.Clock),
             Observed = ObservationSummarizer.Summarize(nodes, _tracker.List(now), now),
         };
         await NotifyAsync(update, wereOpen, other);
@@ -145,6 +147,7 @@ internal sealed class HealthMonitorGrain(
     public Task ReportProbes(ProbeReport report)
     {
         _rules.Probes.Record(report, time.GetElapsedTime(0));
+        if (report.Gateway is { } gateway) _gateways.Record(gateway, time.GetElapsedTime(0));
         return Task.CompletedTask;
     }
 

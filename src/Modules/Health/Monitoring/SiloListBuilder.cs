@@ -12,7 +12,10 @@ internal static class SiloListBuilder
     private static readonly TimeSpan CrashWindow = TimeSpan.FromMinutes(30);
 
     /// <param name="probe">Returns the probed state of a silo that the table lists as active.</param>
-    public static SiloReport[] Build(IReadOnlyList<MembershipEntry> table, Func<SiloAddress, SiloState> probe, DateTimeOffset now)
+    /// <param name="activityOf">Returns the work that a silo has last reported.</param>
+    public static SiloReport[] Build(
+        IReadOnlyList<MembershipEntry> table, Func<SiloAddress, SiloState> probe, DateTimeOffset now,
+        Func<SiloAddress, SiloActivity?>? activityOf = null)
     {
         List<SiloReport> silos = [];
         foreach (MembershipEntry entry in table.Where(static e => e.Status != SiloStatus.Dead).Concat(FindUnreplaced(table)))
@@ -29,6 +32,7 @@ internal static class SiloListBuilder
                 StartedAt = DateTime.SpecifyKind(entry.StartTime, DateTimeKind.Utc),
                 RecentCrashes = crashes,
                 Problem = DescribeProblem(state, crashes),
+                Activity = state is SiloState.Active or SiloState.NoDatabase ? activityOf?.Invoke(entry.SiloAddress) : null,
             });
         }
 

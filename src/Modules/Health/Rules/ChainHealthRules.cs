@@ -32,6 +32,10 @@ internal static class ChainHealthRules
 
     private const double DaysLeftMin = 7;
 
+    /// <summary>A lost silo fails the same call, before any probe notices it. The first sentence is the headline.</summary>
+    private const string StoreUnreadableText =
+        "A part of the chain's status is unavailable. Its store is locked, or the store or a silo is not responding.";
+
     public static IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, DateTimeOffset now)
     {
         if (snapshot is not { Chain: { } chain, Heads: { } heads })
@@ -55,7 +59,7 @@ internal static class ChainHealthRules
         [
             CheckStore(snapshot.Store),
             snapshot.IsStoreUnreadable
-                ? new HealthFinding(Conditions.Unreadable, "The chain's store does not respond, or is locked.") : null,
+                ? new HealthFinding(Conditions.Unreadable, StoreUnreadableText) : null,
             snapshot.Store?.PendingPruning is { } pending
                 ? new HealthFinding(Conditions.PruningPending, pending) { GracePeriod = TimeSpan.Zero } : null,
             heads.ClockProblem is { } clock ? new HealthFinding(Conditions.ClockOff, clock) { Advice = null } : null,

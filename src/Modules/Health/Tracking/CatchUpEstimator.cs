@@ -25,7 +25,10 @@ internal static class CatchUpEstimator
             return "Catching up: this instance has just started.";
         }
 
-        if (pending.Where(static f => f.Level > Severity.Notice && !f.IsDelay).MaxBy(static f => f.Level) is { } worst)
+        // A silo that does not respond explains other new findings, also more severe ones.
+        HealthFinding? worst = pending.FirstOrDefault(static f => f.Condition == Conditions.SiloLost)
+            ?? pending.Where(static f => f.Level > Severity.Notice && !f.IsDelay).MaxBy(static f => f.Level);
+        if (worst is not null)
         {
             string? nodes = Incidents.FormatNames(pending.Where(f => f.Cause == worst.Cause).Select(static f => f.Node));
             return $"Possible problem: {(nodes is null ? "" : $"{nodes}: ")}{FirstSentence(worst.Text)}";

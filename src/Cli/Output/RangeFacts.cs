@@ -1,0 +1,23 @@
+using System.Globalization;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Ranges;
+
+namespace OpSync.Cli.Output;
+
+/// <summary>Describes who posted a range and how its work is divided, for <c>status</c> and <c>ranges show</c>.</summary>
+internal static class RangeFacts
+{
+    public const string Unknown = "unknown";
+
+    public static string DescribeCallers(RangeReport range) =>
+        Incidents.FormatNames((range.PostedBy ?? []).Select(static n => n.Length > 0 ? n : "a caller without a token"))
+            ?? Unknown;
+
+    public static string DescribeStages(RangeReport range) => range.Stages is { } stages
+        ? $"{stages.Stored} stored, {stages.Quarantined} quarantined, {stages.Requested} requested, {stages.Missing} missing"
+        : $"{range.Stored} of {range.Total} stored, other stages {Unknown}";
+
+    /// <summary>Returns a peer's percentage of the blocks that the listed peers have sent.</summary>
+    public static string DescribeShare(PeerContribution share, RangeReport range) => string.Create(
+        CultureInfo.InvariantCulture, $"{100.0 * share.Blocks / Math.Max(1, range.Shares.Sum(static s => s.Blocks)):F0} %");
+}
