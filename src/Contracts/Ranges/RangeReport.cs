@@ -110,10 +110,18 @@ public sealed record RangeReport
     }
 
     /// <summary>Blocks that became durable per second, smoothed over the last seconds; 0 while paused or stalled.</summary>
-    [Id(14), JsonRequired]
-    public double BlocksPerSecond { get => HasNoRate ? 0 : field; init => field = Math.Round(value, 1); }
+    [JsonRequired]
+    public double BlocksPerSecond { get => HasNoRate ? 0 : SmoothedBlocksPerSecond; init => SmoothedBlocksPerSecond = value; }
 
-    /// <summary>Bytes of those blocks per second.</summary>
+    /// <summary>The same rate, also during a stall. Health rules use it, so that a momentary stall opens no incident.</summary>
+    [Id(14), JsonIgnore]
+    public double SmoothedBlocksPerSecond
+    {
+        get => State >= RangeState.Complete ? 0 : field;
+        init => field = Math.Round(value, 1);
+    }
+
+    /// <summary>Bytes of those blocks per second; 0 while paused or stalled.</summary>
     [Id(15), JsonRequired]
     public double BytesPerSecond { get => HasNoRate ? 0 : field; init => field = Math.Round(value); }
 
@@ -216,7 +224,7 @@ public sealed record RangeReport
     /// True while the range is paused or stalled. Its smoothed rate takes a minute to decay, and would suggest progress. The
     /// getters apply this rule, so that it also covers the reports of 0.6.0.
     /// </summary>
-    private bool IsHalted => State == RangeState.Paused || (IsStalled && StallCode != nameof(StallReason.None));
+    private bool IsHalted => State == RangeState.Paused || IsStalled;
 
     private bool HasNoRate => IsHalted || State >= RangeState.Complete;
 

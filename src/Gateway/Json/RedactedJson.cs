@@ -13,7 +13,7 @@ internal static class RedactedJson
     private static readonly string[] TextFields =
     [
         "Advice", "ClockProblem", "Detail", "Dispute", "Note", "PostedBy", "Problem", "Problems", "ProofProblem", "Refusal",
-        "StallText", "Text",
+        "StallText", "Text", "Unknown",
     ];
 
     public static IJsonTypeInfoResolver Resolver { get; } = GatewayJson.Default.WithAddedModifier(static type =>

@@ -32,12 +32,11 @@ internal static class RangeOwners
     public static string FindMostUrgent(ChainDocument.OpenRange range) =>
         range.Owners?.Where(static o => !o.HasWithdrawn).MaxBy(static o => o.Priority)?.Name ?? Service;
 
-    /// <summary>Returns the names of the recorded callers that have not withdrawn; null if there are none.</summary>
+    /// <summary>Returns the names of the recorded callers that have not withdrawn; null if no owner is left.</summary>
     public static string[]? ListCallers(ChainDocument.OpenRange range)
     {
-        string[] names =
-            [.. (range.Owners ?? []).Where(static o => !o.HasWithdrawn).Select(static o => o.Name).Except([Service])];
-        return names.Length > 0 ? [.. names.Order(StringComparer.Ordinal)] : null;
+        string[] names = [.. (range.Owners ?? []).Where(static o => !o.HasWithdrawn).Select(static o => o.Name)];
+        return names.Length > 0 ? [.. names.Except([Service]).Order(StringComparer.Ordinal)] : null;
     }
 
     /// <summary>Returns true if all owners have withdrawn, so the range must be canceled.</summary>

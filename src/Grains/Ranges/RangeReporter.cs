@@ -104,7 +104,7 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
             StallText = written.HasEnded() ? document.EndText : "",
             Contradictions = [.. document.Contradictions],
             Shares = [.. document.Shares.Select(static s => s.ToShare())],
-            PostedBy = document.PostedBy,
+            PostedBy = document.PostedBy is [] ? null : document.PostedBy,
             Deadline = document.Deadline,
             Began = document.Began,
             Ended = document.Ended,

@@ -68,31 +68,44 @@ function healthy(now) {
   });
 }
 
-/** The scene of the README screenshot. */
+/** The scene of the README screenshot: a cluster fetches a range, and has banned one of its peers. */
 function picture(now) {
-  const names = ['reth-1', 'reth-2', 'reth-3', 'reth-4'], month = 12_960_000;   // blocks of Base, which makes five a second
-  const quick = healthyBase(now, {
-    lag: 0, islands: [[base - month, base]], safe: { number: base - 740, hash: hash(3) },
-    finalized: { number: base - 6_120, hash: hash(4) },
-    store: { blocks: month + 1, bytes: 168e9, freeBytes: 460e9, daysLeft: 63, keep: null, pruning: null, problem: null },
-  });
+  const silos = [[1, 2, 212, 6.4e6], [0, 1, 174, 5.2e6]].map(([ranges, peerCount, blocksPerSecond, bytesPerSecond], i) => ({
+    name: `silo-${i + 1}`, address: `10.0.1.${i + 2}:11111`, state: 'active', problem: null,
+    activity: { ranges, peers: peerCount, blocksPerSecond, bytesPerSecond },
+  }));
+  const gateways = [7, 5].map((openStreams, i) =>
+    ({ name: `gateway-${i + 1}`, address: `10.0.2.${i + 2}:8645`, version: 'dev', openStreams }));
+  const sources = [
+    [5_410, { seed: 1, silo: 'silo-2', agent: 'opsync/dev', inFlight: 512 }],
+    [4_630, { peerId: 'rpc:provider.example', silo: 'silo-1', agent: '', addresses: [], inFlight: 448 }],
+    [1_960, { seed: 2, silo: 'silo-1', inFlight: 64 }],
+    [64, { seed: 3, silo: 'silo-2', state: 'banned', connected: false, bannedUntil: ago(now, -3_500), rejected: 3 }],
+  ].map(([blocks, given]) => ({ blocks, ...peer(now, { ...given, bytes: blocks * 30e3 }) }));
   return {
     ...healthy(now),
-    version: '',   // a release must not outdate the README's picture
-    chains: [healthyMainnet(now), quick],
-    nodes: [
-      ...names.map((name, i) => node(now, { name, number: mainnet, address: `http://10.0.0.${21 + i}:8551`,
-        state: i === 3 ? 'standby' : 'atTip' })),
-      node(now, { name: 'base-1', chainId: 8453, number: base, lag: 0.4, address: 'http://10.0.0.31:8551',
-        version: 'base-reth 1.2.0' }),
-      node(now, { name: 'base-2', chainId: 8453, number: base, lag: 0.4, address: 'http://10.0.0.32:8551',
-        version: 'base-reth 1.2.0' }),
-    ],
-    histories: [
-      history(now, { nodes: names, bumps: [{ node: 'reth-2', from: 34_200, to: 32_400, lag: climb }] }),
-      history(now, { chainId: 8453, speed: 5, lag: 0.4, nodes: ['base-1', 'base-2'] }),
-    ],
+    nodes: fleet(now).map((one, i) => ({ ...one, silo: silos[i % 2].name })),
+    peers: sources,
+    verdict: { ...verdict([]), silos, gateways },
+    ranges: [range(now, {
+      first: 120_000_001, last: 120_020_000, stored: 10_240, cursor: 120_009_760, inFlight: 1_024, quarantined: 1_760,
+      stages: { stored: 10_240, quarantined: 1_760, requested: 1_024, missing: 6_976 }, postedBy: ['indexer'], silo: 'silo-1',
+      blocksPerSecond: 386, bytesPerSecond: 11.6e6, timeLeft: { lowSeconds: 24, highSeconds: 27, unknown: null }, began: 31,
+      shares: sources.map(({ peerId, blocks, bytes, silo }) => ({ peerId, blocks, bytes, silo })),
+    })],
   };
+}
+
+/** The same cluster while it is upgraded from 0.6.0, whose members omit their work, and after one silo was lost. */
+function mixed(now) {
+  const all = picture(now);
+  const [open] = all.ranges;
+  const lost = { name: 'silo-3', address: '10.0.1.4:11111', state: 'lost', problem: 'The silo stopped responding.' };
+  for (const item of [open, ...open.shares, ...all.peers]) delete item.silo;
+  for (const member of ['stages', 'postedBy']) delete open[member];
+  delete all.verdict.silos[0].activity;
+  const down = incident(now, { code: 'siloLost', chainId: null, text: 'Silo silo-3 stopped responding.', began: 40 });
+  return { ...all, incidents: [down], verdict: { ...verdict([down]), silos: [...all.verdict.silos, lost] } };
 }
 
 /** Right after the first start: no peers, nothing stored. */
@@ -392,6 +405,7 @@ export const scenes = {
   wide: now => ({ ...odd(now), verdict: verdict([], `Catching up: ${peers(now)[0].peerId} and ${'n'.repeat(64)}.`) }),
   reader: now => ({ ...gaps(now), nodes: fleet(now), access: { name: 'grafana', scopes: ['read'] } }),
   syncer: now => ({ ...gaps(now), access: { name: 'indexer', scopes: ['read', 'sync'] } }),
+  mixed,
   healthy, picture, empty, first, forty, rollout, large, database, reorging, cut, down, silent, full, alone, gaps, unread, odd,
   lost: now => ({ ...healthy(now), lost: true }),
   locked: now => ({ ...scene(now, {}), locked: true }),

@@ -29,6 +29,7 @@ public sealed class RangeReportTests
 
         Assert.Equal((100.0, (double?)13), (Running.BlocksPerSecond, Running.TimeLeft.HighSeconds));
         Assert.Equal((0.0, 0.0), (halted.BlocksPerSecond, halted.BytesPerSecond));
+        Assert.Equal(100, halted.SmoothedBlocksPerSecond);
         Assert.Equal(new TimeLeftReport { LowSeconds = null, HighSeconds = null, Unknown = "The reason." }, halted.TimeLeft);
     }
 

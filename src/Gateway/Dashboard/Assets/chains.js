@@ -199,6 +199,7 @@ export function chainView(act, model) {
       ['Disk space', store?.problem ?? [free, lasts].filter(Boolean).join(', ')],
       ['Pruning', store?.pruning ? `blocks below ${count(store.pruning)}` : null],
       ['Peers', describePeers(usablePeers, peers, gossipOnlyPeers)],
+      ['Open streams', detail.chain.openStreams === undefined ? 'unknown' : count(detail.chain.openStreams)],
       ['Trusted blocks', describeAnchors(detail.anchors, anchors)],
       ['Signer', signer && describeSigner(signer)],
     ]);

@@ -1,6 +1,7 @@
 // Renders everything below the headline from the model.
 
 import { chainView } from './chains.js';
+import { gatewayTable } from './cluster.js';
 import { Keyed, attribute, byId, make, text } from './dom.js';
 import { describeFolded } from './fleet.js';
 import { count, moment } from './format.js';
@@ -43,6 +44,7 @@ export function lists(act, model, redraw) {
   const showNodes = nodeTable(act.node, model, redraw);
   const showSources = sourceTable(redraw);
   const showSilos = siloTable();
+  const showGateways = gatewayTable();
   const chains = new Keyed(byId('chains'), () => chainView(act.chain, model));
   const ranges = new Keyed(byId('ranges'), () => rangeView(act.range, model));
   const jobs = new Keyed(byId('jobs'), () => jobView(act.state, model));
@@ -113,6 +115,7 @@ export function lists(act, model, redraw) {
     showChains(known);
     showSources(known);
     showSilos(known);
+    showGateways(known);
     showRanges(known);
     showPeers(known);
     showHistory(known);

@@ -89,7 +89,8 @@ export function peerView(act, model) {
       attribute(row.root, 'data-standing', peerStatus(peer));
       text(row.name, peerName(peer.peerId));
       attribute(row.name, 'title', peer.peerId);
-      text(row.below, peer.agent || peer.addresses[0] || '');
+      const silo = known.verdict?.silos && `on ${peer.silo ?? 'an unknown silo'}`;
+      text(row.below, [peer.agent || peer.addresses[0], silo].filter(Boolean).join(', '));
       word.show(tone, label);
       const age = isUnread(peer) ? Infinity : known.ageOf('peer', peer.peerId);
       asOf.show(row.root, age);

@@ -3,6 +3,7 @@
 import { rangeCommandsOf } from './access.js';
 import { attribute, make, text } from './dom.js';
 import { bytes, abbreviateIds, count, left, moment, percent, plural, rate, short } from './format.js';
+import { rangeWork } from './range-work.js';
 import { actionButton, ageLabel, chip, runbookLink, showFacts, unfold } from './row.js';
 import { isEnded, isStalled, nextStepOf, peerName, rangeName, rangeState, stateState, targetState } from './labels.js';
 
@@ -26,9 +27,9 @@ export function rangeView(act, model) {
   const commandButtons = make('span.commands', {}, pause, cancel, again);
   const steps = make('p.steps', {}, addPeer, runbook);
   const why = make('p.why');
-  const shares = make('ul.shares');
+  const work = rangeWork(bar);
   const facts = make('dl.facts');
-  const box = make('div.fold', {}, shares, facts);
+  const box = make('div.fold', {}, facts);
   pause.addEventListener('click', () => act(range.state === 'paused' ? 'resume' : 'pause', range));
   cancel.addEventListener('click', () => act('cancel', range));
   again.addEventListener('click', () => act('again', range));
@@ -37,14 +38,8 @@ export function rangeView(act, model) {
   const button = unfold(box, showDetail, title);
 
   function showDetail() {
+    work.update(range, model(), { isOld: age !== null, isUnfolded: !box.hidden });
     if (box.hidden) return;
-    const most = Math.max(1, ...range.shares.map(s => s.bytes));
-    shares.replaceChildren(...range.shares.map(share => {
-      const inner = make('div.fill');
-      inner.style.inlineSize = `${share.bytes / most * 100}%`;
-      return make('li', {}, make('code', { title: share.peerId }, peerName(share.peerId)), make('div.share', {}, inner),
-        make('span.num', {}, plural(share.blocks, 'block')), make('span.num', {}, bytes(share.bytes)));
-    }));
     const hash = text => short(text, 10, 6);
     const when = time => time && moment(new Date(time));
     showFacts(facts, [
@@ -77,8 +72,10 @@ export function rangeView(act, model) {
       {},
       make('header', {}, button, word, asOf, chain, make('span.grow'), speed, part, commandButtons),
       bar,
+      work.summary,
       why,
       steps,
+      work.peers,
       box,
     ),
     update(item) {

@@ -1,5 +1,6 @@
 // The table of a cluster's silos.
 
+import { describeActivity } from './cluster.js';
 import { Keyed, byId, text } from './dom.js';
 import { count, words } from './format.js';
 import { ageLabel, chip, plainRow } from './row.js';
@@ -7,7 +8,8 @@ import { ageLabel, chip, plainRow } from './row.js';
 const tones = { active: 'good', joining: 'busy', stopping: 'busy' };
 
 function siloView() {
-  const { root, name, below, cells: [, state, nodes, problem] } = plainRow(['Silo', 'State', 'Nodes', 'Problem']);
+  const { root, name, below, cells: [, state, nodes, ranges, peers, download, problem] } =
+    plainRow(['Silo', 'State', 'Nodes', 'Ranges', 'Peers', 'Download', 'Problem']);
   const label = chip();
   const asOf = ageLabel();
   state.append(label, asOf);
@@ -19,6 +21,7 @@ function siloView() {
       text(below, silo.address);
       label.show(silo.problem ? 'bad' : tones[silo.state] ?? 'plain', words(silo.state));
       text(nodes, count(nodeCount));
+      describeActivity(silo, age !== null).forEach((value, i) => text([ranges, peers, download][i], value));
       text(problem, silo.problem ?? '');
     },
   };

@@ -30,7 +30,7 @@ internal sealed class HeartbeatSchedule
     private static bool IsWorking(ChainSnapshot snapshot) =>
         snapshot is { Chain: not null, Heads: { } heads, Store: { Problem: null } }
         && (heads.State is FollowState.Off or FollowState.Live
-            || snapshot.Ranges.Any(static r => r is { State: RangeState.Running, BlocksPerSecond: > 0 }))
+            || snapshot.Ranges.Any(static r => r is { State: RangeState.Running, SmoothedBlocksPerSecond: > 0 }))
         && (snapshot.Nodes.Count == 0
             || snapshot.Nodes.Any(static n => n.State is not (NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped)));
 }

@@ -91,7 +91,7 @@ internal static class ChainHealthRules
                 };
             case FollowState.Behind when heads.Missing > 0:
                 RangeReport? filling = snapshot.Ranges.FirstOrDefault(
-                    static r => r is { State: RangeState.Running, BlocksPerSecond: > 0 });
+                    static r => r is { State: RangeState.Running, SmoothedBlocksPerSecond: > 0 });
 
                 // With polled blocks and a fast clock, every evaluation can coincide with the fetch of the next block.
                 bool isCurrent = heads is { Missing: 1, Stored: { } stored }
@@ -105,7 +105,7 @@ internal static class ChainHealthRules
                     }
                     : new HealthFinding(Conditions.ChainCatchingUp, string.Create(
                         CultureInfo.InvariantCulture,
-                        $"Catching up: {heads.Missing:N0} blocks left, {filling.BlocksPerSecond:#,0.#} per second."))
+                        $"Catching up: {heads.Missing:N0} blocks left, {filling.SmoothedBlocksPerSecond:#,0.#} per second."))
                     { Advice = null };
             case FollowState.Behind or FollowState.CaughtUp:
                 return new HealthFinding(Conditions.ChainSilent, ExplainSilence(snapshot, chain, heads, now)) { Advice = null };

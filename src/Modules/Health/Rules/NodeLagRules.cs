@@ -115,8 +115,8 @@ internal static class NodeLagRules
     {
         ulong? next = node.Head?.Number + 1;
         return ranges.FirstOrDefault(r => r.State == RangeState.Running && r.First <= next && next <= r.Last
-            && (r.BlocksPerSecond > 0
-                || (r.Stall == StallReason.WaitingForOtherRange && ranges.Any(static other => other.BlocksPerSecond > 0))));
+            && (r.SmoothedBlocksPerSecond > 0
+                || (r.Stall == StallReason.WaitingForOtherRange && ranges.Any(static o => o.SmoothedBlocksPerSecond > 0))));
     }
 
     private static HealthFinding CatchingUp(string how) =>

@@ -1,0 +1,43 @@
+// The work of a cluster's members: each silo's ranges, peers and download rate, and the gateways with their streams.
+
+import { Keyed, byId, text } from './dom.js';
+import { bytes, count, plural, rate } from './format.js';
+import { ageLabel, plainRow } from './row.js';
+
+/** Returns the texts of a silo's ranges, peers and download rate. A silo that has ended does no work. */
+export function describeActivity({ state, activity }, isOld) {
+  if (!activity) return Array(3).fill(['lost', 'stopped'].includes(state) ? '–' : 'unknown');
+  const download = isOld ? '–' : `${rate(activity.blocksPerSecond)} blocks/s, ${bytes(activity.bytesPerSecond)}/s`;
+  return [count(activity.ranges), count(activity.peers), download];
+}
+
+function gatewayView() {
+  const { root, name, below, cells: [, version, streams] } = plainRow(['Gateway', 'Version', 'Open streams']);
+  const asOf = ageLabel();
+  below.after(asOf);
+  return {
+    root,
+    update({ gateway, age }) {
+      asOf.show(root, age);
+      text(name, gateway.name);
+      text(below, gateway.address);
+      text(version, gateway.version);
+      text(streams, count(gateway.openStreams));
+    },
+  };
+}
+
+/** Returns the render function. */
+export function gatewayTable() {
+  const views = new Keyed(byId('gateways'), gatewayView, byId('gateway-head'));
+  return model => {
+    const gateways = model.verdict?.gateways ?? [];
+    const age = model.ageOf('verdict');
+    const streams = gateways.reduce((sum, gateway) => sum + gateway.openStreams, 0);
+    views.show(gateways.map(gateway => ({ gateway, age })), ({ gateway }) => `${gateway.name}/${gateway.address}`);
+    byId('gateways-section').hidden = !model.verdict?.silos;
+    byId('gateways').hidden = gateways.length === 0;
+    byId('gateways-unknown').hidden = gateways.length > 0;
+    text(byId('gateways-sum'), gateways.length > 0 && age === null ? plural(streams, 'open stream') : '');
+  };
+}

@@ -1,0 +1,102 @@
+// How the work of a range is divided: its callers and silo, its blocks by stage, and each peer's share.
+
+import { Keyed, attribute, make, text } from './dom.js';
+import { bytes, count, plural } from './format.js';
+import { isEnded, listed, peerName, peerStatus } from './labels.js';
+import { chip } from './row.js';
+
+const stageNames = ['stored', 'quarantined', 'requested', 'missing'];
+const callersShown = 3;
+const sharesShown = 4;
+
+function describeCallers(names) {
+  if (!names) return 'an unknown caller';
+  const all = names.map(name => name || 'a caller without a token');
+  return listed(all.length > callersShown + 1 ? [...all.slice(0, callersShown), `${all.length - callersShown} others`] : all);
+}
+
+/** hasSilo: true for an open range of a cluster, where a missing silo is unknown. */
+export const describeOrigin = (range, hasSilo) =>
+  `Posted by ${describeCallers(range.postedBy)}${hasSilo ? `, on ${range.silo ?? 'an unknown silo'}` : ''}`;
+
+/** Returns the number of blocks by stage; undefined where it is unknown. An old range has no known requests. */
+export function stagesOf({ stored, stages }, isOld) {
+  if (!stages) return { stored };
+  return isOld ? { stored, quarantined: stages.quarantined, missing: stages.missing + stages.requested } : stages;
+}
+
+/** Returns the largest shares, and those of banned or blocked peers. */
+export const selectShares = (rows, isUnfolded) => rows.filter((row, i) => isUnfolded || i < sharesShown || row.sanction);
+
+function shareView() {
+  const name = make('code');
+  const label = chip();
+  const silo = make('span.quiet');
+  const fill = make('div.fill');
+  const part = make('b.num');
+  const amount = make('span.num.quiet');
+  return {
+    root: make('li', {}, make('span.who', {}, name, label), silo, make('div.share', {}, fill), part, amount),
+    update({ share, total, sanction, hasSilo }) {
+      const percent = share.blocks / total * 100;
+      attribute(this.root, 'data-share', share.peerId);
+      attribute(name, 'title', share.peerId);
+      text(name, peerName(share.peerId));
+      label.hidden = !sanction;
+      label.show('bad', sanction ?? '');
+      text(silo, hasSilo ? share.silo ?? 'silo unknown' : '');
+      fill.style.inlineSize = `${percent}%`;
+      text(part, percent < 1 ? '< 1 %' : `${percent.toFixed(0)} %`);
+      text(amount, `${plural(share.blocks, 'block')}, ${bytes(share.bytes)}`);
+    },
+  };
+}
+
+/** bar is the range's progress bar, whose first part is the stored blocks. The parts of the next stages are added to it. */
+export function rangeWork(bar) {
+  const parts = ['quarantined', 'requested'].map(stage => make('div.stage', { 'data-stage': stage }));
+  const labels = stageNames.map(stage => make('li', { 'data-stage': stage }));
+  const legend = make('ul.stages', {}, ...labels);
+  const origin = make('p.origin.quiet');
+  const list = make('ul.shares', { 'aria-label': 'Blocks received from each peer' });
+  const others = make('p.hint');
+  const shares = new Keyed(list, shareView);
+  const summary = make('div.work.summary', {}, legend, origin);
+  const peers = make('div.work', {}, list, others);
+  bar.append(...parts);
+
+  function showStages(range, isOld) {
+    const stages = stagesOf(range, isOld);
+    legend.hidden = isEnded(range);
+    stageNames.forEach((stage, i) => {
+      text(labels[i], stages[stage] === undefined ? `${stage}: unknown` : `${count(stages[stage])} ${stage}`);
+    });
+    for (const part of parts) {
+      const blocks = stages[part.dataset.stage];
+      part.hidden = !blocks;
+      part.style.inlineSize = `${(blocks ?? 0) / range.total * 100}%`;
+    }
+  }
+
+  return {
+    summary,
+    peers,
+    update(range, model, { isOld, isUnfolded }) {
+      summary.hidden = peers.hidden = range.state === 'unknown';
+      if (summary.hidden) return;
+      const hasSilo = !isEnded(range) && Boolean(range.silo ?? model.verdict?.silos);
+      text(origin, describeOrigin(range, hasSilo));
+      showStages(range, isOld);
+
+      // Of the ended ranges, only one at the top of the list shows its peers while it is folded.
+      const isListed = isUnfolded || !isEnded(range) || model.ranges[0]?.id === range.id;
+      const total = Math.max(1, range.shares.reduce((sum, share) => sum + share.blocks, 0));
+      const excluded = new Map(model.peers.filter(peer => peerStatus(peer) === 'out').map(peer => [peer.peerId, peer.state]));
+      const all = isListed ? range.shares.map(share => ({ share, total, hasSilo, sanction: excluded.get(share.peerId) })) : [];
+      const shown = selectShares(all, isUnfolded);
+      shares.show(shown, row => row.share.peerId);
+      list.hidden = shown.length === 0;
+      text(others, shown.length < all.length ? `and ${plural(all.length - shown.length, 'more peer')}` : '');
+    },
+  };
+}

@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeActivity } from '../../../src/Gateway/Dashboard/Assets/cluster.js';
+import { describeOrigin, selectShares, stagesOf } from '../../../src/Gateway/Dashboard/Assets/range-work.js';
+
+test('the callers and the silo of a range are named, or unknown', () => {
+  assert.equal(describeOrigin({ postedBy: ['', 'a'], silo: 's' }, true), 'Posted by a caller without a token and a, on s');
+  assert.equal(describeOrigin({ postedBy: [...'abcde'] }, false), 'Posted by a, b, c and 2 others');
+  assert.equal(describeOrigin({}, true), 'Posted by an unknown caller, on an unknown silo');
+});
+
+test('omitted stages are unknown, and an old range has no requests', () => {
+  const stages = { stored: 60, quarantined: 10, requested: 5, missing: 25 };
+  assert.deepEqual(stagesOf({ stored: 60, stages }, false), stages);
+  assert.deepEqual(stagesOf({ stored: 60, stages }, true), { stored: 60, quarantined: 10, missing: 30 });
+  assert.deepEqual(stagesOf({ stored: 60 }, false), { stored: 60 });
+});
+
+test('a folded range lists its largest shares and every banned peer', () => {
+  const rows = [...'abcdef'].map(name => ({ name, sanction: name === 'f' ? 'banned' : undefined }));
+  assert.equal(selectShares(rows, false).map(row => row.name).join(''), 'abcdf');
+  assert.equal(selectShares(rows, true).length, 6);
+});
+
+test('the work of a silo is unknown if omitted, and has no rate if old', () => {
+  const silo = { state: 'active', activity: { ranges: 0, peers: 2, blocksPerSecond: 120, bytesPerSecond: 400e3 } };
+  assert.deepEqual(describeActivity(silo, false), ['0', '2', '120 blocks/s, 400 kB/s']);
+  assert.deepEqual(describeActivity(silo, true), ['0', '2', '–']);
+  assert.deepEqual(describeActivity({ state: 'active' }, false), ['unknown', 'unknown', 'unknown']);
+  assert.deepEqual(describeActivity({ state: 'lost' }, false), ['–', '–', '–']);
+});
