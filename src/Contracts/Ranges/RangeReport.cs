@@ -52,7 +52,11 @@ public sealed record RangeReport
     public RangeStagesReport? Stages
     {
         get => RangeStagesReport.Of(this);
-        init => (QuarantinedHeights, RequestedHeights) = (value?.Quarantined, value?.Requested);
+        init
+        {
+            QuarantinedHeights = value?.Quarantined;
+            RequestedHeights = value?.Requested;
+        }
     }
 
     /// <summary>Heights of the range whose block was received and is not durable yet; null if unknown.</summary>
