@@ -37,8 +37,11 @@ internal sealed class PeerGrain(
     IOptionsMonitor<PeerPolicyOptions> peerOptions,
     IOptionsMonitor<RpcEndpointLimits> endpointOptions,
     TimeProvider time,
-    ILogger<PeerGrain> log) : GrainWithDocument<PeerDocument>(state, new FencingEpoch(time)), IPeerGrain
+    ILogger<PeerGrain> log) : GrainWithDocument<PeerDocument>(state, new FencingEpoch(time)), IPeerGrain,
+    IGrainMigrationParticipant
 {
+    private const string BatchSenderKey = "opsync.peer.batch-sender";
+    private const string BatchSequenceKey = "opsync.peer.batch-sequence";
     private const int AddressesMax = 8;
     private const int ChainsMax = 128;
 
@@ -64,6 +67,7 @@ internal sealed class PeerGrain(
     private LinkState _link = new(false, "not connected yet", false, [], "");
     private IGrainTimer? _timer;
     private (Guid Sender, long Sequence) _lastBatch;
+    private int _openSends;
     private bool _dirty;   // true if the document or the score has changed since the last write
     private TimeSpan _flushedAt;
 
@@ -76,6 +80,10 @@ internal sealed class PeerGrain(
 
     /// <summary>True for a configured data source or a node of the fleet. Only an operator bans such a peer.</summary>
     private bool IsStatic => Document.Configured || NodeSourceKey.Is(Key.Value);
+
+    private bool IsMoving => placement.FindDestination(Key) is not null;
+
+    private bool HasOpenRequests => _openSends > 0 || links.CountOpen(Key) > 0;
 
     private bool HasAddress => Document.Addresses.Count > 0;
 
@@ -116,6 +124,18 @@ internal sealed class PeerGrain(
         return _dirty ? TryAsync(FlushAsync()) : Task.CompletedTask;
     }
 
+    public void OnDehydrate(IDehydrationContext dehydrationContext)
+    {
+        dehydrationContext.TryAddValue(BatchSenderKey, _lastBatch.Sender);
+        dehydrationContext.TryAddValue(BatchSequenceKey, _lastBatch.Sequence);
+    }
+
+    public void OnRehydrate(IRehydrationContext rehydrationContext)
+    {
+        rehydrationContext.TryGetValue(BatchSenderKey, out _lastBatch.Sender);
+        rehydrationContext.TryGetValue(BatchSequenceKey, out _lastBatch.Sequence);
+    }
+
     public async Task<PeerReport> Configure(PeerSetup setup)
     {
         Document.Found = setup.Found && (Document.Found || Document.Chains.Count == 0);
@@ -142,14 +162,27 @@ internal sealed class PeerGrain(
 
     public async Task<FetchBatchResult> Fetch(FetchBatch fetch)
     {
-        if (placement.FindDestination(Key) is not null) return Moving;
+        // A gap of the fleet delays the move instead, because this peer may be its only source.
+        if (IsMoving && !RangePriority.IsFleet(fetch.Claim?.Priority ?? fetch.Priority)) return Moving;
         return await ConfirmEpochAsync()
             ? _dispatcher.Fetch(fetch, _link, _policy, Now) with { Silo = silo.SiloName }
             : PeerDispatcher.NotConnected;
     }
 
-    public Task<PeerResponse> Send(ulong chainId, PeerRequest request) =>
-        _dispatcher.SendAsync(chainId, request, _link, _policy, Now);
+    public async Task<PeerResponse> Send(ulong chainId, PeerRequest request)
+    {
+        // A range sends its request again. Other callers may not, so their requests delay the move.
+        if (IsMoving && request.Range is not null) return new PeerResponse(FetchOutcome.NotAsked, RetryAfter: Moving.RetryAfter);
+        _openSends++;
+        try
+        {
+            return await _dispatcher.SendAsync(chainId, request, _link, _policy, Now);
+        }
+        finally
+        {
+            _openSends--;
+        }
+    }
 
     public async Task Report(OutcomeBatch batch)
     {
@@ -310,8 +343,10 @@ internal sealed class PeerGrain(
     /// <summary>Leaving would cancel open requests, and the next activation has only what is stored.</summary>
     private async Task MoveIfDrainedAsync()
     {
-        if (placement.FindDestination(Key) is not { } silo || links.CountOpen(Key) > 0) return;
-        if (!await TryAsync(FlushAsync())) return;
+        if (placement.FindDestination(Key) is not { } silo || HasOpenRequests) return;
+
+        // Send interleaves, so a request may start during the write.
+        if (!await TryAsync(FlushAsync()) || HasOpenRequests) return;
         GrainContext.Migrate(new Dictionary<string, object> { [IPlacementDirector.PlacementHintKey] = silo });
     }
 

@@ -23,8 +23,8 @@ internal sealed class PeerRebalancer(
     ChainPlacementFilter chains, IGrainFactory grains, [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time,
     ILogger<PeerRebalancer> log) : BackgroundService, IPeerPlacement
 {
-    /// <summary>Maximum time for which a peer takes no new requests. If its open ones take longer, it stays.</summary>
-    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(15);
+    /// <summary>Maximum time for which a peer refuses the requests of ranges. If it has not left by then, it stays.</summary>
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
 
     private readonly long _startedAt = time.GetTimestamp();
     private readonly Lock _lock = new();

@@ -159,14 +159,18 @@ internal sealed class PeerLinks(
 
     /// <summary>Peers that are connected here and serve a chain.</summary>
     public IReadOnlyList<PeerKey> Serving(ulong chainId) =>
-        [.. PeerLinksOnly.Where(l => l.Serves(chainId) && swarm.Value.IsConnected(l.Id)).Select(static l => l.Key)];
+    [
+        .. PeerLinksOnly.Where(l => l.Serves(chainId) && swarm.Value.IsConnected(l.Id)).Select(static l => l.Key),
+        .. HostedElsewhere(info => chains.Get(chainId).Protocols.Intersect(info.Protocols).Any()),
+    ];
 
     /// <summary>Peers that serve blocks and have a link here, connected or not.</summary>
     public IEnumerable<HostedPeer> Hosted => PeerLinksOnly.Select(static l => l.Hosted).OfType<HostedPeer>();
 
     /// <summary>Other OpSync peers that are connected here and hold a chain.</summary>
     public IEnumerable<PeerKey> Holding(ulong chainId) =>
-        PeerLinksOnly.Where(l => l.SupportsSpans(chainId) && swarm.Value.IsConnected(l.Id)).Select(static l => l.Key);
+        PeerLinksOnly.Where(l => l.SupportsSpans(chainId) && swarm.Value.IsConnected(l.Id)).Select(static l => l.Key)
+            .Concat(HostedElsewhere(info => info.Protocols.Contains(BulkProtocols.Payloads(chainId))));
 
     public async Task<PeerResponse> SendAsync(PeerKey source, ulong chainId, PeerRequest request, long epoch)
     {
@@ -230,6 +234,14 @@ internal sealed class PeerLinks(
     }
 
     private IEnumerable<PeerLink> PeerLinksOnly => _links.Values.OfType<PeerLink>();
+
+    /// <summary>Connected peers without a link that are configured or had their grain here. Other peers may have none.</summary>
+    private IEnumerable<PeerKey> HostedElsewhere(Func<IdentifyInfo, bool> isWanted) =>
+        from cached in _identifyCache
+        where isWanted(cached.Value)
+        let key = new PeerKey(cached.Key.ToString())
+        where !own.Contains(key) && (epochs.Get(key) > 0 || !IsGone(key))
+        select key;
 
     private SourceLink? GetOrCreate(PeerKey peer)
     {

@@ -1,3 +1,5 @@
+using OpSync.Codec.Primitives;
+
 namespace OpSync.Sync.Peers;
 
 /// <summary>Decides which of a silo's peers to offer to other silos, and which offers to accept. Not thread-safe.</summary>
@@ -11,7 +13,7 @@ public sealed class PeerBalancer
     /// <summary>A disconnected peer still counts for this long, so that a flapping connection moves no other peer.</summary>
     public static readonly TimeSpan DisconnectGracePeriod = TimeSpan.FromMinutes(5);
 
-    /// <summary>Time before a peer is offered to the same silo again, if it could not move there.</summary>
+    /// <summary>Time before a peer is offered to the same silo again, after its first failure to move there.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>Maximum time for which an accepted peer counts before it arrives.</summary>
@@ -19,12 +21,14 @@ public sealed class PeerBalancer
 
     private const int DifferenceMin = 2;
 
+    private static readonly Backoff RetryBackoff = new(RetryDelay, TimeSpan.FromMinutes(30));
+
     private readonly Dictionary<string, TimeSpan> _reservedAt = [];
-    private readonly Dictionary<(string Peer, string Silo), TimeSpan> _failedAt = [];
+    private readonly Dictionary<(string Peer, string Silo), (TimeSpan RetryAt, int Count)> _failures = [];
     private Dictionary<string, (HostedPeer Peer, TimeSpan ConnectedAt)> _hosted = [];
 
-    /// <summary>Number of this silo's peers, including those on their way to it.</summary>
-    public int Count => _hosted.Count + _reservedAt.Count;
+    /// <summary>Number of this silo's peers. One that may yet arrive is no reason to give another away.</summary>
+    public int Count => _hosted.Count;
 
     /// <summary>Replaces the list of this silo's peers.</summary>
     public void Observe(IEnumerable<HostedPeer> peers, TimeSpan now)
@@ -48,29 +52,33 @@ public sealed class PeerBalancer
     /// <param name="silos">The <see cref="Count"/> of each other silo that can take over peers.</param>
     public (HostedPeer Peer, string Silo)? Propose(IReadOnlyDictionary<string, int> silos, TimeSpan now)
     {
-        foreach ((string Peer, string Silo) move in _failedAt.Keys)
+        foreach ((string Peer, string Silo) move in _failures.Keys)
         {
-            if (!_hosted.ContainsKey(move.Peer) || !silos.ContainsKey(move.Silo)) _failedAt.Remove(move);
+            if (!_hosted.ContainsKey(move.Peer) || !silos.ContainsKey(move.Silo)) _failures.Remove(move);
         }
 
         var moves =
             from silo in silos
             where Count - silo.Value >= DifferenceMin
             from peer in _hosted.Values.Select(static h => h.Peer)
-            let failedAt = _failedAt.GetValueOrDefault((peer.Id, silo.Key), TimeSpan.MinValue)
-            where peer.IsConnected && failedAt <= now - RetryDelay
-            orderby failedAt, silo.Value
+            let retryAt = _failures.GetValueOrDefault((peer.Id, silo.Key)).RetryAt
+            where peer.IsConnected && retryAt <= now
+            orderby retryAt, silo.Value
             select ((HostedPeer, string)?)(peer, silo.Key);
         return moves.FirstOrDefault();
     }
 
     /// <summary>Records that a silo did not reach a peer, or that the peer did not leave in time.</summary>
-    public void OnMoveFailed(string peer, string silo, TimeSpan now) => _failedAt[(peer, silo)] = now;
+    public void OnMoveFailed(string peer, string silo, TimeSpan now)
+    {
+        int count = _failures.GetValueOrDefault((peer, silo)).Count;
+        _failures[(peer, silo)] = (now + RetryBackoff.After(count), count + 1);
+    }
 
-    /// <summary>Returns true if this silo should take over an offered peer, which counts from then on.</summary>
+    /// <summary>Returns true if this silo should take over an offered peer, which then counts against further offers.</summary>
     /// <param name="senderCount">The <see cref="Count"/> of the offering silo.</param>
     public bool TryReserve(string peer, int senderCount, TimeSpan now) =>
-        senderCount - Count >= DifferenceMin && _reservedAt.TryAdd(peer, now);
+        senderCount - (Count + _reservedAt.Count) >= DifferenceMin && _reservedAt.TryAdd(peer, now);
 
     /// <summary>Ends the reservation of a peer that this silo does not reach.</summary>
     public void CancelReservation(string peer) => _reservedAt.Remove(peer);

@@ -53,6 +53,28 @@ public sealed class PeerMigrationTests
         bool Hosts(IServiceProvider silo) => silo.GetRequiredService<LocalActivations>().Find(grain) is not null;
     }
 
+    [Fact]
+    public async Task Batch_that_is_resent_after_a_move_is_scored_once()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync(
+            new WorldOptions { Silos = 2, Services = static s => s.AddSingleton<IPeerPlacement, ScriptedPlacement>() });
+        await world.AddAsync(ScriptedPeer.Honest("peer"));
+        IPeerGrain grain = world.Peer("peer");
+        OutcomeBatch batch = new(
+            [new CompletedRequest(FetchOutcome.Failed, 0, TimeSpan.FromMilliseconds(5))], new Guid(1, 0, 0, new byte[8]), 1);
+        await grain.Report(batch);
+        IServiceProvider other = world.Silos.Services.Single(s => !Hosts(s));
+        ScriptedPlacement placement = (ScriptedPlacement)world.Silos.Services.Single(Hosts).GetRequiredService<IPeerPlacement>();
+        placement.Destination = other.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        await UntilAsync(() => Hosts(other), "The grain did not move.");
+
+        await grain.Report(batch);
+
+        Assert.Equal(1, (await grain.GetReport()).Failed);
+
+        bool Hosts(IServiceProvider silo) => silo.GetRequiredService<LocalActivations>().Find(grain) is not null;
+    }
+
     [Fact, Long]
     public async Task Six_peers_are_spread_over_three_silos_also_after_a_restart_and_inbound_only_peers_stay()
     {
@@ -81,6 +103,9 @@ public sealed class PeerMigrationTests
             await fleet.Cluster.StartAdditionalSiloAsync();
             await UntilSpreadAsync();
 
+            Assert.Contains(
+                new PeerKey($"{fleet.Sequencer.Addresses[0].PeerId}"),
+                Get<PeerLinks>(fleet.Silos.First(s => s != fleet.FindSilo(peers[0]))).Holding(TestChain.Id));
             Assert.All(inboundOnly, peer => Assert.Equal(first, fleet.FindSilo(peer)));
         }
         finally

@@ -58,6 +58,25 @@ public sealed class PostgresAttachTests : IAsyncLifetime
         Assert.Contains(_warnings, static w => w.StartsWith("Failed to lock", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task Partition_is_attached_under_the_lock_after_a_writer_that_outlasts_the_short_attempts()
+    {
+        await using NpgsqlConnection writer = await _database.Source.OpenConnectionAsync(Token);
+        await using NpgsqlTransaction transaction = await writer.BeginTransactionAsync(Token);
+        await writer.ExecuteAsync("LOCK TABLE opsync_canonical IN ROW EXCLUSIVE MODE");
+        const string isAwaited = """
+            SELECT EXISTS (SELECT FROM pg_locks
+              WHERE NOT granted AND mode = 'ExclusiveLock' AND pg_backend_pid() = ANY (pg_blocking_pids(pid)))
+            """;
+
+        Task append = _store.AppendAsync(Chain.Items(1, 1), Token).AsTask();
+        await TestTime.UntilAsync(() => writer.ScalarAsync(isAwaited), result => result is true || append.IsCompleted);
+        await transaction.CommitAsync(Token);
+
+        await append;
+        Assert.Empty(_warnings);
+    }
+
     /// <summary>Opens sessions until the append ends, because a session's first query reads the list of partitions.</summary>
     private async Task QueryUntilAsync(Task append, ulong number, int sessionsMax)
     {

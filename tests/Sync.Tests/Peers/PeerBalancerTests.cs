@@ -72,6 +72,17 @@ public sealed class PeerBalancerTests
         Assert.True(balancer.TryReserve("next", senderCount: 2, PeerBalancer.ReservationTimeout));
     }
 
+    [Fact]
+    public void Peer_that_may_yet_arrive_is_no_reason_to_offer_another()
+    {
+        PeerBalancer balancer = new();
+        balancer.Observe([new HostedPeer("own", [], IsOpSync: true, IsConnected: true)], TimeSpan.Zero);
+
+        Assert.True(balancer.TryReserve("offered", senderCount: 5, TimeSpan.Zero));
+
+        Assert.Null(balancer.Propose(new Dictionary<string, int> { ["empty"] = 0 }, TimeSpan.Zero));
+    }
+
     private sealed class Cluster(int[] counts)
     {
         private readonly PeerBalancer[] _silos = [.. counts.Select(static _ => new PeerBalancer())];
