@@ -9,8 +9,8 @@ internal static class RateSettings
     /// <summary>Above this many blocks per second, the default number of in-flight requests limits a distant peer.</summary>
     private const double HighRate = 50;
 
-    /// <summary>Enough for 1 Gbit/s at a round trip of 50 ms, and half of what a server reserves for one subnet.</summary>
-    private const int InFlightBytesMax = 6 << 20;
+    /// <summary>A server fails the requests of a host whose responses hold more than about 4 MiB.</summary>
+    private const int InFlightBytesMax = 3 << 20;
 
     /// <summary>Returns the peer request limits: adaptive per peer, or a fixed number of blocks per second.</summary>
     public static PeerPolicyOptions PeerOptions(double? peerRate)

@@ -13,7 +13,7 @@ internal interface IFetchSource
     bool RespondsInOneBatch => false;
 
     /// <summary>Limits the concurrent exchanges for blocks; null if the limit on in-flight blocks is sufficient.</summary>
-    SemaphoreSlim? ExchangeSlots => null;
+    ExchangeSlots? ExchangeSlots => null;
 
     /// <summary>Sends a request whose response is read in full.</summary>
     /// <param name="reservation">The bytes reserved for the response. Extended from the memory budget if needed.</param>

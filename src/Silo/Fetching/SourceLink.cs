@@ -58,7 +58,7 @@ internal abstract class SourceLink : IFetchSource
 
     public virtual bool RespondsInOneBatch => false;
 
-    public virtual SemaphoreSlim? ExchangeSlots => null;
+    public virtual ExchangeSlots? ExchangeSlots => null;
 
     /// <summary>Epoch of the grain's activation that commands this link.</summary>
     public long Epoch

@@ -98,13 +98,7 @@ internal sealed class SpanFetch
         SemaphoreSlim? held = null;
         try
         {
-            // The cursor's block does not queue, because the exchanges before it may wait for memory that only it can free.
-            if (!_items[0].Urgent && _source.ExchangeSlots is { } slots)
-            {
-                await slots.WaitAsync(_abort.Token).ConfigureAwait(false);
-                held = slots;
-            }
-
+            if (_source.ExchangeSlots is { } slots) held = await slots.TakeAsync(_items[0], _abort.Token).ConfigureAwait(false);
             await reservation.ExtendAsync(Plan(), _abort.Token).ConfigureAwait(false);
             _started = _time.GetTimestamp();
             _waitedBefore = reservation.Waited;

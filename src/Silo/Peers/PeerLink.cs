@@ -22,7 +22,10 @@ internal sealed class PeerLink : SourceLink
     /// Maximum number of streams for blocks. A server accepts 64 streams, and up to 16 are for headers. Hundreds of blocks may be
     /// in flight, and after a capped response each of them needs its own stream.
     /// </summary>
-    private const int BlockStreamsMax = 40;
+    private const int BlockStreamsMax = 36;
+
+    /// <summary>Additional streams that only the fleet's gaps use.</summary>
+    private const int FleetStreams = 8;
 
     /// <summary>
     /// A nearby peer gets spans of this many times the size, which it reads with fewer statements. They exceed a stream's initial
@@ -57,7 +60,7 @@ internal sealed class PeerLink : SourceLink
 
     public PeerId Id { get; }
 
-    public override SemaphoreSlim ExchangeSlots { get; } = new(BlockStreamsMax);
+    public override ExchangeSlots ExchangeSlots { get; } = new(BlockStreamsMax, FleetStreams);
 
     /// <summary>The peer's identify message on this connection, or null.</summary>
     public IdentifyInfo? Identify { get; set; }

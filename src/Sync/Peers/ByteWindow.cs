@@ -16,8 +16,14 @@ internal sealed class ByteWindow(int blocks, int bytesMax)
 {
     public const int FactorMax = 16;
 
-    /// <summary>The limit shrinks only above this multiple of the bytes, because the ranges are told of every change.</summary>
-    private const double Tolerance = 1.25;
+    /// <summary>The limit grows only to this part of the bytes, so that it does not shrink again immediately.</summary>
+    private const double GrowthPart = 0.95;
+
+    /// <summary>
+    /// Number of responses per slot of a wider limit that must precede it. A server's burst is 2 s of its rate, and hides the
+    /// rate. A limit that is reached within the burst is thus one that the rate serves within <see cref="FastMax"/>.
+    /// </summary>
+    private const int ResponsesPerSlot = 5;
 
     /// <summary>The weight of one response in the moving averages.</summary>
     private const double Weight = 1.0 / 32;
@@ -50,11 +56,12 @@ internal sealed class ByteWindow(int blocks, int bytesMax)
         _size += (Math.Max(1, bytes) - _size) * weight;
         _responseTime += (elapsed - _responseTime) * weight;
         _responses++;
-        double fitting = Math.Clamp(bytesMax / (blocks * _size), 1, FactorMax);
-        int wider = (int)Math.Min(Math.Min(2 * Factor, fitting), 1 + (_verified / blocks));
+        double fitting = Math.Max(1, bytesMax / (blocks * _size));
+        long earned = Math.Min(FactorMax, 1 + (_verified / blocks));
+        int wider = (int)Math.Min(Math.Min(2 * Factor, fitting * GrowthPart), earned);
         if (elapsed > SlowMin) Reset(now);
-        else if (Factor > fitting * Tolerance) SetFactor((int)fitting);
-        else if (wider > Factor && MayGrow(now)) SetFactor(wider);
+        else if (Factor > fitting) SetFactor((int)fitting);
+        else if (wider > Factor && MayGrow(wider, now)) SetFactor(wider);
     }
 
     /// <summary>Handles a sign that the peer is overloaded or malicious.</summary>
@@ -65,8 +72,8 @@ internal sealed class ByteWindow(int blocks, int bytesMax)
         _frozenUntil = now + InFlightWindow.Freeze;
     }
 
-    private bool MayGrow(TimeSpan now) =>
-        now >= _frozenUntil && _responseTime <= FastMax && _responses >= blocks * Factor && 2 * _openMax >= blocks * Factor;
+    private bool MayGrow(int wider, TimeSpan now) => now >= _frozenUntil && _responseTime <= FastMax
+        && _responses >= ResponsesPerSlot * blocks * wider && 2 * _openMax >= blocks * Factor;
 
     private void SetFactor(int factor)
     {

@@ -134,11 +134,11 @@ public sealed class SpanFetchTests
     }
 
     [Fact]
-    public async Task Exchange_waits_for_a_free_stream_unless_it_is_urgent_and_a_canceled_one_takes_none()
+    public async Task Exchange_waits_for_a_free_stream_unless_it_is_urgent_or_for_the_fleet_and_a_canceled_one_takes_none()
     {
         await using SiloWorld world = await SiloWorld.StartAsync();
-        using SemaphoreSlim slots = new(1);
-        HeldSource[] sources = [.. Enumerable.Range(0, 4).Select(_ => new HeldSource { ExchangeSlots = slots })];
+        ExchangeSlots slots = new(shared: 1, forFleet: 1);
+        HeldSource[] sources = [.. Enumerable.Range(0, 5).Select(_ => new HeldSource { ExchangeSlots = slots })];
         PeerRequestSender sender = world.Service<PeerRequestSender>();
         RangeKey range = new(TestChain.Id, "some", 1);
         Start(0, Items(10, 3));
@@ -147,7 +147,8 @@ public sealed class SpanFetchTests
         Start(1, Items(20, 3));
         Start(2, Items(30, 3));
         Start(3, [Items(40, 1)[0] with { Urgent = true }]);
-        await SiloWorld.UntilAsync(() => Task.FromResult(sources[3].IsAsked), "The urgent request waits.");
+        Start(4, [Items(50, 1)[0] with { Priority = RangePriority.Fleet }]);
+        await SiloWorld.UntilAsync(() => Task.FromResult(sources[3].IsAsked && sources[4].IsAsked), "An urgent request waits.");
         Assert.Equal((false, false), (sources[1].IsAsked, sources[2].IsAsked));
         sender.Cancel(sources[1].Key, range, [20, 21, 22]);
         sender.Cancel(sources[0].Key, range, [10, 11, 12]);
@@ -155,8 +156,9 @@ public sealed class SpanFetchTests
         await SiloWorld.UntilAsync(() => Task.FromResult(sources[2].IsAsked), "The stream was not passed on.");
         sender.Cancel(sources[2].Key, range, [30, 31, 32]);
         sender.Cancel(sources[3].Key, range, [40]);
+        sender.Cancel(sources[4].Key, range, [50]);
         await world.BudgetReturnsAsync();
-        Assert.Equal((false, 1), (sources[1].IsAsked, slots.CurrentCount));
+        Assert.False(sources[1].IsAsked);
 
         void Start(int index, BlockRequest[] items) =>
             sender.Start(sources[index], range, items, ReplyTimeout.Longest, CancellationToken.None);
@@ -204,7 +206,7 @@ public sealed class SpanFetchTests
 
         public PeerKey Key { get; } = new(Guid.NewGuid().ToString());
 
-        public SemaphoreSlim? ExchangeSlots { get; init; }
+        public ExchangeSlots? ExchangeSlots { get; init; }
 
         public int Open => Volatile.Read(ref _open);
 

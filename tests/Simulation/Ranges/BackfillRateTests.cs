@@ -9,20 +9,22 @@ namespace OpSync.Simulation.Ranges;
 public sealed class BackfillRateTests
 {
     private const ulong First = 1_025, Count = 4_096, Last = First + Count - 1;
-    private const int BytesMax = 6 << 20;
+    private const int BytesMax = 3 << 20;
+    private const int SmallBlocksPerSecond = 4_200;
 
     [Theory]
-    [InlineData(0.5, BytesMax)]
-    [InlineData(25, BytesMax)]
-    public void Stream_over_missing_blocks_is_almost_as_fast_as_a_posted_range(double latencyMs, int inFlightBytesMax)
+    [InlineData(0.5, 0, 1_600)]   // as with large blocks, for which the byte limit adds no slots
+    [InlineData(0.5, BytesMax, SmallBlocksPerSecond)]
+    [InlineData(25, BytesMax, SmallBlocksPerSecond)]
+    public void Stream_over_missing_blocks_is_almost_as_fast_as_a_posted_range(double latencyMs, int inFlightBytesMax, int rate)
     {
-        StreamWorld world = Create(latencyMs, inFlightBytesMax);
+        StreamWorld world = Create(latencyMs, inFlightBytesMax, rate);
         TimeSpan began = world.World.Elapsed;
 
         StreamCaller caller = world.Open(First, Last);
         TimeSpan stream = Await(world, () => caller.HasEnded) - began;
 
-        Assert.InRange(TimeRange(Create(latencyMs, inFlightBytesMax)) / stream, 0.8, double.MaxValue);
+        Assert.InRange(TimeRange(Create(latencyMs, inFlightBytesMax, rate)) / stream, 0.8, double.MaxValue);
     }
 
     [Fact]
@@ -31,7 +33,8 @@ public sealed class BackfillRateTests
 
     /// <summary>Creates a service whose peer has already served some blocks.</summary>
     /// <param name="latencyMs">One-way latency.</param>
-    private static StreamWorld Create(double latencyMs, int inFlightBytesMax)
+    /// <param name="rate">The peer's bandwidth in blocks per second.</param>
+    private static StreamWorld Create(double latencyMs, int inFlightBytesMax, int rate = SmallBlocksPerSecond)
     {
         PeerPolicyOptions options =
             new() { Rate = 1e6, Burst = 100_000, LearnsRate = false, InFlightMax = 32, InFlightBytesMax = inFlightBytesMax };
@@ -40,7 +43,7 @@ public sealed class BackfillRateTests
             Limits = ServerLimits.OpSyncLifted,
             HeadersMax = 1_024,
             Latency = TimeSpan.FromMilliseconds(latencyMs),
-            BytesPerSecond = 4_200 * BlockSize,
+            BytesPerSecond = rate * BlockSize,
         };
         StreamWorld world = new(plan => plan with { Keep = null, PeerOptions = options, Peers = [peer] });
         world.World.Completes(world.World.Post(NewRangePost(10_001, 11_500)));

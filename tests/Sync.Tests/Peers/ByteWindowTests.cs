@@ -5,7 +5,7 @@ namespace OpSync.Sync.Tests.Peers;
 /// <summary>The in-flight limit of an OpSync peer, through its policy.</summary>
 public sealed class ByteWindowTests
 {
-    private const int Blocks = 32, Small = 18_000, Large = 130_000, BytesMax = 6 << 20;
+    private const int Blocks = 32, Small = 18_000, Large = 130_000, BytesMax = 3 << 20;
 
     private static readonly PeerPolicyOptions Options =
         new() { Rate = 1e6, Burst = 100_000, LearnsRate = false, InFlightMax = Blocks, InFlightBytesMax = BytesMax };
@@ -16,7 +16,7 @@ public sealed class ByteWindowTests
 
     [Theory]
     [InlineData(1_000, Blocks * ByteWindow.FactorMax)]
-    [InlineData(Small, 320)]
+    [InlineData(Small, 160)]
     [InlineData(Large, Blocks)]
     [InlineData(2_000_000, Blocks)]
     public void Limit_grows_to_the_bytes(int size, int expected) => Assert.Equal(expected, Run(Create(), size));
@@ -51,6 +51,17 @@ public sealed class ByteWindowTests
     }
 
     [Fact]
+    public void Limit_stays_within_the_rate_of_a_server_during_its_burst()
+    {
+        const int rate = 200, burst = 2 * rate;
+        PeerPolicy policy = Create();
+
+        for (int served = 0; served < burst;) served += Run(policy, 1_000, rounds: 1);
+
+        Assert.InRange(policy.InFlightCeiling, Blocks, rate * 0.4);
+    }
+
+    [Fact]
     public void Limit_does_not_grow_for_a_slow_peer() => Assert.Equal(Blocks, Run(Create(), Small, milliseconds: 500));
 
     [Theory]
@@ -77,7 +88,7 @@ public sealed class ByteWindowTests
     }
 
     /// <summary>Requests as many blocks as are granted in each round trip, and returns the last grant.</summary>
-    private int Run(PeerPolicy policy, int size, int rounds = 20, int milliseconds = 50, bool areVerified = true)
+    private int Run(PeerPolicy policy, int size, int rounds = 60, int milliseconds = 50, bool areVerified = true)
     {
         TimeSpan roundTrip = TimeSpan.FromMilliseconds(milliseconds);
         int granted = 0;
