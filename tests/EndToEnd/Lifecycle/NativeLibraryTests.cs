@@ -20,7 +20,7 @@ public sealed class NativeLibraryTests
         foreach (string name in (string[])["libsodium.so", "libsecp256k1.so", "libe_sqlite3.so"])
             File.CreateSymbolicLink(temp[name], other);
 
-        Result demo = await Opsync.RunBehindAsync(
+        Opsync.Result demo = await Opsync.RunBehindAsync(
             ["env", $"LD_LIBRARY_PATH={temp.Path}"], ["demo", "--blocks", "50", "--peers", "1", "--json"]);
 
         demo.ExpectExit(0);
