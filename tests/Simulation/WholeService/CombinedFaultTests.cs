@@ -67,7 +67,8 @@ public sealed class CombinedFaultTests
     [Fact]
     public void One_instance_of_a_partitioned_pair_yields_after_both_have_sent_a_slow_reorg()
     {
-        ServiceEvent[] events = [new(108, DeadOpNode, 288, 0), new(117, Partition, 273, Size: 91), new(176, L1Reorg, 0, Size: 91)];
+        ServiceEvent[] events =
+            [new(108, DeadOpNode, 288, 0), new(117, Partition, 273, Size: 91), new(176, L1Reorg, 0, Size: 91)];
 
         Run(new ServicePlan([new ReplicaPlan(Driver: null)], events)
         {
