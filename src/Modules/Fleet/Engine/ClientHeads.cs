@@ -28,6 +28,7 @@ internal enum HeadsComparison
 internal sealed class ClientHeads
 {
     private BlockId? _seen;
+    private BlockId? _stuckAt;
     private BlockId? _acceptedHead;
     private int _unmoved;   // consecutive accepted updates after which the head had not moved
 
@@ -58,6 +59,9 @@ internal sealed class ClientHeads
     /// <summary>True if the client's safe block was reorged out, or is above its head.</summary>
     public bool IsSafeOffChain => Known?.Safe is { } safe && (safe == DeadSafe || safe.Number > Known.Unsafe.Number);
 
+    /// <summary>True if the client took another driver's tags but ignores new heads, as op-geth can after a crash.</summary>
+    public bool IsStuckBelowSafeHead => Known?.Safe is { } safe && safe != DeadSafe && safe.Number > _stuckAt?.Number;
+
     /// <summary>Height of the client's finalized block; null if it has none, or if it is not on the client's chain.</summary>
     public ulong? FinalizedFloor =>
         Known?.Finalized is { } own && own != DeadFinalized && own.Number <= Known.Unsafe.Number ? own.Number : null;
@@ -80,6 +84,7 @@ internal sealed class ClientHeads
         BlockId? expected = blocks is null ? null : Known?.Unsafe;
         BlockId? before = _seen;
         _seen = heads.Unsafe;
+        if (_seen != before) _stuckAt = null;
         Relation = relation;
         Traits = ClientTraits.Of(heads.Client);
         if (heads.Unsafe == expected)
@@ -125,6 +130,7 @@ internal sealed class ClientHeads
         bool isNew = _acceptedHead?.Number > head.Number || Relation != HeadRelation.Canonical;
         bool hasIgnoredUpdate = isNew && _acceptedHead != head && head == before;
         _unmoved = hasIgnoredUpdate ? _unmoved + 1 : 0;
+        if (hasIgnoredUpdate) _stuckAt = head;
     }
 
     /// <summary>Records the polled tags, and returns the heads with the previous tag in place of a failed query.</summary>

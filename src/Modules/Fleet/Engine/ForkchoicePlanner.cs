@@ -124,6 +124,9 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
         bool mayHaveHigherTags = !heads.WereTagsKnown && now - _hasTagsSince < UnreadableTagsWait;
         if (mayHaveHigherTags && heads.Traits.ZeroHash != ZeroHashEffect.Stored) return default;
 
+        // Otherwise each retry would lower the safe head that the client's op-node has set.
+        if (heads.IsStuckBelowSafeHead) return default;
+
         tags = KeepInOrder(tags, state);
 
         // A more recent driver may have set that block.

@@ -64,12 +64,17 @@ internal sealed class HeadOracle(ServiceWorld world)
             world.Coverage.Exempts("G3", Exemption.ConcurrentUpdate, isConcurrent) ? safeAtCall : client.Model.Safe;
         BlockId? finalizedBefore = client.Model.Finalized;
         BlockId headBefore = client.Model.Head;
+        var headsBefore = (client.Model.Head, client.Model.Safe, client.Model.Finalized);
         NodeRpcResponse response = apply();
         if (client.Model.Head != headBefore) _lastAdvances[client] = client.Model.Head;
         if (world.Coverage.Exempts("G3", Exemption.UnpairedInstance, world.Plan.Deployment == Deployment.Unpaired))
             return response;
 
-        if (response.Status == NodeStatusCode.Valid) CheckOrder(client);
+        // Only a lower safe head could restore the order of a damaged client that ignores the update, and G3 forbids that.
+        bool isIgnored = client.MayNeedRepair && client.Events.Any(static e => e.Kind == UncleanCrash)
+            && headsBefore == (client.Model.Head, client.Model.Safe, client.Model.Finalized);
+        if (response.Status == NodeStatusCode.Valid && !world.Coverage.Exempts("G3", Exemption.DamagedClient, isIgnored))
+            CheckOrder(client);
         if (IsLowered(client, finalizedBefore, client.Model.Finalized))
             world.Violations.Fail("G3", "a finalized head was lowered", $"{client.Name} had {finalizedBefore}, got {finalized}");
         if (IsLowered(client, safeBefore, client.Model.Safe) && !MayFall(sender, chain, safeBefore!.Value))
