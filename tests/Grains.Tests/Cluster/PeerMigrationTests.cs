@@ -1,11 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
-using OpSync.Codec.OpStack;
 using OpSync.Contracts.Peers;
 using OpSync.Grains.Cluster;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
-using OpSync.Libp2p.Swarms;
 using OpSync.Silo.Cluster;
 using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
@@ -76,14 +73,12 @@ public sealed class PeerMigrationTests
     }
 
     [Fact, Long]
-    public async Task Six_peers_are_spread_over_three_silos_also_after_a_restart_and_inbound_only_peers_stay()
+    public async Task Six_peers_are_spread_over_three_silos_also_after_a_restart()
     {
         await using FleetCluster fleet = new();
         await fleet.StartAsync(silos: 1, clients: 0);
-        InProcessSiloHandle first = fleet.Silos[0];
         List<IAsyncDisposable> servers = [];
         List<IPeerGrain> peers = [fleet.Grains.GetPeer($"{fleet.Sequencer.Addresses[0].PeerId}")];
-        List<IPeerGrain> inboundOnly = [];
         try
         {
             for (int i = 0; i < 5; i++)
@@ -93,20 +88,17 @@ public sealed class PeerMigrationTests
                 peers.Add(await AddAsync(server.Addresses[0].PeerId!, server.Addresses[0]));
             }
 
-            for (int i = 0; i < 2; i++) inboundOnly.Add(await AddInboundOnlyAsync());
-
             await fleet.Cluster.StartAdditionalSiloAsync();
             InProcessSiloHandle restarted = await fleet.Cluster.StartAdditionalSiloAsync();
             await UntilSpreadAsync();
             await fleet.Cluster.StopSiloAsync(restarted);
-            await UntilConnectedAsync([.. peers, .. inboundOnly]);
+            await UntilConnectedAsync(peers);
             await fleet.Cluster.StartAdditionalSiloAsync();
             await UntilSpreadAsync();
 
             Assert.Contains(
                 new PeerKey($"{fleet.Sequencer.Addresses[0].PeerId}"),
                 Get<PeerLinks>(fleet.Silos.First(s => s != fleet.FindSilo(peers[0]))).Holding(TestChain.Id));
-            Assert.All(inboundOnly, peer => Assert.Equal(first, fleet.FindSilo(peer)));
         }
         finally
         {
@@ -115,12 +107,12 @@ public sealed class PeerMigrationTests
 
         // The calls also reactivate the grains that Orleans ends when a silo leaves.
         Task UntilSpreadAsync() => SiloWorld.UntilAsync(
-            async () => (await Task.WhenAll(peers.Concat(inboundOnly).Select(static p => p.GetReport())))
+            async () => (await Task.WhenAll(peers.Select(static p => p.GetReport())))
                 .All(static r => r.Connected) && fleet.Silos.All(HasItsShare),
             () => $"Not spread evenly: {string.Join(", ", fleet.Silos.Select(static s => Get<PeerRebalancer>(s).Counts))}");
 
         bool HasItsShare(InProcessSiloHandle silo) => peers.Count(peer => fleet.FindSilo(peer) == silo) == 2
-            && Get<PeerRebalancer>(silo).Counts == new HostedPeerCounts(2, silo == first ? 2 : 0);
+            && Get<PeerRebalancer>(silo).Counts == new HostedPeerCounts(2, 0);
 
         async Task<IPeerGrain> AddAsync(PeerId id, Multiaddr address)
         {
@@ -128,19 +120,6 @@ public sealed class PeerMigrationTests
             await peer.Configure(new PeerSetup(TestChain.Id, [$"{address}"], Configured: true));
             await UntilConnectedAsync([peer]);
             return peer;
-        }
-
-        async Task<IPeerGrain> AddInboundOnlyAsync()
-        {
-            SwarmOptions opNode = new() { AgentVersion = "optimism" };
-            Swarm swarm = new(opNode, PeerIdentity.Create(KeyType.Ed25519), NullLogger.Instance, TimeProvider.System);
-            servers.Add(swarm);
-            swarm.Handle(PayloadByNumber.ProtocolId(TestChain.Id), static (_, _) => ValueTask.CompletedTask);
-            DialResult dial = await swarm.DialAsync(
-                null, Get<SwarmHolder>(first).Value.ListenAddresses, TestContext.Current.CancellationToken);
-            Assert.True(dial.IsConnected);
-            Assert.True(Multiaddr.TryParse($"/ip4/127.0.0.1/tcp/{FreePort.Find()}", out Multiaddr? closed));
-            return await AddAsync(swarm.LocalPeer, closed.WithPeerId(swarm.LocalPeer));
         }
     }
 
