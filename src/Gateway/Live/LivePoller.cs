@@ -72,7 +72,7 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
         {
             known.Add(state.Read.Key);
 
-            // A subscriber may still have the item from an earlier feed, so a heartbeat must not vouch for it.
+            // A subscriber may still have the item from an earlier feed, so a heartbeat must not imply that it is current.
             stale.Add(StaleItemJson.Of(state.Read.Key, age: null));
             if (isOverdue && state.Read.Substitute is { } substitute) Set(state.Read.Key, substitute(state.Last.At));
             return;

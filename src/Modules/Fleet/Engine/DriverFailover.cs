@@ -363,7 +363,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     }
 
     /// <summary>
-    /// An instance that cannot hear this one takes a slow reorg for a stall. Both then send each block at the same moment, which
+    /// A partitioned instance mistakes a slow reorg for a stall. Both then send each block at the same moment, which
     /// only a probe reveals.
     /// </summary>
     private void RecordReorg(bool hasAll, bool isReorgedOut, Instant now)

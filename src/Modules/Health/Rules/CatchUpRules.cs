@@ -9,7 +9,7 @@ namespace OpSync.Modules.Health.Rules;
 
 /// <summary>Turns the catch-up of a node or a chain into an incident if it makes no progress.</summary>
 /// <remarks>
-/// The other rules judge the current speed. They miss a subject that advances in bursts, each of which restarts their grace
+/// The other rules check the current speed. They miss a subject that advances in bursts, each of which restarts their grace
 /// period, and a backfill that is slower than the chain.
 /// </remarks>
 internal sealed class CatchUpRules(ProgressTracker progress)
