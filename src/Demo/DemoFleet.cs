@@ -1,4 +1,3 @@
-using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Storage;
@@ -26,7 +25,10 @@ public sealed class DemoFleet : IAsyncDisposable
     /// <summary>Number of blocks that <see cref="LaggingNode"/> lacks at startup.</summary>
     public const int LagBlocks = 1_000;
 
-    /// <summary>Number of blocks below those. No replica needs them, so they remain for a caller's range.</summary>
+    /// <summary>
+    /// Number of blocks below those. No replica needs them, so they remain for a caller's range. The sequencer serves only the
+    /// last of them.
+    /// </summary>
     public const int OldBlocks = 2_000;
 
     private readonly List<DemoProcess> _processes = [];
@@ -48,7 +50,7 @@ public sealed class DemoFleet : IAsyncDisposable
         _directory = directory;
         string[] sequencer = (await StartProcessAsync(
             cancellationToken, "demo-sequencer", "--rollup", Rollup, "--data-dir", SequencerData, "--profile", "small",
-            "--block-ms", "1000", "--blocks", (OldBlocks + LagBlocks).ToString(CultureInfo.InvariantCulture))).Split(' ');
+            "--block-ms", "1000", "--blocks", $"{OldBlocks + LagBlocks}", "--serves-from", $"{OldBlocks}")).Split(' ');
         if (!RollupConfig.TryRead(
             await File.ReadAllBytesAsync(Rollup, cancellationToken), out ChainSpec? chain, out string? error))
         {
@@ -89,10 +91,10 @@ public sealed class DemoFleet : IAsyncDisposable
         return new Uri(await StartProcessAsync(cancellationToken, "up", "--config", config));
     }
 
-    /// <summary>Starts a peer that serves forged blocks of the sequencer's chain.</summary>
+    /// <summary>Starts a peer that serves the sequencer's whole chain.</summary>
     /// <returns>The peer's multiaddr.</returns>
-    public Task<string> StartLyingPeerAsync(CancellationToken cancellationToken) => StartProcessAsync(
-        cancellationToken, "demo-peer", "--rollup", Rollup, "--data-dir", SequencerData, "--role", nameof(DemoRole.Lying));
+    public Task<string> StartPeerAsync(DemoRole role, CancellationToken cancellationToken) => StartProcessAsync(
+        cancellationToken, "demo-peer", "--rollup", Rollup, "--data-dir", SequencerData, "--role", role.ToString());
 
     /// <summary>Stops the op-node of <see cref="FailoverNode"/>.</summary>
     /// <returns>The height of the last block that the op-node delivered.</returns>

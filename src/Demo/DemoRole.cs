@@ -14,4 +14,7 @@ public enum DemoRole
 
     /// <summary>Serves well-formed blocks with correct hashes that belong to a different chain.</summary>
     Lying,
+
+    /// <summary>Serves blocks whose contents do not match their hashes.</summary>
+    Corrupt,
 }

@@ -28,9 +28,10 @@ public static class DemoSequencer
     /// <param name="splitAt">
     /// Height at which to fork from the chain of an earlier sequencer, whose rollup config already exists; null for a new chain.
     /// </param>
+    /// <param name="servesFrom">The lowest block that peers can download.</param>
     public static async Task RunAsync(
         string rollup, string dataDir, SampleProfile profile, ulong past, ulong withhold, ulong milliseconds, ulong? splitAt,
-        CancellationToken cancellationToken)
+        ulong servesFrom, CancellationToken cancellationToken)
     {
         ulong now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
         ulong genesis = now - (past * milliseconds / 1_000);
@@ -64,7 +65,8 @@ public static class DemoSequencer
         }
 
         await using ServeNode node = await DemoPeer.ServeAsync(
-            chain.Spec, store, inBulk: true, new AcceptAllGossipHandler(chain.Spec), cancellationToken);
+            chain.Spec, new DemoStore(store, DemoRole.Honest, chain.Spec, servesFrom), inBulk: true,
+            new AcceptAllGossipHandler(chain.Spec), cancellationToken);
         foreach (PayloadVersion version in BlockTopic.Versions)
             node.Gossip!.Subscribe(BlockTopic.Name(chain.Spec.ChainId, version));
         await Console.Out.WriteLineAsync($"{node.Addresses[0]} {sequencer.Address}");

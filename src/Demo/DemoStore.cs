@@ -8,26 +8,31 @@ namespace OpSync.Demo;
 /// <summary>
 /// A store that misbehaves on reads by number, for the demo's serving peers. Everything else is the inner store's.
 /// </summary>
-internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chain) : IBlockStore
+/// <param name="lowest">Blocks below this height appear to be missing.</param>
+internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chain, ulong lowest = 0) : IBlockStore
 {
     private static readonly TimeSpan SlowBy = TimeSpan.FromMilliseconds(250);
 
     private bool IsGood => role is DemoRole.Honest or DemoRole.OpNode;
+
+    private bool IsMalicious => role is DemoRole.Lying or DemoRole.Corrupt;
 
     public ulong ChainId => inner.ChainId;
 
     public Hash32 GenesisHash => inner.GenesisHash;
 
     public ValueTask<StoredBlock?> GetAsync(
-        ulong number, TrustRank rankMin, BlockBufferScope room, CancellationToken cancellationToken) => IsGood
-        ? inner.GetAsync(number, rankMin, room, cancellationToken)
-        : GetAsync(number, rankMin, cancellationToken);
+        ulong number, TrustRank rankMin, BlockBufferScope room, CancellationToken cancellationToken) =>
+        IsGood && number >= lowest
+            ? inner.GetAsync(number, rankMin, room, cancellationToken)
+            : GetAsync(number, rankMin, cancellationToken);
 
     public async ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, CancellationToken cancellationToken)
     {
+        if (number < lowest) return null;
         StoredBlock? block = await inner.GetAsync(number, rankMin, cancellationToken);
         if (role == DemoRole.Slow) await Task.Delay(SlowBy, cancellationToken);
-        return role == DemoRole.Lying && block is not null ? Forge(block) : block;
+        return IsMalicious && block is not null ? Forge(block) : block;
     }
 
     public ValueTask<StoredBlock?> GetAsync(Hash32 hash, CancellationToken cancellationToken) =>
@@ -47,8 +52,9 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
         BlockRange range, TrustRank rankMin, int countMax, long bytesMax,
         BlockBufferScope? room, CancellationToken cancellationToken)
     {
+        if (range.First < lowest) return [];
         IReadOnlyList<StoredBlock> blocks = await inner.ReadAsync(range, rankMin, countMax, bytesMax, room, cancellationToken);
-        return role == DemoRole.Lying ? [.. blocks.Select(Forge)] : blocks;
+        return IsMalicious ? [.. blocks.Select(Forge)] : blocks;
     }
 
     /// <summary>Slow and malicious peers derive each header from its block.</summary>
@@ -90,7 +96,8 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     /// <summary>
-    /// Returns the block with a different state root and a matching hash. Only its child's parent hash reveals the forgery.
+    /// Returns the block with a different state root. A lying peer also computes the matching hash, so only the child's parent
+    /// hash reveals its forgery.
     /// </summary>
     private StoredBlock Forge(StoredBlock block)
     {
@@ -102,7 +109,7 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
         byte[] root = payload.StateRoot.ToArray();
         root[0] ^= 0xff;
         payload.StateRoot = new Hash32(root);
-        payload.BlockHash = payload.ComputeBlockHash(facts.Version);
+        if (role == DemoRole.Lying) payload.BlockHash = payload.ComputeBlockHash(facts.Version);
         return block with
         {
             Hash = payload.BlockHash,

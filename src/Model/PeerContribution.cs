@@ -5,7 +5,7 @@ namespace OpSync.Model;
 /// <summary>One peer's contribution to a range since the range's activation.</summary>
 /// <param name="Peer">The peer's ID or name.</param>
 /// <param name="Blocks">Blocks received, whether or not they were stored.</param>
-/// <param name="Bytes">Total size of those blocks.</param>
+/// <param name="Bytes">Total size of those blocks, without the malformed ones.</param>
 public readonly record struct PeerContribution([property: JsonPropertyName("peerId")] PeerKey Peer, long Blocks, long Bytes)
 {
     /// <summary>

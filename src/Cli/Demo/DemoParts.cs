@@ -67,16 +67,18 @@ internal static class DemoParts
         {
             Description = "Height at which to fork from the chain of an earlier sequencer, whose rollup config must exist",
         };
+        Option<ulong> servesFrom = new("--serves-from") { Description = "The lowest block that peers can download" };
         Command command = new("demo-sequencer", "Run the demo sequencer.")
         {
-            rollup, dataDir, blocks, pause, withhold, profile, splitAt,
+            rollup, dataDir, blocks, pause, withhold, profile, splitAt, servesFrom,
         };
         command.Hidden = true;
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await DemoSequencer.RunAsync(
                 parsed.GetValue(rollup)!, parsed.GetValue(dataDir)!, parsed.GetValue(profile), parsed.GetValue(blocks),
-                parsed.GetValue(withhold), parsed.GetValue(pause), parsed.GetValue(splitAt), cancellationToken);
+                parsed.GetValue(withhold), parsed.GetValue(pause), parsed.GetValue(splitAt), parsed.GetValue(servesFrom),
+                cancellationToken);
             return ExitCode.Done;
         });
         return command;

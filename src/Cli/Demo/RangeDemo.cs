@@ -13,45 +13,40 @@ internal static class RangeDemo
 {
     private const string Chain = "demo";
 
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <param name="token">The service's admin token, which adding a peer requires; null if it could not be stored.</param>
     public static async Task RunAsync(DemoFleet fleet, Uri url, string? token, CancellationToken cancellationToken)
     {
         if (token is null) return;
-        Terminal.WriteError($"\nFetching blocks 1 to {DemoFleet.OldBlocks} as a range, while a lying peer joins ...");
+        Terminal.WriteError($"\nFetching blocks 1 to {DemoFleet.OldBlocks} as a range, from a peer that corrupts them ...");
         using GatewayClient client = new(url, token);
-        PeerPostJson peerPost = new() { Chain = Chain, Address = await fleet.StartLyingPeerAsync(cancellationToken) };
-        RangePostJson rangePost = new() { Chain = Chain, First = 1, Last = DemoFleet.OldBlocks };
-        string path = $"/v1/ranges/{(await client.PostAsync<RangeReport>("/v1/ranges", rangePost, cancellationToken)).Id}";
+        string malicious = await AddPeerAsync(client, fleet, DemoRole.Corrupt, cancellationToken);
+        RangePostJson post = new() { Chain = Chain, First = 1, Last = DemoFleet.OldBlocks };
+        string path = $"/v1/ranges/{(await client.PostAsync<RangeReport>("/v1/ranges", post, cancellationToken)).Id}";
 
-        // A ban takes three wrong blocks. The range requests no more after the first, and can only recognize the others that
-        // are in flight if it has their headers, so the peer joins once the range is under way.
-        await WaitAsync<RangeReport>(client, path, static r => r.Stored > 0, cancellationToken);
-        await TrySendAsync(client, $"{path}/pause", cancellationToken);
-        string liar = (await client.PostAsync<PeerReport>("/v1/peers", peerPost, cancellationToken)).PeerId;
-        await WaitAsync<ChainDetailJson>(client, $"/v1/chains/{Chain}", c => c.UsablePeers.Contains(liar), cancellationToken);
-        await TrySendAsync(client, $"{path}/resume", cancellationToken);
+        // A ban takes three invalid blocks, and a peer gets no new request after the first. The honest peer therefore joins
+        // afterward: its responses could cancel some of the three requests that are in flight.
+        PeerReport peer = await WaitAsync<PeerReport>(
+            client, $"/v1/peers/{malicious}", static p => p.BannedUntil is not null, cancellationToken);
+        Terminal.WriteError($"That peer's state is now: {peer.State}. An honest peer joins ...");
+        await AddPeerAsync(client, fleet, DemoRole.Honest, cancellationToken);
 
         RangeReport range =
             await WaitAsync<RangeReport>(client, path, static r => r.State >= RangeState.Complete, cancellationToken);
-        PeerReport peer = await WaitAsync<PeerReport>(
-            client, $"/v1/peers/{liar}", static p => p.BannedUntil is not null, cancellationToken);
-        Terminal.WriteError(
-            $"The range is {range.StatusLabel}, with {range.Stored} verified blocks. The lying peer's state is: {peer.State}.");
+        Terminal.WriteError($"The range is {range.StatusLabel}, with {range.Stored} verified blocks.");
     }
 
-    private static async Task TrySendAsync(GatewayClient client, string path, CancellationToken cancellationToken)
+    /// <summary>Starts a peer, adds it to the chain, and waits until ranges can use it.</summary>
+    /// <returns>The peer's ID.</returns>
+    private static async Task<string> AddPeerAsync(
+        GatewayClient client, DemoFleet fleet, DemoRole role, CancellationToken cancellationToken)
     {
-        try
-        {
-            await client.SendAsync(HttpMethod.Post, path, body: null, cancellationToken);
-        }
-        catch (RemoteException)
-        {
-            // The range has already ended. The result then shows that the peer was not used.
-        }
+        PeerPostJson post = new() { Chain = Chain, Address = await fleet.StartPeerAsync(role, cancellationToken) };
+        string id = (await client.PostAsync<PeerReport>("/v1/peers", post, cancellationToken)).PeerId;
+        await WaitAsync<ChainDetailJson>(client, $"/v1/chains/{Chain}", c => c.UsablePeers.Contains(id), cancellationToken);
+        return id;
     }
 
     /// <summary>Polls a resource until it meets a condition, or until the timeout, and returns its last state.</summary>

@@ -66,6 +66,9 @@ internal struct PeerEntry
     /// <summary>Number of blocks served.</summary>
     public long Blocks;
 
+    /// <summary>Number of responses that were no valid block.</summary>
+    public long Malformed;
+
     /// <summary>Bytes of those blocks.</summary>
     public long Bytes;
 

@@ -214,6 +214,7 @@ internal sealed class RequestScheduler
                 break;
             default:
                 if (outcome == FetchOutcome.Timeout) _tracker.RecordSlowResponse(request, now);
+                if (outcome == FetchOutcome.Malformed) Peers[request.PeerIndex].Malformed++;
 
                 // A peer that lacks one block may well have the next.
                 if (outcome != FetchOutcome.NotFound)

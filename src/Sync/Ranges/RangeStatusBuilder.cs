@@ -162,7 +162,8 @@ internal sealed class RangeStatusBuilder(
         List<PeerContribution> shares = [];
         foreach (ref readonly PeerEntry peer in _requests.Peers.Known)
         {
-            if (peer.Blocks > 0) shares.Add(new PeerContribution(peer.Key, peer.Blocks, peer.Bytes));
+            long sent = peer.Blocks + peer.Malformed;
+            if (sent > 0) shares.Add(new PeerContribution(peer.Key, sent, peer.Bytes));
         }
 
         return [.. shares.OrderByDescending(s => s.Bytes).ThenBy(s => s.Peer).Take(SharesMax)];

@@ -12,7 +12,7 @@ namespace OpSync.EndToEnd.Fetching;
 public sealed class DemoTests
 {
     [Fact]
-    public async Task Demo_with_keep_running_catches_the_liar_fails_over_and_back_and_serves_until_a_signal()
+    public async Task Demo_with_keep_running_bans_a_malicious_peer_fails_over_and_back_and_serves_until_a_signal()
     {
         Skip.UnlessTool("curl");
         using Process demo = Opsync.Start("demo", "--keep-running", "--profile", "small", "--blocks", "20", "--peers", "3");
@@ -47,9 +47,9 @@ public sealed class DemoTests
 
             // The dashboard shows this range, with the banned peer among those that sent blocks.
             JsonNode range = Assert.Single(await ListAsync("ranges", line))!;
-            JsonNode liar = Assert.Single(await ListAsync("peers", line), static p => (string?)p!["state"] == "banned")!;
+            JsonNode banned = Assert.Single(await ListAsync("peers", line), static p => (string?)p!["state"] == "banned")!;
             Assert.Equal(("complete", 2_000), ((string?)range["state"], (int)range["stored"]!));
-            Assert.Contains((string?)liar["peerId"], range["shares"]!.AsArray().Select(static s => (string?)s!["peerId"]));
+            Assert.Contains((string?)banned["peerId"], range["shares"]!.AsArray().Select(static s => (string?)s!["peerId"]));
 
             // Both commands follow the chain until the program that reads their output exits.
             const string blocks = """grep -m 1010 '^{"type":"block"'""";

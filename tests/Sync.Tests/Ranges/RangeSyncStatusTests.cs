@@ -147,6 +147,14 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
+    public void Status_lists_a_peer_that_sent_only_a_malformed_block()
+    {
+        Script script = new Script(1, 10).Peers("malicious");
+        script.Fail(10, FetchOutcome.Malformed, "malicious");
+        Assert.Equal([new PeerContribution(new PeerKey("malicious"), 1, 0)], script.Status.Shares);
+    }
+
+    [Fact]
     public void Deadline_ends_the_range_reports_the_missing_block_and_leaves_nothing_in_flight()
     {
         Script script = new Script(1, 10).Peers("a").Good(10).Ack(10);
