@@ -17,8 +17,10 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
     // Each backfill has its own heights of the old chain.
     private static readonly BlockRange Posted = After(StreamLoad.Stored, 3_072);
     private static readonly BlockRange MissingWarmUp = After(Posted, 512);
-    private static readonly BlockRange Missing = After(MissingWarmUp, Posted.Count);
-    private static readonly BlockRange BesideStreams = After(Missing, 4_096);
+    private static readonly BlockRange PostedBefore = After(MissingWarmUp, Posted.Count);
+    private static readonly BlockRange Missing = After(PostedBefore, Posted.Count);
+    private static readonly BlockRange PostedAfter = After(Missing, Posted.Count);
+    private static readonly BlockRange BesideStreams = After(PostedAfter, 4_096);
     private static readonly BlockRange AfterRestart = After(BesideStreams, 2_048);
 
     /// <summary>Time after a silo has joined in which grains move to it: 10 s of probes, then one peer per second.</summary>
@@ -33,7 +35,8 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
         StoredChain chain = await OpenChainAsync();
         using ServingPeers peers = new();
         await peers.StartAsync(figures.Program, chain, Peers);
-        BlockRange[] ranges = [StreamLoad.Stored, Posted, MissingWarmUp, Missing, BesideStreams, AfterRestart];
+        BlockRange[] ranges =
+            [StreamLoad.Stored, Posted, MissingWarmUp, PostedBefore, Missing, PostedAfter, BesideStreams, AfterRestart];
         JsonObject old = await chain.ToSettingsAsync(peers.Rollup, ranges, peers.Addresses);
 
         PostgresServer postgres = await PostgresServer.StartAsync(isDurable: true, countsStatements: true);
@@ -62,8 +65,8 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
 
         if (groups.HasFlag(FigureGroups.Backfill))
         {
-            double postedRate = await run.MeasureBackfillAsync(chain.Spec.ChainId);
-            if (routes.Contains(StreamRoute.Stream)) await run.MeasureMissingBlocksAsync(postedRate);
+            await run.MeasureBackfillAsync(chain.Spec.ChainId);
+            if (routes.Contains(StreamRoute.Stream)) await run.MeasureMissingBlocksAsync();
         }
 
         if (groups.HasFlag(FigureGroups.Tip)) await run.MeasureTipAsync(routes[^1]);
@@ -97,8 +100,7 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
         figures.Add("Bytes from silos to the gateway, per streamed byte", received / totals.Bytes, route);
     }
 
-    /// <returns>The blocks per second.</returns>
-    private async Task<double> MeasureBackfillAsync(ulong chainId)
+    private async Task MeasureBackfillAsync(ulong chainId)
     {
         TcpTraffic before = await TcpTraffic.ReadAsync();
         TimeSpan cpuBefore = ReadCpu();
@@ -109,19 +111,26 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
         figures.Add("Blocks/s of a backfill from six peers", rate);
         figures.Add("Share of that backfill in which the chain is locked", locked);
         figures.Add("Share of its bytes that the busiest silo downloads", await ReadBusiestShareAsync(before, Posted));
-        return rate;
     }
 
-    private async Task MeasureMissingBlocksAsync(double postedRate)
+    /// <remarks>
+    /// Posted ranges run before and after the stream, because the processes still get faster as hot methods are recompiled. The
+    /// first backfill is no baseline, because sampling the chain lock slows it down.
+    /// </remarks>
+    private async Task MeasureMissingBlocksAsync()
     {
         await gateway.StreamAsync(StreamRoute.Stream, MissingWarmUp);
+        double rateBefore = await gateway.BackfillAsync(PostedBefore);
         TcpTraffic before = await TcpTraffic.ReadAsync();
         await gateway.RequireStatusAsync(Missing.First, HttpStatusCode.NotFound);
         long started = Stopwatch.GetTimestamp();
         await gateway.StreamAsync(StreamRoute.Stream, Missing);
         double rate = Missing.Count / Stopwatch.GetElapsedTime(started).TotalSeconds;
         await ReadBusiestShareAsync(before, Missing);   // fails unless the blocks were downloaded meanwhile
-        figures.Add("Rate of the stream over missing blocks, relative to a posted range", rate / postedRate);
+        double rateAfter = await gateway.BackfillAsync(PostedAfter);
+        figures.Add("Blocks/s of a posted range before the stream over missing blocks", rateBefore);
+        figures.Add("Blocks/s of a posted range after that stream", rateAfter);
+        figures.Add("Rate of the stream over missing blocks, relative to a posted range", 2 * rate / (rateBefore + rateAfter));
     }
 
     private async Task MeasureTipAsync(StreamRoute route)
