@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using Orleans.CodeGeneration;
+using Orleans.Concurrency;
 
 namespace OpSync.Contracts.Ranges;
 
@@ -19,6 +20,12 @@ public interface IStreamLeaseGrain : IGrainWithIntegerKey
     /// <returns>The status of the first chunk.</returns>
     [Alias("request-chunks")]
     Task<ChunkStatus> RequestChunks(ChunkDemand demand);
+
+    /// <summary>Long poll that waits until the range of a requested chunk has ended.</summary>
+    /// <param name="wait">The timeout, up to 1 s.</param>
+    /// <returns>True if the range has ended without a failure.</returns>
+    [Alias("wait-for-chunk"), AlwaysInterleave]
+    Task<bool> WaitForChunk(ChunkRequest request, TimeSpan wait);
 
     /// <summary>Releases a stream's chunks. Those that no other stream needs end.</summary>
     /// <param name="isClosed">True if the stream has ended.</param>

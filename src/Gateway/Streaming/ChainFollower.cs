@@ -37,12 +37,20 @@ internal sealed class ChainFollower(
     private CancellationToken _aborted;
     private HeadsReport? _heads;
     private long _headsAt;
+    private StreamBounds? _sentWithin;   // on an unfollowed chain, the bounds of the last step if it has sent blocks
     private bool _awaitsHead;
     private TimeSpan _pollInterval = PollIntervalMin;
     private (BlockId Tip, BlockId Head)? _unaffected;   // the last pair that showed no reorg
 
     /// <summary>The height of the next block.</summary>
     public ulong Next => _position.Next;
+
+    private bool AreHeadsOutdated => _heads is null || time.GetElapsedTime(_headsAt) >= HeadsLifetime;
+
+    private bool IsBoundedByRuns => query.Head == HeadTag.Unsafe && StreamBounds.IsUnfollowed(_heads!);
+
+    /// <summary>Blocks of a new chunk do not link to the head, so reading them before its anchor is known is in vain.</summary>
+    private bool AwaitsChunk => fetcher.Plan is { Current: not null, Anchor: null };
 
     /// <summary>Returns the next step. After a <see cref="StreamStep.Wait"/>, call <see cref="WaitAsync"/> first.</summary>
     /// <param name="size">The limits of the step's blocks.</param>
@@ -52,6 +60,7 @@ internal sealed class ChainFollower(
         _size = size;
         _aborted = aborted;
         if (_position.End is { } reached) return new StreamStep.End(reached);
+        if (await ContinueRunAsync() is { } continued) return continued;
         StreamBounds bounds = await FindBoundsAsync();
         _position.CheckAgainst(bounds);
         if (_position.End is { } last) return new StreamStep.End(last);
@@ -62,6 +71,7 @@ internal sealed class ChainFollower(
         if (step is StreamStep.Wait && bounds.Unsafe is { } head && _position.MayBeReorgedBy(head))
             step = await FindReorgAsync(head, bounds) ?? step;
         if (step is not StreamStep.Wait) _pollInterval = PollIntervalMin;
+        if (step is StreamStep.Send && IsBoundedByRuns) _sentWithin = bounds;
         return step;
     }
 
@@ -74,21 +84,42 @@ internal sealed class ChainFollower(
             return;
         }
 
-        // A gap below the head is closed when the contiguous head advances. A chunk changes no head.
         Task delay = Task.Delay(_pollInterval, time);
-        Task<HeadsReport>? change = fetcher.Plan.Current is null ? _watch.WaitAsync(_heads!) : null;
-        await Task.WhenAny(delay, change ?? delay);
-        if (change is { IsCompleted: true }) SetHeads(await change);
+        if (fetcher.Plan.Current is null)
+        {
+            // A gap below the head is closed when the contiguous head advances. A chunk changes no head.
+            Task<HeadsReport> change = _watch.WaitAsync(_heads!);
+            await Task.WhenAny(delay, change);
+            if (change.IsCompleted) SetHeads(await change);
+        }
+        else
+        {
+            // The delay also limits the long poll, because a call through a dead silo is never answered.
+            Task<bool> ended = fetcher.WaitForChunkAsync(_pollInterval);
+            await Task.WhenAny(delay, ended);
+            if (ended.IsCompleted && !await ended) await delay;
+        }
+
         _pollInterval = _pollInterval * 1.25 < PollIntervalMax ? _pollInterval * 1.25 : PollIntervalMax;
+    }
+
+    /// <summary>Reuses the bounds of an unfollowed chain, because finding them can cost as much as reading a page.</summary>
+    /// <returns>Null if the step needs current bounds. Outdated ones must neither end the stream nor start a download.</returns>
+    private async Task<StreamStep?> ContinueRunAsync()
+    {
+        StreamBounds? bounds = _sentWithin;
+        _sentWithin = null;
+        if (bounds is not { Unsafe: { } top } || Next > top.Number || AreHeadsOutdated) return null;
+        fetcher.Plan.MoveTo(Next);
+        StreamStep? step = AwaitsChunk ? null : await ReadNextAsync(Next, top.Number, bounds);
+        if (step is StreamStep.Send) _sentWithin = bounds;
+        return step;
     }
 
     private async Task<StreamBounds> FindBoundsAsync()
     {
-        if (_heads is null || time.GetElapsedTime(_headsAt) >= HeadsLifetime)
-            SetHeads(await _watch.RefreshAsync());
-        HeadsReport heads = _heads!;
-        if (query.Head != HeadTag.Unsafe || !StreamBounds.IsUnfollowed(heads))
-            return StreamBounds.Of(heads, query.Head, query.Genesis);
+        if (AreHeadsOutdated) SetHeads(await _watch.RefreshAsync());
+        if (!IsBoundedByRuns) return StreamBounds.Of(_heads!, query.Head, query.Genesis);
 
         BlockRun[] runs = (await _reader.GetRuns(new BlockRange(_position.Tip?.Number ?? LowestWanted(), long.MaxValue))).Runs;
         bool hasNext = runs is [.., var highest] && highest.Range.Last >= Next;
@@ -113,10 +144,8 @@ internal sealed class ChainFollower(
             return new StreamStep.Wait($"The {query.Head.ToString().ToLowerInvariant()} head has not reached block {wanted}.");
         }
 
-        // Blocks of a new chunk do not link to the head, so reading them before its anchor is known would be in vain.
         fetcher.Plan.MoveTo(wanted);
-        bool awaitsChunk = fetcher.Plan is { Current: not null, Anchor: null };
-        if (!awaitsChunk && await ReadNextAsync(wanted, ceiling, bounds) is { } step) return step;
+        if (!AwaitsChunk && await ReadNextAsync(wanted, ceiling, bounds) is { } step) return step;
         if (bounds.IsBackfilledSoon(wanted) || (!query.MayFetch && bounds.IsFollowed(wanted)))
             return ChunkFetcher.AwaitBackfill(wanted, bounds);
         if (!query.MayFetch) return StreamProblems.MayNotFetch(wanted);

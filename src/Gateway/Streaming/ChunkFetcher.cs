@@ -16,6 +16,7 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
     private (ulong Number, SourceAnchorResult Result, long At)? _latest;
     private bool _hasLeases;   // the chain grain has reported that it supports them
     private bool _hasChunks;
+    private bool _awaitsChunk;   // the last request has found the current chunk incomplete
     private volatile bool _isClosed;
 
     public ChunkPlan Plan { get; } = new(query);
@@ -47,6 +48,7 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
             _hasChunks = true;
             ChunkStatus status = await Leases.RequestChunks(
                 new ChunkDemand(streamId, query.Caller, Plan.Chunks) { AnchorRanks = Plan.AnchorRanks, Heads = bounds.Heads });
+            _awaitsChunk = status.State == ChunkState.Waiting;
             if (status.State != ChunkState.Conflict || !bounds.IsFollowed(wanted)) return Plan.Apply(status);
 
             // At these heights, the fleet's backfill replaces stored blocks of a dead branch.
@@ -57,6 +59,17 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
         {
             return StreamProblems.PreviousSilo;
         }
+    }
+
+    /// <summary>Waits for the end of the current chunk's download, at most once per request and up to a timeout.</summary>
+    /// <returns>True if it has ended. False may also be returned before the timeout.</returns>
+    public async Task<bool> WaitForChunkAsync(TimeSpan timeout)
+    {
+        if (!_awaitsChunk || Plan.Current is not { } chunk) return false;
+        _awaitsChunk = false;
+        bool hasEnded = false;
+        await TryCallAsync(async () => hasEnded = await Leases.WaitForChunk(chunk, timeout));
+        return hasEnded;
     }
 
     public static StreamStep AwaitBackfill(ulong number, StreamBounds bounds) =>

@@ -44,6 +44,9 @@ internal sealed class ChainGrain(
     /// <summary>Maximum wait for a new head's rank to be stored. A longer walk continues in the background.</summary>
     private static readonly TimeSpan WalkTimeout = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Maximum duration of a long poll. Orleans deactivates or migrates a grain only after its calls end.</summary>
+    private static readonly TimeSpan ChunkWaitMax = TimeSpan.FromSeconds(1);
+
     /// <summary>
     /// Number of low bits of a sequence number that count the messages within an epoch. The high bits hold the epoch.
     /// </summary>
@@ -262,6 +265,13 @@ internal sealed class ChainGrain(
         _streams.Demand(demand.StreamId, demand.Chunks);
         await EndExpiredChunksAsync();
         return await _chunks.ProvideAsync(store, demand);
+    }
+
+    public async Task<bool> WaitForChunk(ChunkRequest request, TimeSpan wait)
+    {
+        if (_streams.Find(request) is not { } chunk) return false;
+        if (chunk.RangeId is not null) await chunk.Ended.Task.WaitAtMostAsync(wait < ChunkWaitMax ? wait : ChunkWaitMax, time);
+        return chunk is { RangeId: null, Failure: null };
     }
 
     public Task ReleaseChunks(string streamId, bool isClosed)

@@ -101,6 +101,7 @@ internal sealed class ChainStreams(ChainDocument document, TimeProvider time)
         chunk.Failure = hasFailed ? report.StallText : null;
         chunk.IsFailureTemporary = report.VisibleToAll is null;
         chunk.ProgressAt = time.GetTimestamp();
+        chunk.Ended.TrySetResult();
     }
 
     /// <summary>Records whether a chunk has kept the pruner from deleting blocks that are due.</summary>
@@ -161,6 +162,9 @@ internal sealed class ChainStreams(ChainDocument document, TimeProvider time)
 
         /// <summary>The range that fetches the blocks; null once it has ended.</summary>
         public string? RangeId { get; set; }
+
+        /// <summary>Completes when the range ends.</summary>
+        public TaskCompletionSource Ended { get; } = new();
 
         /// <summary>True until a stream needs the chunk next.</summary>
         public bool IsLookAhead { get; set; }

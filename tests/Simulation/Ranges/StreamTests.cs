@@ -44,6 +44,21 @@ public sealed class StreamTests
         Assert.InRange((ulong)world.World.Requests, ChunkPlan.Length, 2 * ChunkPlan.Length);
     }
 
+    [Fact]
+    public void Stream_continues_as_soon_as_a_slow_chunk_is_stored()
+    {
+        StreamWorld world = new(Throttle);
+        StreamCaller caller = world.Open(1_025, 2_048);
+
+        foreach (ulong first in (ulong[])[1_025, 1_281, 1_537, 1_793])
+        {
+            // A range stores its lowest block last.
+            for (int step = 0; step < 1_000 && world.World.Store().At(first) is null; step++) world.Pass(0.02);
+            world.Pass(0.1);
+            Assert.InRange(caller.Next, first + 1, ulong.MaxValue);
+        }
+    }
+
     /// <param name="isKilled">True if the gateway dies, so that the lease must expire.</param>
     [Theory]
     [InlineData(false)]
