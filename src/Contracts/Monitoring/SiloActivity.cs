@@ -3,7 +3,7 @@ namespace OpSync.Contracts.Monitoring;
 /// <summary>The backfill work of one silo.</summary>
 /// <param name="Ranges">Open ranges that the silo runs, including automatic ones and the chunks of streams.</param>
 /// <param name="Peers">Connected peers and other data sources to which the silo sends the cluster's requests.</param>
-/// <param name="BlocksPerSecond">Blocks that the silo has received from them for any range, over the last 5 s.</param>
+/// <param name="BlocksPerSecond">Blocks that the silo has received from them for any range, over the last 3 s.</param>
 /// <param name="BytesPerSecond">Bytes of those blocks per second.</param>
 [GenerateSerializer, Immutable, Alias("opsync.silo-activity")]
 public sealed record SiloActivity(

@@ -113,11 +113,22 @@ public sealed record RangeReport
         init => (StallCode, StallText) = value is null ? (nameof(StallReason.None), "") : (value.Code, value.Text);
     }
 
-    /// <summary>Blocks that became durable per second, smoothed over the last seconds; 0 while paused or stalled.</summary>
+    /// <summary>Blocks that became durable per second, over the last 3 s; 0 while paused or stalled.</summary>
     [JsonRequired]
-    public double BlocksPerSecond { get => HasNoRate ? 0 : SmoothedBlocksPerSecond; init => SmoothedBlocksPerSecond = value; }
+    public double BlocksPerSecond
+    {
+        get => HasNoRate ? 0 : Math.Round(RecentBlocksPerSecond ?? SmoothedBlocksPerSecond, 1);
+        init
+        {
+            RecentBlocksPerSecond = value;
+            SmoothedBlocksPerSecond = value;
+        }
+    }
 
-    /// <summary>The same rate, also during a stall. Health rules use it, so that a momentary stall opens no incident.</summary>
+    /// <summary>The same rate, also during a stall. Null if the silo runs 0.6.0, which reports only the smoothed rate.</summary>
+    [Id(54), JsonIgnore] public double? RecentBlocksPerSecond { get; init; }
+
+    /// <summary>A moving average of that rate. Health rules use it, so that a momentary stall opens no incident.</summary>
     [Id(14), JsonIgnore]
     public double SmoothedBlocksPerSecond
     {

@@ -3,7 +3,7 @@ namespace OpSync.Sync.Fetching;
 /// <summary>Derives rates from running totals over a sliding window, so that they reach zero soon after the last block.</summary>
 public sealed class DownloadRateWindow
 {
-    private static readonly TimeSpan Length = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Length = TimeSpan.FromSeconds(RateMeter.RecentReadings);
 
     private readonly Queue<(TimeSpan At, long Blocks, long Bytes)> _samples = new();
 

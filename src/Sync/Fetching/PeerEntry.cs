@@ -72,6 +72,12 @@ internal struct PeerEntry
     /// <summary>Bytes of those blocks.</summary>
     public long Bytes;
 
+    /// <summary>Blocks that arrived after their request was closed. They count only toward the peer's reported share.</summary>
+    public long LateBlocks;
+
+    /// <summary>Bytes of those blocks.</summary>
+    public long LateBytes;
+
     /// <summary>Creates the entry for a new peer.</summary>
     /// <param name="order">Breaks ties between otherwise equal peers.</param>
     public static PeerEntry New(AvailablePeer offer, int order) => new()

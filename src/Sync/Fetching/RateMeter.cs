@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace OpSync.Sync.Fetching;
 
 /// <summary>
@@ -12,6 +14,9 @@ internal struct RateMeter
     /// <summary>Minimum number of samples for a meaningful rate.</summary>
     public const int ReadingsMin = 3;
 
+    /// <summary>Number of samples in <see cref="Recent"/>.</summary>
+    public const int RecentReadings = 3;
+
     private const double Weight = 1.0 / 8;
 
     /// <summary>After this many idle seconds, the rate is reset to zero.</summary>
@@ -24,12 +29,31 @@ internal struct RateMeter
     private long _bytes;
     private int _readings;
     private double _variance;
+    private InlineArray3<(long Blocks, long Bytes)> _recent;
 
     /// <summary>Blocks per second.</summary>
     public double Blocks { get; private set; }
 
     /// <summary>Bytes per second.</summary>
     public double Bytes { get; private set; }
+
+    /// <summary>Mean rates of the last samples. Unlike the smoothed ones, they reach zero soon after the last block.</summary>
+    public readonly (double Blocks, double Bytes) Recent
+    {
+        get
+        {
+            double blocks = 0;
+            double bytes = 0;
+            foreach ((long Blocks, long Bytes) reading in _recent)
+            {
+                blocks += reading.Blocks;
+                bytes += reading.Bytes;
+            }
+
+            int seconds = Math.Clamp(_readings, 1, RecentReadings);
+            return (blocks / seconds, bytes / seconds);
+        }
+    }
 
     /// <summary>True once there are enough readings.</summary>
     public readonly bool IsKnown => _readings >= ReadingsMin;
@@ -62,6 +86,7 @@ internal struct RateMeter
             Blocks = 0;
             Bytes = 0;
             _variance = 0;
+            _recent = default;
             _blocks = 0;
             _bytes = 0;
             _end = now + Reading;
@@ -75,6 +100,7 @@ internal struct RateMeter
             _variance = (1 - weight) * (_variance + (weight * difference * difference));
             Blocks += weight * difference;
             Bytes += weight * (_bytes - Bytes);
+            _recent[_readings % RecentReadings] = (_blocks, _bytes);
             _blocks = 0;
             _bytes = 0;
         }

@@ -176,7 +176,14 @@ internal sealed class RequestScheduler
     /// <returns>False if the request is no longer in flight. Its block may still be useful.</returns>
     public bool TryClose(in FetchReply reply, TimeSpan now, [NotNullWhen(true)] out InFlightRequest? request)
     {
-        if (!_tracker.TryClose(reply.RequestId, reply.Peer, out request)) return false;
+        if (!_tracker.TryClose(reply.RequestId, reply.Peer, out request))
+        {
+            if (reply.Block is not { } late || !Peers.TryFind(reply.Peer, out int number)) return false;
+            Peers[number].LateBlocks++;
+            Peers[number].LateBytes += late.Size;
+            return false;
+        }
+
         if (reply.Outcome is not (FetchOutcome.Timeout or FetchOutcome.OurFault or FetchOutcome.NotAsked))
             Peers[request.PeerIndex].LastResponseAt = now;
         if (reply.Block is { } block)

@@ -54,8 +54,11 @@ public sealed record RangeStatus
     /// <summary>The highest block that is stored at such a height.</summary>
     public BlockId? HighestOther { get; init; }
 
-    /// <summary>Blocks that became durable per second, smoothed over the last seconds.</summary>
+    /// <summary>Blocks that became durable per second, over the last 3 s.</summary>
     public required double BlocksPerSecond { get; init; }
+
+    /// <summary>The same rate as a moving average, which takes a minute to decay.</summary>
+    public required double SmoothedBlocksPerSecond { get; init; }
 
     /// <summary>Bytes of those blocks per second.</summary>
     public required double BytesPerSecond { get; init; }

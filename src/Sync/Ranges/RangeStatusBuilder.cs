@@ -56,8 +56,9 @@ internal sealed class RangeStatusBuilder(
             Missing = result == RangeResult.Complete ? [] : Missing(),
             NotCanonical = promotions.NotCanonical,
             HighestOther = promotions.HighestOther,
-            BlocksPerSecond = rate.Blocks,
-            BytesPerSecond = rate.Bytes,
+            BlocksPerSecond = rate.Recent.Blocks,
+            SmoothedBlocksPerSecond = rate.Blocks,
+            BytesPerSecond = rate.Recent.Bytes,
             TimeLeft = EstimateTimeLeft(result, in rate, text),
             Shares = Shares(),
             Requests = _requests.Sent,
@@ -142,10 +143,10 @@ internal sealed class RangeStatusBuilder(
         if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to estimate.");
         double slow = rate.Blocks - rate.BlocksSpread;
         double fast = rate.Blocks + rate.BlocksSpread;
-        if (slow > rate.Blocks / TimeLeftSpreadMax && TimeSpan.MaxValue.TotalSeconds / 2 > left / slow)
+        bool isIdle = rate.Recent.Blocks == 0;
+        if (!isIdle && slow > rate.Blocks / TimeLeftSpreadMax && TimeSpan.MaxValue.TotalSeconds / 2 > left / slow)
             return new TimeLeft(TimeSpan.FromSeconds(left / fast), TimeSpan.FromSeconds(left / slow), "");
         if (stall.Length > 0) return new TimeLeft(null, null, stall);
-        bool isIdle = rate.Blocks < 1.0 / TimeLeftSpreadMax;
         return new TimeLeft(null, null, isIdle ? "No block was stored recently." : "The rate varies too much to estimate.");
     }
 
@@ -162,8 +163,8 @@ internal sealed class RangeStatusBuilder(
         List<PeerContribution> shares = [];
         foreach (ref readonly PeerEntry peer in _requests.Peers.Known)
         {
-            long sent = peer.Blocks + peer.Malformed;
-            if (sent > 0) shares.Add(new PeerContribution(peer.Key, sent, peer.Bytes));
+            long sent = peer.Blocks + peer.LateBlocks + peer.Malformed;
+            if (sent > 0) shares.Add(new PeerContribution(peer.Key, sent, peer.Bytes + peer.LateBytes));
         }
 
         return [.. shares.OrderByDescending(s => s.Bytes).ThenBy(s => s.Peer).Take(SharesMax)];

@@ -34,6 +34,12 @@ public sealed class RangeReportTests
     }
 
     [Theory]
+    [InlineData(0.0, 0)]
+    [InlineData(null, 100)]
+    public void Speed_is_the_recent_rate_if_the_silo_reports_one(double? recent, double expected) =>
+        Assert.Equal(expected, (Running with { RecentBlocksPerSecond = recent }).BlocksPerSecond);
+
+    [Theory]
     [InlineData(RangeState.Running, 10, 5, "60 10 5 25")]
     [InlineData(RangeState.Running, 30, 30, "60 30 10 0")]   // another range has stored some of them
     [InlineData(RangeState.Cancelled, 10, 5, "60 0 0 40")]

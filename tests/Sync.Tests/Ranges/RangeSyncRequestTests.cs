@@ -204,6 +204,7 @@ public sealed class RangeSyncRequestTests
 
         script.Reply(late);
         Assert.Single(script.Promoted);
+        Assert.Equal((first, 1L), script.Status.Shares.Select(static s => (s.Peer.Value, s.Blocks)).Single());
         script.Good(10);
         Assert.Single(script.Promoted);
         Assert.Empty(script.Rejected);

@@ -64,14 +64,27 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Download_rate_is_unknown_at_first_and_zero_5_s_after_the_last_block()
+    public void Download_rate_is_unknown_at_first_and_zero_3_s_after_the_last_block()
     {
         DownloadRateWindow window = new();
         Assert.Null(window.Add(TimeSpan.Zero, 100, 7_000));
         Assert.Equal((20.0, 500.0), window.Add(TimeSpan.FromSeconds(1), 120, 7_500));
-        for (int second = 2; second < 6; second++)
+        for (int second = 2; second < 4; second++)
             Assert.Equal((20.0 / second, 500.0 / second), window.Add(TimeSpan.FromSeconds(second), 120, 7_500));
-        Assert.Equal((0.0, 0.0), window.Add(TimeSpan.FromSeconds(6), 120, 7_500));
+        Assert.Equal((0.0, 0.0), window.Add(TimeSpan.FromSeconds(4), 120, 7_500));
+    }
+
+    [Fact]
+    public void Range_has_no_speed_and_no_estimate_3_s_after_it_last_stored_a_block()
+    {
+        Script script = new Script(1, 100).Peers("a");
+        for (ulong number = 100; number > 70; number--) script.Good(number).Ack(number).Wait(TimeSpan.FromSeconds(1));
+
+        RangeStatus status = script.Wait(TimeSpan.FromSeconds(3)).Status;
+
+        Assert.Equal((0.0, 0.0), (status.BlocksPerSecond, status.BytesPerSecond));
+        Assert.Equal(new TimeLeft(null, null, "No block was stored recently."), status.TimeLeft);
+        Assert.InRange(status.SmoothedBlocksPerSecond, 0.5, 1);
     }
 
     [Fact]

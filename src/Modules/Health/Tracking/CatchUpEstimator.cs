@@ -63,7 +63,8 @@ internal static class CatchUpEstimator
 
     private static IEnumerable<Work> GetBacklogs(ChainSnapshot snapshot)
     {
-        double fetched = snapshot.Ranges.Where(static r => r.State == RangeState.Running).Sum(static r => r.BlocksPerSecond);
+        double fetched = snapshot.Ranges.Where(static r => r is { State: RangeState.Running, IsStalled: false })
+            .Sum(static r => r.SmoothedBlocksPerSecond);
         if (snapshot.Heads is { State: FollowState.Behind, Missing: > 0 } heads) yield return new Work(heads.Missing, fetched);
         if (snapshot.Heads is { ProofMissing: > 0 and var proof }) yield return new Work(proof, fetched);
 
