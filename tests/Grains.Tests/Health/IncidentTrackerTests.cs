@@ -262,6 +262,24 @@ public sealed class IncidentTrackerTests
         Assert.Empty(_document.Pending);
     }
 
+    [Fact]
+    public void Restart_within_the_resolve_delay_does_not_move_the_end_of_an_incident()
+    {
+        IncidentTracker before = new(_document);
+        Take(before, 0, [Symptom("late") with { GracePeriod = TimeSpan.Zero }]);
+        Take(before, 10, [Symptom("late")]);
+        _document.TakeChanges();
+        Take(before, 15, []);
+        Assert.True(_document.TakeChanges());
+
+        IncidentTracker after = new(_document);
+        Take(after, 30, []);
+
+        Assert.Equal(Start.AddSeconds(10), Assert.Single(after.List(Start)).Ended);
+        Assert.Equal(Start.AddSeconds(10), Assert.Single(Take(after, 90, [])).Ended);
+        Assert.Empty(_document.Cleared);
+    }
+
     /// <summary>Silos notice the end of a database outage at different times.</summary>
     [Fact]
     public void Critical_incident_is_recorded_with_the_text_of_its_critical_finding()

@@ -22,6 +22,9 @@ internal sealed partial class HealthMonitorDocument : IDocument
     /// <summary>Incidents of the last week, the oldest first.</summary>
     public List<Incident> Incidents { get; set; } = [];
 
+    /// <summary>End times of the incidents within their resolve delay, by ID, so that a restart does not move them.</summary>
+    public Dictionary<long, DateTimeOffset> Cleared { get; set; } = [];
+
     /// <summary>The findings that have no incident yet.</summary>
     public PendingFinding[] Pending { get; set; } = [];
 

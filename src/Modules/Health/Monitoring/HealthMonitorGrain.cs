@@ -88,7 +88,7 @@ internal sealed class HealthMonitorGrain(
     {
         _cluster = clusterStatus?.GetSnapshot() ?? _cluster;
         bool isRecent = _evaluatedAt is { } at && time.GetElapsedTime(at) < AgeMax;
-        if (isRecent && _cluster.HasSameStates(_evaluatedCluster)) return _health;
+        if (isRecent && _cluster.HasSameStates(_evaluatedCluster)) return _health with { Silos = _cluster.Silos };
 
         // A call may have been lost with a silo or a connection, which Orleans notices only at its response timeout.
         if (!_cluster.HasSameStates(_callsCluster)) _calls.Clear();

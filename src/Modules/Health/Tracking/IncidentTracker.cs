@@ -63,14 +63,11 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     /// Lists the open incidents and those resolved within the last week, newest first. An incident that the last evaluation did
     /// not find is listed as resolved, although it may recur.
     /// </summary>
-    public Incident[] List(DateTimeOffset now)
-    {
-        Dictionary<long, DateTimeOffset?> clearing = _problems.Values.Where(
-            t => t.Incident is not null && t.SeenLast < _evaluatedAt)
-            .ToDictionary(static t => t.Incident!.Id, static t => t.SeenAt);
-        return [.. document.Incidents.Where(i => i.Ended is null || i.Ended >= now - AgeMax).OrderByDescending(static i => i.Id)
-            .Select(i => clearing.TryGetValue(i.Id, out DateTimeOffset? ended) ? i with { Ended = ended } : i)];
-    }
+    public Incident[] List(DateTimeOffset now) =>
+    [
+        .. document.Incidents.Where(i => i.Ended is null || i.Ended >= now - AgeMax).OrderByDescending(static i => i.Id)
+            .Select(i => document.Cleared.TryGetValue(i.Id, out DateTimeOffset ended) ? i with { Ended = ended } : i),
+    ];
 
     /// <summary>Applies the findings of an evaluation.</summary>
     /// <param name="now">Wall-clock time, for display.</param>
@@ -101,9 +98,9 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
                 problem.SeenLast = clock;
                 if (!problem.IsUnconfirmed) present.Add(held);
             }
-            else if (problem is { Incident: { Level: Severity.Critical } cleared, CriticalFinding: { } worst })
+            else
             {
-                Replace(problem, WithFinding(cleared, worst));   // the last finding may describe only the recovery
+                MarkCleared(problem, now);
             }
 
             if (wasPresent) MarkIfRemoved(problem, nodes);
@@ -151,6 +148,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
             if (finding.ResolvesWarning) problem.MinorAt = clock;
             else if (clock - problem.MinorAt < finding.GracePeriod) seen[finding.Key] = finding with { IsMinor = true };
 
+            if (problem.Incident is { } recurring && document.Cleared.Remove(recurring.Id)) document.MarkChanged();
             problem.SeenAt = finding.Until ?? now;
             problem.SeenLast = clock;
             if (clock - _startedAt >= StartupTime) problem.IsUnconfirmed = false;
@@ -226,6 +224,17 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         return changed;
     }
 
+    /// <summary>Records the end of a problem that the evaluation has found absent.</summary>
+    private void MarkCleared(TrackedProblem problem, DateTimeOffset now)
+    {
+        if (problem.Incident is not { } incident) return;
+        if (document.Cleared.TryAdd(incident.Id, problem.SeenAt ?? now)) document.MarkChanged();
+
+        // The last finding may describe only the recovery.
+        if (incident.Level == Severity.Critical && problem.CriticalFinding is { } worst)
+            Replace(problem, WithFinding(incident, worst));
+    }
+
     private void MarkIfRemoved(TrackedProblem problem, HashSet<string>? nodes)
     {
         if (problem.Incident is { Node: { } node } incident && nodes is not null)
@@ -246,7 +255,8 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         if (problem.Incident is not null && clock - problem.SeenLast < ResolveDelay) return null;
         _problems.Remove(key);
         if (problem.Incident is not { } open) return null;
-        DateTimeOffset ended = problem.SeenAt.Value < now ? problem.SeenAt.Value : now;
+        DateTimeOffset seenAt = document.Cleared.Remove(open.Id, out DateTimeOffset cleared) ? cleared : problem.SeenAt.Value;
+        DateTimeOffset ended = seenAt < now ? seenAt : now;
         Replace(problem, open with { Began = open.Began < ended ? open.Began : ended, Ended = ended });
         return problem.Incident;
     }
