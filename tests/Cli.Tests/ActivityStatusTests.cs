@@ -72,6 +72,12 @@ public sealed class ActivityStatusTests
         """,
         Draw(new HealthSummary { Silos = [Silo] }, [Range], streams: null), StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData(SiloState.Lost, "silo-1 +lost +- +- ")]
+    [InlineData(SiloState.Unreachable, "silo-1 +unreachable +unknown +unknown ")]
+    public void Silo_that_does_not_respond_has_no_node_count(SiloState state, string row) =>
+        Assert.Matches(row, Draw(new HealthSummary { Silos = [Silo with { State = state }] }, [Range], streams: null));
+
     [Fact]
     public void Unavailable_ranges_are_not_shown_as_none() => Assert.Contains(
         "Open ranges: 1. Their status is unavailable.", Draw(new HealthSummary(), ranges: null, streams: null),

@@ -23,6 +23,7 @@ public sealed class ActivityTests(ClusterFixture fixture, ITestOutputHelper outp
             () => deployment.GetAsync(path),
             static r => r["shares"]!.AsArray().Count > 0 && (long)r["stages"]!["requested"]! > 0);
         JsonNode health = await UntilHealthAsync(deployment, static h => h["gateways"] is not null
+            && h["otherGatewaysUnknown"] is null
             && Sum(h, "ranges") == 1 && Sum(h, "peers") == Peers && Sum(h, "bytesPerSecond") > 0);
 
         JsonArray silos = health["silos"]!.AsArray();

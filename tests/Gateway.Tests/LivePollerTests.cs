@@ -73,6 +73,23 @@ public sealed class LivePollerTests
         Assert.Equal(["node 1"], Events());
     }
 
+    [Fact]
+    public async Task Late_item_is_stale_sooner_while_another_item_is_stale()
+    {
+        LiveResult? range = Result("range/a", "1");
+        LiveResult? chain = Result("chain/1", "live");
+        LiveRead[] reads = [new("chain/1", () => ReturnAsync(chain)), new("range/a", () => ReturnAsync(range))];
+        await _poller.PollAsync(reads);
+        chain = null;
+        _time.Advance(TimeSpan.FromSeconds(3));
+        Assert.Empty(await _poller.PollAsync(reads));
+
+        range = null;
+        _time.Advance(TimeSpan.FromSeconds(3));
+
+        Assert.Equal([new("chain", "1", 6), new("range", "a", 3)], await _poller.PollAsync(reads));
+    }
+
     private static Task<LiveResult?> ReturnAsync(LiveResult? result) => Task.FromResult(result);
 
     private static LiveResult Result(string key, string json) =>

@@ -24,13 +24,20 @@ internal static class ClusterColumns
         {
             Tone = static s => s.Problem is null ? Tone.Plain : Tone.Bad,
         },
-        new("nodes", s => $"{nodes.Count(n => n.Silo == s.Name)}", 1),
+        new("nodes", s => DescribeNodes(s, nodes), 1),
         new("ranges", static s => Describe(s, static a => $"{a.Ranges}"), 1),
         new("peers", static s => Describe(s, static a => $"{a.Peers}"), 1),
         new("blocks/s", static s => Describe(s, static a => a.BlocksPerSecond.ToString("F0", CultureInfo.InvariantCulture)), 1),
         new("download", static s => Describe(s, static a => $"{DisplayFormat.Bytes(a.BytesPerSecond)}/s"), 2),
         new("address", static s => s.Address, 3),
     ];
+
+    private static string DescribeNodes(SiloReport silo, IReadOnlyList<NodeReport> nodes) => silo.State switch
+    {
+        SiloState.Lost or SiloState.Stopped => "-",
+        SiloState.Unreachable => RangeFacts.Unknown,
+        _ => $"{nodes.Count(n => n.Silo == silo.Name)}",
+    };
 
     /// <summary>A silo that has ended does no work. For any other, a missing report means that its work is unknown.</summary>
     private static string Describe(SiloReport silo, Func<SiloActivity, string> cell) => silo switch

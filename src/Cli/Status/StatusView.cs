@@ -169,6 +169,7 @@ internal sealed class StatusView(
         AddTable(silos, ClusterColumns.OfSilos(nodes));
         if (status.Verdict.Gateways is { } gateways) AddTable(gateways, ClusterColumns.OfGateways);
         else Add("The gateways and their streams are unknown.", Tone.Quiet);
+        if (status.Verdict.OtherGatewaysUnknown) Add("Any other gateways are listed once they have reported.", Tone.Quiet);
     }
 
     private void AddRanges(StatusJson status)

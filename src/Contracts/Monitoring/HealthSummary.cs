@@ -68,6 +68,11 @@ public sealed record HealthSummary
     /// </summary>
     [Id(50), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public GatewayReport[]? Gateways { get; init; }
 
+    /// <summary>True if only the responding gateway is listed, because the others' reports are not known yet.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    [field: NonSerialized]
+    public bool OtherGatewaysUnknown { get; init; }
+
     /// <summary>The results of observe mode, by chain; null if no node is observed.</summary>
     [Id(100), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public ObservationReport[]? Observed { get; init; }
 

@@ -67,6 +67,7 @@ public static class GatewayHosting
         {
             GatewayOrleans.Add(builder, cluster);
             services.AddHostedService<OutageMonitor>();
+            services.AddSingleton<LocalGateway>();
             services.AddHostedService<GatewayReporter>();
         }
 

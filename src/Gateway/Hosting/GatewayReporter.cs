@@ -1,32 +1,20 @@
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
-using OpSync.Gateway.Streaming;
 
 namespace OpSync.Gateway.Hosting;
 
 /// <summary>Reports this gateway to the health monitor periodically, so that every gateway's status lists all of them.</summary>
-internal sealed class GatewayReporter(
-    GatewaySettings settings, IServer server, BlockPages pages, IGrainFactory grains, TimeProvider time,
-    ILogger<GatewayReporter> log) : BackgroundService
+internal sealed class GatewayReporter(LocalGateway local, IGrainFactory grains, TimeProvider time, ILogger<GatewayReporter> log)
+    : BackgroundService
 {
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
         GatewayReport.Period, time, ReportAsync, e => Log.PartFailed(log, nameof(GatewayReporter), e), stoppingToken);
 
     private async Task ReportAsync(CancellationToken stop)
     {
-        // The port is known only once the server listens.
-        if (server.Features.Get<IServerAddressesFeature>()?.Addresses.FirstOrDefault() is not { } url) return;
-        GatewayReport self = new()
-        {
-            Name = Environment.MachineName,
-            Address = new Uri(url).Authority,
-            Version = settings.Version,
-            OpenStreams = pages.Slots.Used,
-        };
+        if (local.Describe() is not { } self) return;
         try
         {
             // A call to a lost silo must not delay the next report until Orleans' timeout.

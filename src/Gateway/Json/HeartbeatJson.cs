@@ -1,10 +1,16 @@
+using System.Text.Json.Serialization;
+
 namespace OpSync.Gateway.Json;
 
 /// <summary>The <c>heartbeat</c> event. Every item that it does not list was read in the last 5 s.</summary>
 /// <param name="At">When the gateway created it.</param>
 /// <param name="Problem">The gateway's explanation of an outage or of the stale items; null if there is neither.</param>
 /// <param name="Stale">The items whose latest event is not current.</param>
-internal sealed record HeartbeatJson(DateTimeOffset At, string? Problem, StaleItemJson[] Stale);
+internal sealed record HeartbeatJson(DateTimeOffset At, string? Problem, StaleItemJson[] Stale)
+{
+    /// <summary>True if the gateway belongs to a cluster. The health status shows that only while a silo responds.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool Cluster { get; init; }
+}
 
 /// <summary>An item that the gateway cannot read at present.</summary>
 /// <param name="Kind">The type of its events, or <c>nodes</c> for the list of nodes.</param>

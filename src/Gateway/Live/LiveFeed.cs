@@ -45,7 +45,7 @@ internal sealed class LiveFeed(LiveSubject subject, string epoch, LiveSource sou
             StaleItemJson[] stale = await Poller.PollAsync(source.ListReads(subject));
             if (_heartbeat is not null && time.GetElapsedTime(heartbeatAt) < HeartbeatIntervalMin) continue;
             heartbeatAt = time.GetTimestamp();
-            HeartbeatJson heartbeat = new(time.GetUtcNow(), source.FindProblem(hasStaleItems: stale.Length > 0), stale);
+            HeartbeatJson heartbeat = source.CreateHeartbeat(time.GetUtcNow(), stale);
             _heartbeat = [.. "event: heartbeat\ndata: "u8, .. RedactedJson.Serialize(heartbeat), .. "\n\n"u8];
             Log.Pulse();
         }

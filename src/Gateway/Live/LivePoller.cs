@@ -12,6 +12,9 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
     /// <summary>An item is stale after this time without a successful read, so that a single failure is harmless.</summary>
     public static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(5);
 
+    /// <summary>The same while another item is stale, because a late read then probably has the same cause.</summary>
+    private static readonly TimeSpan ImpairedAgeMax = TimeSpan.FromSeconds(2);
+
     /// <summary>Maximum wait for a new read. A later pass publishes a later result.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
 
@@ -23,8 +26,10 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
         _roots = await RefreshAsync(_roots, reads);
         HashSet<string> known = [];
         List<StaleItemJson> stale = [];
-        foreach (ReadState root in _roots) Publish(root, known, stale);
+        List<StaleItemJson> late = [];
+        foreach (ReadState root in _roots) Publish(root, known, stale, late);
         log.Retain(known);
+        if (stale.Count > 0) stale.AddRange(late);
         return [.. stale.Distinct()];
     }
 
@@ -62,7 +67,7 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
 
     private async Task<Response> RunAsync(LiveRead read) => new(await read.RunAsync(), time);
 
-    private void Publish(ReadState state, HashSet<string> known, List<StaleItemJson> stale)
+    private void Publish(ReadState state, HashSet<string> known, List<StaleItemJson> stale, List<StaleItemJson> late)
     {
         TimeSpan age = time.GetElapsedTime(state.Last.Timestamp);
 
@@ -90,11 +95,12 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
 
             TimeSpan before = item.StaleFor.GetValueOrDefault();
             Set(item.Key, isOverdue && item.WhenStale is { } whenStale ? whenStale(state.Last.At - before) : item.Json);
-            bool isStale = age > AgeMax || item.StaleFor is not null;
-            if (isStale && TypeOf(item.Key) != LiveEvent.Reorg) stale.Add(StaleItemJson.Of(item.Key, age + before));
+            if (TypeOf(item.Key) == LiveEvent.Reorg) continue;
+            if (age > AgeMax || item.StaleFor is not null) stale.Add(StaleItemJson.Of(item.Key, age + before));
+            else if (age > ImpairedAgeMax && state.AskedAt is not null) late.Add(StaleItemJson.Of(item.Key, age));
         }
 
-        foreach (ReadState child in state.Children) Publish(child, known, stale);
+        foreach (ReadState child in state.Children) Publish(child, known, stale, late);
     }
 
     private void Set(string key, byte[] json) => log.Set(key, TypeOf(key), json);

@@ -15,7 +15,7 @@ namespace OpSync.Gateway.Live;
 /// </summary>
 internal sealed class LiveSource(
     GatewayChains chains, ChainViewCache views, HealthSummaryCache healthCache, GrainReportReader reports, IGrainFactory grains,
-    Outages outages)
+    Outages outages, GatewaySettings settings)
 {
     /// <summary>Maximum peers per chain in live events, usable ones first. The peers route lists all.</summary>
     private const int PeersShown = 128;
@@ -34,8 +34,9 @@ internal sealed class LiveSource(
 
     private string Cause => ConfirmedOutage?.Text ?? UnknownCause;
 
-    /// <summary>Returns the explanation for a heartbeat; null if there is nothing to explain.</summary>
-    public string? FindProblem(bool hasStaleItems) => hasStaleItems ? Cause : ConfirmedOutage?.Text;
+    /// <summary>Returns a heartbeat, which explains its stale items or an outage.</summary>
+    public HeartbeatJson CreateHeartbeat(DateTimeOffset at, StaleItemJson[] stale) =>
+        new(at, stale.Length > 0 ? Cause : ConfirmedOutage?.Text, stale) { Cluster = settings.Cluster is not null };
 
     /// <summary>Returns the subject's reads, in the order of their events.</summary>
     public IEnumerable<LiveRead> ListReads(LiveSubject subject)

@@ -44,7 +44,7 @@ internal sealed record Outage(UnavailableComponent What, DateTimeOffset Since, b
 {
     /// <summary>A description that is safe to show to any caller.</summary>
     public string Text => FormattableString.Invariant(
-        $"{Subject} since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. Service resumes automatically when it does.");
+        $"{Subject} since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. OpSync resumes automatically once {Remedy}.");
 
     /// <summary>A read on a silo that has just died fails one probe in the same way as an outage of the database.</summary>
     private string Subject => this switch
@@ -52,6 +52,13 @@ internal sealed record Outage(UnavailableComponent What, DateTimeOffset Since, b
         { What: UnavailableComponent.Silos } => "No silo has responded",
         { IsConfirmed: true } => "The database has not responded",
         _ => "A silo or the database has not responded",
+    };
+
+    private string Remedy => this switch
+    {
+        { What: UnavailableComponent.Silos } => "a silo is reachable",
+        { IsConfirmed: true } => "the database is reachable",
+        _ => "both are reachable",
     };
 }
 

@@ -1,0 +1,23 @@
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using OpSync.Contracts.Monitoring;
+using OpSync.Gateway.Streaming;
+
+namespace OpSync.Gateway.Hosting;
+
+/// <summary>Describes this gateway as a member of its cluster. Absent outside a cluster.</summary>
+internal sealed class LocalGateway(GatewaySettings settings, IServer server, BlockPages pages)
+{
+    /// <summary>Returns null until the server listens, because its port is not known before.</summary>
+    public GatewayReport? Describe()
+    {
+        if (server.Features.Get<IServerAddressesFeature>()?.Addresses.FirstOrDefault() is not { } url) return null;
+        return new GatewayReport
+        {
+            Name = Environment.MachineName,
+            Address = new Uri(url).Authority,
+            Version = settings.Version,
+            OpenStreams = pages.Slots.Used,
+        };
+    }
+}
