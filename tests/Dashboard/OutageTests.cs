@@ -9,7 +9,7 @@ namespace OpSync.Dashboard;
 [Long]
 public sealed class OutageTests(Browser browser)
 {
-    /// <summary>What a page claims: its headline, and the state of each row that is shown as current.</summary>
+    /// <summary>What a page claims: its headline, the state of each row that is shown as current, and its sections.</summary>
     private const string Claims = """
         () => [
           document.getElementById('verdict').dataset.tone,
@@ -17,6 +17,7 @@ public sealed class OutageTests(Browser browser)
           ...[...document.querySelectorAll('.chain, .range, #silos tbody, #peers tbody, #nodes tbody')]
             .filter(row => !row.classList.contains('old'))
             .map(row => `${row.querySelector('h3, .name').textContent}: ${row.querySelector('.chip').textContent}`),
+          [...document.querySelectorAll('section:not([hidden]) > .title h2')].map(title => title.textContent).join(),
           /blocks\/s| left/.test(document.getElementById('ranges').innerText) ? 'speed' : 'no speed',
         ].join('\n')
         """;
@@ -33,6 +34,7 @@ public sealed class OutageTests(Browser browser)
         await cluster.PostAsync();
         await open.Page.GotoAsync($"http://127.0.0.1:{cluster.HttpPort}/");
         await SeeProgressAsync(open);
+        await open.SeeAsync("#gateways", $"127.0.0.1:{cluster.HttpPort}");
         await open.FitAndShootAsync("outage-none");
 
         await postgres.StopAsync();
@@ -51,7 +53,7 @@ public sealed class OutageTests(Browser browser)
 
         await Task.WhenAll(cluster.Silos.Select(static silo => silo.KillAsync()));
         await open.SeeAsync("#verdict-title", "No silo has responded since");
-        await CompareAsync(open, "outage-silos", static claims => claims.Split('\n') is ["bad", _, "no speed"]);
+        await CompareAsync(open, "outage-silos", static claims => claims.Split('\n') is ["bad", _, _, "no speed"]);
         await open.SeeAsync(".range.old .name", "1 – 5,000");
         await open.SeeAsync("#silos .old .as-of", "as of");
         Assert.Empty(open.Complaints);
@@ -72,8 +74,7 @@ public sealed class OutageTests(Browser browser)
             async () => (Open: await ClaimsOfAsync(open), Later: await ClaimsOfAsync(later)),
             claims => claims.Open == claims.Later && isExpected(claims.Open),
             static claims => $"The open page shows:\n{claims.Open}\nThe new page shows:\n{claims.Later}");
-        await open.FitAndShootAsync($"{name}-open");
-        await later.FitAndShootAsync($"{name}-new");
+        await Task.WhenAll(open.FitAndShootAsync($"{name}-open"), later.FitAndShootAsync($"{name}-new"));
         Assert.Empty(later.Complaints);
     }
 

@@ -109,7 +109,15 @@ internal sealed class Tab : IAsyncDisposable
     {
         if (Environment.GetEnvironmentVariable("PAGE_SCREENSHOTS") is not { Length: > 0 } directory) return;
         await Page.EvaluateAsync("scrollTo(0, 0)");
-        await Page.ScreenshotAsync(new PageScreenshotOptions { Path = Path.Combine(directory, name + ".png"), FullPage = true });
+        PageScreenshotOptions options = new() { Path = Path.Combine(directory, name + ".png"), FullPage = true };
+
+        // A page that grows during the capture is cut off.
+        for (int attempt = 0; attempt < 3; attempt++)
+        {
+            int height = await Page.EvaluateAsync<int>("document.documentElement.scrollHeight");
+            await Page.ScreenshotAsync(options);
+            if (height == await Page.EvaluateAsync<int>("document.documentElement.scrollHeight")) return;
+        }
     }
 
     /// <summary>Checks that the page fits a phone and a desktop, and saves a screenshot of each.</summary>

@@ -393,7 +393,7 @@ function stale(now) {
   const ids = { verdict: ['all'], chain: ['10'], range: all.ranges.map(r => r.id), peer: all.peers.map(p => p.peerId),
     node: all.nodes.map(n => n.name) };
   return {
-    ...all, problem: 'No silo has responded since 2026-12-01 09:00:00Z. Service resumes automatically when it does.',
+    ...all, problem: 'No silo has responded since 2026-12-01 09:00:00Z. OpSync resumes automatically once a silo is reachable.',
     stale: Object.entries(ids).flatMap(([kind, own]) => own.map(id => ({ kind, id, ageSeconds: 42 }))),
   };
 }

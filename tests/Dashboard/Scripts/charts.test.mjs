@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { curve, hoursKnown, lagHeight, place, steadyLag, summary } from '../../../src/Gateway/Dashboard/Assets/curve.js';
-import { gapsOf, countMissing, pieces, stretches } from '../../../src/Gateway/Dashboard/Assets/scale.js';
+import {
+  curve, hoursKnown, lagHeight, place, rateAxisTop, steadyLag, summary, withCurrentRate,
+} from '../../../src/Gateway/Dashboard/Assets/curve.js';
+import { gapsOf, countMissing, pieces, stretches, withProgress } from '../../../src/Gateway/Dashboard/Assets/scale.js';
 import { chain, range } from '../Scenes/answers.mjs';
 
 const now = Date.parse('2026-12-01T09:00:00Z');
@@ -13,6 +15,20 @@ test('A gap of 2,000 of 3,038 blocks takes 66 % of the width', () => {
   const drawn = pieces(cover([[1, 519], [2_520, 3_038]]));
   assert.deepEqual(drawn.map(p => [p.kind, Math.round(p.share * 100), p.isBreak]), [['stored', 17, false], ['missing', 66,
     false], ['stored', 17, false]]);
+});
+
+test('A chain counts the blocks that its ranges have stored since it was loaded, each once', () => {
+  const detail = chain(now, { islands: [[81, 85], [91, 120]] });
+  const ahead = { first: 1, last: 100, stored: 30, visibleToAll: true };
+  const caughtUp = withProgress(detail, [ahead, { ...ahead, first: 51 }]);
+  assert.deepEqual(stretches(caughtUp, []), [{ first: 71, last: 120, kind: 'stored' }]);
+  assert.equal(caughtUp.chain.blocks, 50);
+  assert.deepEqual(withProgress(detail, [{ ...ahead, stored: 3 }, { ...ahead, visibleToAll: false }]), detail);
+});
+
+test('The last step of the rate chart is the current rate, and is omitted while that is unknown', () => {
+  assert.deepEqual([10.5, null, undefined].map(current => withCurrentRate([2, 0], current)), [[2, 10.5], [2, null], [2, 0]]);
+  assert.deepEqual([0.5, 10.5, 12].map(current => rateAxisTop([null, 0], current)), [1, 16, 16]);
 });
 
 test('A gap too short to be seen is a break, and many of them become one', () => {

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeActivity } from '../../../src/Gateway/Dashboard/Assets/cluster.js';
-import { describeOrigin, selectShares, stagesOf } from '../../../src/Gateway/Dashboard/Assets/range-work.js';
+import { describeActivity, describeNodes } from '../../../src/Gateway/Dashboard/Assets/cluster.js';
+import {
+  describeLostRequests, describeOrigin, selectShares, stagesOf,
+} from '../../../src/Gateway/Dashboard/Assets/range-work.js';
 
 test('the callers and the silo of a range are named, or unknown', () => {
   assert.equal(describeOrigin({ postedBy: ['', 'a'], silo: 's' }, true), 'Posted by a caller without a token and a, on s');
@@ -28,4 +30,18 @@ test('the work of a silo is unknown if omitted, and has no rate if old', () => {
   assert.deepEqual(describeActivity(silo, true), ['0', '2', '–']);
   assert.deepEqual(describeActivity({ state: 'active' }, false), ['unknown', 'unknown', 'unknown']);
   assert.deepEqual(describeActivity({ state: 'lost' }, false), ['–', '–', '–']);
+});
+
+test('only a silo that responds has a number of nodes', () => {
+  const nodes = [{ silo: 'a' }, { silo: 'b' }];
+  const states = ['active', 'unreachable', 'lost'];
+  assert.deepEqual(states.map(state => describeNodes({ name: 'a', state }, nodes)), ['1', 'unknown', '–']);
+  assert.equal(describeNodes({ name: 'a', state: 'active' }, null), 'unknown');
+});
+
+test('requests that no peer has are explained after a silo has failed', () => {
+  const range = { stages: { requested: 64 } };
+  assert.match(describeLostRequests(range, { mayHaveLostSilo: true, peers: [{ inFlight: 3 }] }), /lost with a silo/);
+  assert.equal(describeLostRequests(range, { mayHaveLostSilo: true, peers: [{ inFlight: 64 }] }), '');
+  assert.equal(describeLostRequests(range, { mayHaveLostSilo: false, peers: [{ inFlight: 3 }] }), '');
 });

@@ -5,7 +5,7 @@ import { attribute, make, text } from './dom.js';
 import { about, bytes, count, hour, plural, rate, short } from './format.js';
 import { lagChart, rateChart } from './charts.js';
 import { actionButton, ageLabel, chip, showFacts, unfold } from './row.js';
-import { gapsOf, countMissing, pieces, stretches } from './scale.js';
+import { gapsOf, countMissing, pieces, stretches, withProgress } from './scale.js';
 import { chainState, isEnded, describeHeads, describePeers } from './labels.js';
 
 const gapsListed = 20;
@@ -149,8 +149,7 @@ export function chainView(act, model) {
   }
 
   /** isCurrent: false if the chain or one of its ranges is not current. */
-  function showStrip(ranges, isCurrent) {
-    const open = ranges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r) && r.state !== 'unknown');
+  function showStrip(open, isCurrent) {
     const all = stretches(detail, open);
     const state = JSON.stringify([all, detail.chain.state, detail.chain.missing, box.hidden, isCurrent]);
     if (state === drawn) return;
@@ -207,18 +206,20 @@ export function chainView(act, model) {
 
   const titled = (name, value) => make('p', {}, make('span', {}, name), value);
   const stock = make('div.stock', {}, whole, strip, make('p.axis', {}, low, high), legend);
+  const noRuns = make('p.quiet', {}, 'The gaps between the stored blocks are unknown.');
   const days = make('div.days', {}, titled('Blocks per second', speedNow), speed.root, titled('Lag', lagNow), lag.root,
     make('p.axis', {}, begin, end));
   const newest = make('p.newest', {}, tip, age);
-  const parts = make('div.parts', {}, make('div', {}, heads.root, stock), days);
+  const parts = make('div.parts', {}, make('div', {}, heads.root, stock, noRuns), days);
   const header = make('header', {}, name, word, asOf, make('span.grow'), newest);
   const root = make('article.panel.chain', {}, header, note, parts, more, box);
 
   return {
     root,
     update(next) {
-      detail = next;
       const known = model();
+      const open = known.ranges.filter(r => r.chainId === next.chain.chainId && !isEnded(r) && r.state !== 'unknown');
+      detail = withProgress(next, open);
       const now = known.now();
       const { chain } = detail;
       const [tone, label] = chainState(chain, known.problemOf(chain, false));
@@ -241,16 +242,17 @@ export function chainView(act, model) {
       heads.update(detail);
       const history = known.histories.get(chain.chainId);
       const own = known.incidents.filter(i => i.chainId === chain.chainId && !i.node);
-      if (history) speed.show(history, chain.name);
       lag.show(history, history?.lag, own, chain.name);
       showPeriod(history, known.hours, now, !isOld && known.ageOf('history', chain.chainId) === null);
       const hasOldRange = known.ranges.some(r => r.chainId === chain.chainId && known.ageOf('range', r.id) !== null);
+      if (history) speed.show(history, isOld || hasOldRange ? null : known.speedOf(chain) ?? undefined, chain.name);
       if (isOld || hasOldRange) text(speedNow, 'unknown');
       else text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate));
       const storedAge = chain.storedAt ? Math.max(0, now - Date.parse(chain.storedAt)) / 1000 : null;
       text(lagNow, isOld ? 'unknown' : formatCurrentAndPeak(storedAge, history?.lag ?? [], about));
       stock.hidden = Boolean(detail.isPlaceholder);
-      showStrip(known.ranges, !isOld && !hasOldRange);
+      noRuns.hidden = !detail.isPlaceholder || !isOld;
+      showStrip(open, !isOld && !hasOldRange);
       showStore(chain);
     },
   };

@@ -1,6 +1,6 @@
 // History charts: lag and blocks per second.
 
-import { curve, lagHeight, periodOf, place, stepAt, summary } from './curve.js';
+import { curve, lagHeight, periodOf, place, rateAxisTop, stepAt, summary, withCurrentRate } from './curve.js';
 import { attribute, make, makeSvg } from './dom.js';
 import { about, hour, rate } from './format.js';
 import { readout } from './hover.js';
@@ -81,18 +81,19 @@ export function rateChart() {
   const { root, svg, drawAxis, drawLine } = canvas();
   let drawn = null;
   readout(svg, share => {
-    const { when, value } = drawn ? stepAt(drawn, drawn.blocksPerSecond, share) : { value: null };
+    const { when, value } = drawn ? stepAt(drawn.history, drawn.rates, share) : { value: null };
     return value === null ? null : `${hour(when)}: ${rate(value)} blocks/s`;
   });
   return {
     root,
-    show(history, name) {
-      if (drawn === history) return;
-      drawn = history;
-      const { last, most } = summary(history.blocksPerSecond) ?? { last: 0, most: 1 };
-      const top = Math.max(most * 1.1, last * 2) || 1;   // puts a typical rate at half height
+
+    /** current: see withCurrentRate(). */
+    show(history, current, name) {
+      if (drawn?.history === history && drawn.current === current) return;
+      drawn = { history, current, rates: withCurrentRate(history.blocksPerSecond, current) };
+      const top = rateAxisTop(history.blocksPerSecond, current);
       drawAxis([[top, rate(top)], [top / 2, rate(top / 2)], [0, '0']], speed => speed / top);
-      drawLine(history.blocksPerSecond, speed => speed / top);
+      drawLine(drawn.rates, speed => speed / top);
       attribute(svg, 'aria-label', `Blocks of ${name} stored per second over the last hours.`);
     },
   };

@@ -4,11 +4,19 @@ import { Keyed, byId, text } from './dom.js';
 import { bytes, count, plural, rate } from './format.js';
 import { ageLabel, plainRow } from './row.js';
 
+const hasEnded = state => ['lost', 'stopped'].includes(state);
+
 /** Returns the texts of a silo's ranges, peers and download rate. A silo that has ended does no work. */
 export function describeActivity({ state, activity }, isOld) {
-  if (!activity) return Array(3).fill(['lost', 'stopped'].includes(state) ? '–' : 'unknown');
+  if (!activity) return Array(3).fill(hasEnded(state) ? '–' : 'unknown');
   const download = isOld ? '–' : `${rate(activity.blocksPerSecond)} blocks/s, ${bytes(activity.bytesPerSecond)}/s`;
   return [count(activity.ranges), count(activity.peers), download];
+}
+
+/** Returns the text of a silo's number of nodes. nodes: null if the list is unavailable. */
+export function describeNodes({ name, state }, nodes) {
+  if (hasEnded(state)) return '–';
+  return state === 'unreachable' || nodes === null ? 'unknown' : count(nodes.filter(node => node.silo === name).length);
 }
 
 function gatewayView() {
@@ -32,12 +40,14 @@ export function gatewayTable() {
   const views = new Keyed(byId('gateways'), gatewayView, byId('gateway-head'));
   return model => {
     const gateways = model.verdict?.gateways ?? [];
+    const isComplete = !model.verdict?.otherGatewaysUnknown;
     const age = model.ageOf('verdict');
     const streams = gateways.reduce((sum, gateway) => sum + gateway.openStreams, 0);
     views.show(gateways.map(gateway => ({ gateway, age })), ({ gateway }) => `${gateway.name}/${gateway.address}`);
-    byId('gateways-section').hidden = !model.verdict?.silos;
+    byId('gateways-section').hidden = !model.isCluster;
     byId('gateways').hidden = gateways.length === 0;
     byId('gateways-unknown').hidden = gateways.length > 0;
-    text(byId('gateways-sum'), gateways.length > 0 && age === null ? plural(streams, 'open stream') : '');
+    byId('gateways-partial').hidden = isComplete;
+    text(byId('gateways-sum'), gateways.length > 0 && isComplete && age === null ? plural(streams, 'open stream') : '');
   };
 }

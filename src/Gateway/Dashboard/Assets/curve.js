@@ -49,6 +49,20 @@ export function curve(values, heightOf, width, height) {
   return { line, area };
 }
 
+/**
+ * Returns the rates to draw. The last step is not over, so its recorded mean is out of date at once, and the current rate
+ * replaces it. current: null if the rate is unknown, and undefined if it is not measured yet.
+ */
+export const withCurrentRate = (rates, current) =>
+  (current === undefined || rates.length === 0 ? rates : rates.with(-1, current));
+
+/** Returns the top of a rate chart's axis. It doubles for a high current rate, so that it does not follow every change. */
+export function rateAxisTop(rates, current) {
+  const { last, most } = summary(current === undefined ? rates : rates.slice(0, -1)) ?? { last: 0, most: 0 };
+  const top = Math.max(most * 1.1, last * 2) || 1;   // puts a typical rate at half height
+  return current > top ? top * 2 ** Math.ceil(Math.log2(current / top)) : top;
+}
+
 /** Returns the start time and value of the step at a position in the chart. */
 export function stepAt({ start, stepSeconds }, values, share) {
   const i = Math.floor(share * values.length);

@@ -35,7 +35,7 @@ export class Freshness {
     this.#startedAt = clock();
   }
 
-  /** True if no heartbeat vouches for any value. */
+  /** True if the connection is lost or the heartbeats have stopped, so that no value is current. */
   get isSilent() {
     return !this.#isConnected || this.#clock() - (this.#heartbeatAt ?? this.#startedAt) > silenceMax;
   }

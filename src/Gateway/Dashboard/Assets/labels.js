@@ -84,7 +84,7 @@ export function rangeState(range) {
     range.stall?.text
     ?? {
       complete: 'Every block is stored and linked to the trusted one.',
-      running: 'Fetching blocks.',
+      running: range.blocksPerSecond > 0 ? 'Fetching blocks.' : 'Waiting for blocks.',
       paused: 'Nothing is fetched until it is resumed.',
       cancelled: 'Stored blocks are kept.',
     }[range.state]

@@ -96,6 +96,7 @@ export function lists(act, model, redraw) {
     const shown = fewPeers(all);
     peers.show(shown.map(peer => ({ peer, most })), item => item.peer.peerId);
     byId('peers').hidden = all.length === 0;
+    byId('peers-saved').hidden = all.length === 0 || !known.mayHaveLostSilo;
     const isUnknown = known.unavailable.includes('peers') || known.chains.some(c => known.ageOf('chain', c.chainId) !== null);
     byId('peers-empty').hidden = all.length > 0 || isUnknown;
     byId('peers-unknown').hidden = all.length > 0 || !isUnknown;

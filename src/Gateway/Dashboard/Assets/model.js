@@ -53,6 +53,7 @@ export class Model {
   rollout = null;                 // progress of the latest rolling restart
   chainsWithPanel = new Set();    // ids of the chains whose panel is rendered
   chainsWithRow = new Set();      // ids of the chains of which a node is rendered
+  #isCluster = false;             // according to the heartbeat
   #verdict = null;
   #incidents = [];                // newest first, each with its status
   #ranges = new Map();
@@ -104,6 +105,16 @@ export class Model {
     if (verdict && isSubstitute(verdict)) return;
     this.#verdict = verdict;
     this.incidents = this.#incidents;
+  }
+
+  get isCluster() {
+    return this.#isCluster || Boolean(this.#verdict?.silos);
+  }
+
+  /** True unless every silo is known to have kept running, or to have stopped gracefully. */
+  get mayHaveLostSilo() {
+    const hasFailed = silo => ['lost', 'unreachable'].includes(silo.state) || silo.recentCrashes > 0;
+    return this.isCluster && (this.#verdict?.silos?.some(hasFailed) ?? true);
   }
 
   get incidents() {
@@ -243,6 +254,7 @@ export class Model {
       case 'gone': this.remove(data.kind, data.id); break;
       case 'heartbeat':
         this.freshness.receiveHeartbeat(data);
+        this.#isCluster = data.cluster === true;
         if (this.status === null) this.#clockOffset = Date.parse(data.at) - Date.now();
         break;
     }

@@ -84,7 +84,9 @@ export function nodeTable(act, model, redraw) {
     text(byId('nodes-sum'), matching.length < all.length ? `${count(matching.length)} of ${plural(all.length, 'node')}` : '');
     table.hidden = matching.length === 0;
     byId('nodes-tools').hidden = all.length < 2 && !filter.value;
-    const isUnknown = model().ageOf('nodes') !== null || model().unavailable.includes('nodes');
+
+    // The gateway may serve the list of nodes from memory while no silo responds.
+    const isUnknown = (model().ageOf('nodes') ?? model().ageOf('verdict')) !== null || model().unavailable.includes('nodes');
     byId('nodes-empty').hidden = all.length > 0 || isUnknown;
     byId('nodes-unknown').hidden = all.length > 0 || !isUnknown;
     byId('nodes-no-match').hidden = all.length === 0 || matching.length > 0;

@@ -89,7 +89,7 @@ export function peerView(act, model) {
       attribute(row.root, 'data-standing', peerStatus(peer));
       text(row.name, peerName(peer.peerId));
       attribute(row.name, 'title', peer.peerId);
-      const silo = known.verdict?.silos && `on ${peer.silo ?? 'an unknown silo'}`;
+      const silo = known.isCluster && `on ${peer.silo ?? 'an unknown silo'}`;
       text(row.below, [peer.agent || peer.addresses[0], silo].filter(Boolean).join(', '));
       word.show(tone, label);
       const age = isUnread(peer) ? Infinity : known.ageOf('peer', peer.peerId);
@@ -98,7 +98,7 @@ export function peerView(act, model) {
       text(given, isUnread(peer) ? '–' : bytes(peer.bytes));
       fill.style.inlineSize = `${peer.bytes / Math.max(1, most) * 100}%`;
       const isBusy = age === null && peer.inFlight > 0;
-      text(doing, describeMisbehavior(peer) || (isBusy ? `${plural(peer.inFlight, 'request')} open` : ''));
+      text(doing, describeMisbehavior(peer) || (isBusy ? `${plural(peer.inFlight, 'block')} in flight` : ''));
       attribute(doing, 'data-tone', describeMisbehavior(peer) ? 'bad' : null);
       row.refresh();
     },

@@ -28,6 +28,15 @@ export function stagesOf({ stored, stages }, isOld) {
 /** Returns the largest shares, and those of banned or blocked peers. */
 export const selectShares = (rows, isUnfolded) => rows.filter((row, i) => isUnfolded || i < sharesShown || row.sanction);
 
+/** Explains a difference between the range's requests and those of the peers; empty if no failed silo can have caused one. */
+export function describeLostRequests({ stages }, { mayHaveLostSilo, peers }) {
+  const inFlight = peers.reduce((sum, peer) => sum + peer.inFlight, 0);
+
+  // The reports of a range and of its peers are read at different times, so a small difference is normal.
+  if (!mayHaveLostSilo || !(stages?.requested > 2 * inFlight)) return '';
+  return '“Requested” includes any requests that were lost with a silo, until they time out after 30 s.';
+}
+
 function shareView() {
   const name = make('code');
   const label = chip();
@@ -60,9 +69,10 @@ export function rangeWork(bar) {
   const origin = make('p.origin.quiet');
   const list = make('ul.shares', { 'aria-label': 'Blocks received from each peer' });
   const others = make('p.hint');
+  const lost = make('p.hint');
   const shares = new Keyed(list, shareView);
   const summary = make('div.work.summary', {}, legend, origin);
-  const peers = make('div.work', {}, list, others);
+  const peers = make('div.work', {}, list, others, lost);
   bar.append(...parts);
 
   function showStages(range, isOld) {
@@ -84,7 +94,7 @@ export function rangeWork(bar) {
     update(range, model, { isOld, isUnfolded }) {
       summary.hidden = peers.hidden = range.state === 'unknown';
       if (summary.hidden) return;
-      const hasSilo = !isEnded(range) && Boolean(range.silo ?? model.verdict?.silos);
+      const hasSilo = !isEnded(range) && (Boolean(range.silo) || model.isCluster);
       text(origin, describeOrigin(range, hasSilo));
       showStages(range, isOld);
 
@@ -96,7 +106,10 @@ export function rangeWork(bar) {
       const shown = selectShares(all, isUnfolded);
       shares.show(shown, row => row.share.peerId);
       list.hidden = shown.length === 0;
-      text(others, shown.length < all.length ? `and ${plural(all.length - shown.length, 'more peer')}` : '');
+      const isPartial = all.length > 0 && total < range.stored;
+      if (shown.length < all.length) text(others, `and ${plural(all.length - shown.length, 'more peer')}`);
+      else text(others, isPartial ? 'The shares omit blocks that were stored before the range last started, or by others.' : '');
+      text(lost, isOld ? '' : describeLostRequests(range, model));
     },
   };
 }

@@ -22,6 +22,37 @@ function extent({ chain, islands }, ranges) {
   return { first: Math.min(...lows), last: Math.max(...highs) };
 }
 
+/** Returns runs that also cover the highest missing heights of a range, until as many are stored as the range reports. */
+function catchUp(islands, { first, last, stored }) {
+  const own = islands.filter(run => run.first <= last && run.last >= first);
+  let lead = stored - own.reduce((sum, run) => sum + Math.min(run.last, last) - Math.max(run.first, first) + 1, 0);
+  const added = [];
+  let top = last;
+  for (const run of [...own.toReversed(), { first, last: first - 1 }]) {
+    const size = Math.min(lead, top - run.last);
+    if (size > 0) {
+      added.push({ first: top - size + 1, last: top });
+      lead -= size;
+    }
+
+    top = run.first - 1;
+  }
+
+  return [...islands, ...added].sort((a, b) => a.first - b.first);
+}
+
+/**
+ * A range's events are newer than its chain's details. Returns the details with the blocks that open ranges have stored since.
+ * Their number is exact, and their heights are estimated: a range stores from its highest block downward.
+ */
+export function withProgress(detail, ranges) {
+  if (detail.isPlaceholder || detail.islandCount !== detail.islands.length) return detail;
+  const islands = ranges.filter(range => range.visibleToAll).reduce(catchUp, detail.islands);
+  const sizeOf = runs => runs.reduce((sum, run) => sum + length(run), 0);
+  const blocks = detail.chain.blocks + sizeOf(islands) - sizeOf(detail.islands);
+  return { ...detail, islands, islandCount: islands.length, chain: { ...detail.chain, blocks } };
+}
+
 /** Returns contiguous segments in ascending order: stored, missing, or in a running, stalled or paused range. */
 export function stretches(detail, allRanges) {
   const ranges = allRanges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r));

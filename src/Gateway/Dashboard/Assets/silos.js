@@ -1,15 +1,15 @@
 // The table of a cluster's silos.
 
-import { describeActivity } from './cluster.js';
+import { describeActivity, describeNodes } from './cluster.js';
 import { Keyed, byId, text } from './dom.js';
-import { count, words } from './format.js';
+import { words } from './format.js';
 import { ageLabel, chip, plainRow } from './row.js';
 
 const tones = { active: 'good', joining: 'busy', stopping: 'busy' };
 
 function siloView() {
   const { root, name, below, cells: [, state, nodes, ranges, peers, download, problem] } =
-    plainRow(['Silo', 'State', 'Nodes', 'Ranges', 'Peers', 'Download', 'Problem']);
+    plainRow(['Silo', 'State', 'Nodes', 'Ranges', 'Peers', 'Download (3 s mean)', 'Problem']);
   const label = chip();
   const asOf = ageLabel();
   state.append(label, asOf);
@@ -20,7 +20,7 @@ function siloView() {
       text(name, silo.name);
       text(below, silo.address);
       label.show(silo.problem ? 'bad' : tones[silo.state] ?? 'plain', words(silo.state));
-      text(nodes, count(nodeCount));
+      text(nodes, nodeCount);
       describeActivity(silo, age !== null).forEach((value, i) => text([ranges, peers, download][i], value));
       text(problem, silo.problem ?? '');
     },
@@ -31,10 +31,12 @@ function siloView() {
 export function siloTable() {
   const views = new Keyed(byId('silos'), siloView, byId('silo-head'));
   return model => {
-    const { verdict, nodes } = model;
+    const nodes = model.unavailable.includes('nodes') ? null : model.nodes;
     const age = model.ageOf('verdict');
-    const rows = (verdict?.silos ?? []).map(silo => ({ silo, age, nodeCount: nodes.filter(n => n.silo === silo.name).length }));
+    const rows = (model.verdict?.silos ?? []).map(silo => ({ silo, age, nodeCount: describeNodes(silo, nodes) }));
     views.show(rows, ({ silo }) => `${silo.name}/${silo.address}`);
-    byId('silos-section').hidden = rows.length === 0;
+    byId('silos-section').hidden = !model.isCluster;
+    byId('silos').hidden = rows.length === 0;
+    byId('silos-unknown').hidden = rows.length > 0;
   };
 }
