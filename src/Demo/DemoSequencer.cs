@@ -64,9 +64,9 @@ public static class DemoSequencer
             await store.AppendAsync(batch, cancellationToken);
         }
 
+        IBlockStore served = servesFrom == 0 ? store : new DemoStore(store, DemoRole.Honest, chain.Spec, servesFrom);
         await using ServeNode node = await DemoPeer.ServeAsync(
-            chain.Spec, new DemoStore(store, DemoRole.Honest, chain.Spec, servesFrom), inBulk: true,
-            new AcceptAllGossipHandler(chain.Spec), cancellationToken);
+            chain.Spec, served, inBulk: true, new AcceptAllGossipHandler(chain.Spec), cancellationToken);
         foreach (PayloadVersion version in BlockTopic.Versions)
             node.Gossip!.Subscribe(BlockTopic.Name(chain.Spec.ChainId, version));
         await Console.Out.WriteLineAsync($"{node.Addresses[0]} {sequencer.Address}");
