@@ -11,7 +11,7 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
 {
     private const int ConflictsMax = 16;
 
-    /// <summary>Maximum number of peers whose silo is recorded. The record then starts anew with the next requests.</summary>
+    /// <summary>Maximum number of peers whose silo is recorded. The record then starts again with the next requests.</summary>
     private const int PeersMax = 1_024;
 
     private const string AwaitsPruningText =
