@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using Orleans.CodeGeneration;
+using Orleans.Metadata;
 
 namespace OpSync.Contracts.Heads;
 
@@ -8,7 +9,7 @@ namespace OpSync.Contracts.Heads;
 /// It is separate from <see cref="IHeadGrain"/>, because a higher version of that interface would fail every call to a silo of
 /// 0.5.0.
 /// </remarks>
-[Alias("opsync.ISourceAnchorGrain"), Version(1)]
+[Alias("opsync.ISourceAnchorGrain"), Version(1), DefaultGrainType("heads")]
 public interface ISourceAnchorGrain : IGrainWithIntegerKey
 {
     /// <summary>

@@ -1,10 +1,11 @@
 using Orleans.CodeGeneration;
+using Orleans.Metadata;
 
 namespace OpSync.Contracts.Monitoring;
 
 /// <summary>Collects evidence that sidecars or load balancers get no health status. Implemented by the health monitor.</summary>
 /// <remarks>A higher version of <see cref="IHealthMonitorGrain"/> would fail every call to a silo of 0.5.0.</remarks>
-[Alias("opsync.IProbeMonitorGrain"), Version(1)]
+[Alias("opsync.IProbeMonitorGrain"), Version(1), DefaultGrainType("watch")]
 public interface IProbeMonitorGrain : IGrainWithIntegerKey
 {
     /// <summary>Reports the health requests that a gateway has received since its last report.</summary>

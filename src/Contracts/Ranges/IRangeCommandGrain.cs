@@ -1,4 +1,5 @@
 using Orleans.CodeGeneration;
+using Orleans.Metadata;
 
 namespace OpSync.Contracts.Ranges;
 
@@ -7,7 +8,7 @@ namespace OpSync.Contracts.Ranges;
 /// Call it only if <see cref="ChainReport.HasRangeCommands"/> is set. It is a separate interface, because a higher version of
 /// an existing one would fail every call to a silo of 0.6.0.
 /// </remarks>
-[Alias("opsync.IRangeCommandGrain"), Version(1)]
+[Alias("opsync.IRangeCommandGrain"), Version(1), DefaultGrainType("chain")]
 public interface IRangeCommandGrain : IGrainWithIntegerKey
 {
     /// <summary>Pauses, resumes or cancels a range, if the caller is permitted to.</summary>

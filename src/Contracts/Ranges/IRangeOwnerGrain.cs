@@ -1,4 +1,5 @@
 using Orleans.CodeGeneration;
+using Orleans.Metadata;
 
 namespace OpSync.Contracts.Ranges;
 
@@ -7,7 +8,7 @@ namespace OpSync.Contracts.Ranges;
 /// These calls do not tell an administrator from other callers, so they trust every caller that is no owner.
 /// <see cref="IRangeCommandGrain"/> replaces them.
 /// </remarks>
-[Alias("opsync.IRangeOwnerGrain"), Version(1)]
+[Alias("opsync.IRangeOwnerGrain"), Version(1), DefaultGrainType("chain")]
 public interface IRangeOwnerGrain : IGrainWithIntegerKey
 {
     /// <summary>Withdraws the caller if it is one of the range's several owners, and otherwise cancels the range.</summary>

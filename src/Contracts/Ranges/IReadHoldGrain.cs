@@ -1,9 +1,10 @@
 using Orleans.CodeGeneration;
+using Orleans.Metadata;
 
 namespace OpSync.Contracts.Ranges;
 
 /// <summary>Coordinates automatic pruning with the ranges of one chain. Implemented by the chain grain.</summary>
-[Alias("opsync.IReadHoldGrain"), Version(1)]
+[Alias("opsync.IReadHoldGrain"), Version(1), DefaultGrainType("chain")]
 public interface IReadHoldGrain : IGrainWithIntegerKey
 {
     /// <summary>Reserves the heights that no range needs for pruning. New ranges that need them wait until it ends.</summary>

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using Orleans.CodeGeneration;
+using Orleans.Metadata;
 using Orleans.Concurrency;
 
 namespace OpSync.Contracts.Ranges;
@@ -9,7 +10,7 @@ namespace OpSync.Contracts.Ranges;
 /// Call it only if <see cref="ChainReport.OpenStreams"/> is not null. It is a separate interface, because a higher version of
 /// an existing one would fail every call to a silo of 0.6.0. Every call is idempotent.
 /// </remarks>
-[Alias("opsync.IStreamLeaseGrain"), Version(1)]
+[Alias("opsync.IStreamLeaseGrain"), Version(1), DefaultGrainType("chain")]
 public interface IStreamLeaseGrain : IGrainWithIntegerKey
 {
     /// <summary>Registers a stream, or renews its lease and that of its chunks. A lease lasts 45 s.</summary>

@@ -4,6 +4,7 @@ using OpSync.Contracts.Storing;
 using OpSync.SimulationKit;
 using OpSync.TestKit;
 using Orleans.CodeGeneration;
+using Orleans.Metadata;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Rules;
@@ -40,6 +41,27 @@ public sealed class ContractRecordTests
             interfaces,
             t => !t.IsDefined(typeof(VersionAttribute), inherit: false) || !t.IsDefined(typeof(AliasAttribute), inherit: false));
         Assert.DoesNotContain(classes, t => !t.IsDefined(typeof(GrainTypeAttribute), inherit: false));
+    }
+
+    /// <summary>
+    /// If a class has moved between two releases, Orleans finds two candidates for its interfaces in a mixed cluster. It selects
+    /// one only if the interface is named after the class, or names the grain type.
+    /// </summary>
+    [Fact]
+    public void Interface_that_is_not_named_after_its_grain_names_the_grain_type()
+    {
+        IEnumerable<string> ambiguous =
+            from grain in Application
+            where grain.IsDefined(typeof(GrainTypeAttribute), inherit: false)
+            from contract in grain.GetInterfaces().Intersect(Application)
+            where ContractRecord.IsGrainInterface(contract) && contract.Name != $"I{grain.Name}"
+            where FirstArgumentOf<DefaultGrainTypeAttribute>(contract) != FirstArgumentOf<GrainTypeAttribute>(grain)
+            select contract.Name;
+
+        Assert.Empty(ambiguous);
+
+        static string? FirstArgumentOf<T>(Type type) =>
+            (string?)type.CustomAttributes.SingleOrDefault(a => a.AttributeType == typeof(T))?.ConstructorArguments[0].Value;
     }
 
     [Fact]
