@@ -104,8 +104,12 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
         {
             await using NpgsqlTransaction transaction =
                 await connection.BeginTransactionAsync(IsolationLevel.RepeatableRead).ConfigureAwait(false);
-            await connection.ExecuteAsync(
-                "SELECT runs_version FROM opsync_chains WHERE chain_id = $1 FOR NO KEY UPDATE", chain).ConfigureAwait(false);
+
+            // The chain's writers wait for this lock, so a frozen process must lose it as soon as a frozen writer would.
+            await connection.ExecuteAsync("""
+                SELECT set_config('idle_in_transaction_session_timeout', '5s', true)
+                FROM opsync_chains WHERE chain_id = $1 FOR NO KEY UPDATE
+                """, chain).ConfigureAwait(false);
             Remembered known = await ReadAsync(connection, part).ConfigureAwait(false);
             RunMap runs = new([.. known.Runs]);
             BlockRange[] renewed = await RenewAsync(connection, runs, known.Changes).ConfigureAwait(false);
