@@ -86,10 +86,13 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.True(source.HasChanged());
         ConfigDiff gone = Find(source, running);
         Assert.Equal((0x11, null), (gone.Plan.Nodes["one"].JwtSecret![0], gone.Plan.Nodes["one"].SetupProblem));
+        Assert.Equal(["one"], gone.WithoutSecretFile);
 
         Write("jwt.hex", new string('2', 64));
         Assert.True(source.HasChanged());
-        Assert.Equal(0x22, Assert.IsType<ConfigChange.Node>(Assert.Single(Find(source, gone.Plan).Steps)).Setup!.JwtSecret![0]);
+        ConfigDiff back = Find(source, gone.Plan);
+        Assert.Equal(0x22, Assert.IsType<ConfigChange.Node>(Assert.Single(back.Steps)).Setup!.JwtSecret![0]);
+        Assert.Empty(back.WithoutSecretFile);
     }
 
     [Fact]

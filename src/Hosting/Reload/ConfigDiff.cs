@@ -14,6 +14,9 @@ internal sealed record ConfigDiff(
     /// <summary>Messages about changes that were not applied and are probably unintended.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <inheritdoc cref="NodeConfigDiff.WithoutSecretFile"/>
+    public IReadOnlyList<string> WithoutSecretFile { get; init; } = [];
+
     /// <param name="started">The configuration at process start.</param>
     /// <param name="running">The configuration currently in effect.</param>
     /// <param name="wanted">The configuration in the files.</param>
@@ -68,7 +71,11 @@ internal sealed record ConfigDiff(
             steps.Add(step);
         }
 
-        return new ConfigDiff(config, steps, [.. changed.Order(StringComparer.Ordinal)], restart) { Warnings = warnings };
+        return new ConfigDiff(config, steps, [.. changed.Order(StringComparer.Ordinal)], restart)
+        {
+            Warnings = warnings,
+            WithoutSecretFile = [.. nodes.WithoutSecretFile],
+        };
 
         static ReadOnlySpan<byte> RollupOf(ChainConfig chain) => chain.Rollup.GetValueOrDefault().Span;
 

@@ -65,6 +65,7 @@ internal sealed class ConfigReloader(
     private long _readAt;
     private string? _fault;
     private string? _lostSecrets;
+    private IReadOnlyList<string> _withoutSecretFile = [];
     private string? _lostKey;
     private string? _lostClusterSecret;
     private bool _hasFailed;   // in the current reconcile pass
@@ -111,6 +112,7 @@ internal sealed class ConfigReloader(
         ConfigDiff changes = ConfigDiff.Find(started, Running, wanted, time);
         _running = changes.Plan;
         _warnings = changes.Warnings;
+        _withoutSecretFile = changes.WithoutSecretFile;
         _lostClusterSecret = started.ClusterSecret is { } secret && wanted.ClusterSecret?.Reveal() != secret.Reveal()
             ? "cluster.secret has changed. After a restart, the silo may have another peer ID, and be unable to decrypt "
                 + "the nodes that a command added. Restore the previous value."
@@ -150,7 +152,8 @@ internal sealed class ConfigReloader(
     }
 
     private string? DescribeLostSecrets() =>
-        Incidents.FormatNames(_usersOfPreviousSecrets.Order(StringComparer.Ordinal)) is not { } names ? null
+        Incidents.FormatNames(_usersOfPreviousSecrets.Union(_withoutSecretFile).Order(StringComparer.Ordinal)) is not { } names
+            ? null
             : $"These clients still use a JWT secret that is no longer in their file: {names}. They will reject OpSync after "
                 + "its next restart. Restart them and their op-nodes first, or restore the file.";
 

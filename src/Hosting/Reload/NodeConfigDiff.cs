@@ -29,6 +29,17 @@ internal sealed class NodeConfigDiff
 
     public NodeGroup[] Groups { get; }
 
+    /// <summary>Names of the nodes and groups that keep their previous secret, because its file is missing or empty.</summary>
+    public IEnumerable<string> WithoutSecretFile =>
+    [
+        .. from node in _wanted.Nodes
+           where HasKeptSecret(node.Value, Nodes.GetValueOrDefault(node.Key))
+           select node.Key,
+        .. from nodes in _wanted.NodeGroups
+           where HasKeptSecret(nodes.Setup, Array.Find(Groups, g => g.Name == nodes.Name)?.Setup)
+           select nodes.Name,
+    ];
+
     /// <summary>Returns a step for each node or group that was added, changed or removed.</summary>
     public IEnumerable<(string Name, ConfigChange Step)> Steps()
     {
@@ -99,6 +110,9 @@ internal sealed class NodeConfigDiff
     private static NodeSetup WithSecret(NodeSetup current, NodeSetup? previous) =>
         current.SetupProblem is not null && previous is { JwtSecret: { } secret } && previous.Url == current.Url
             ? current with { JwtSecret = secret, SetupProblem = null } : current;
+
+    private static bool HasKeptSecret(NodeSetup wanted, NodeSetup? merged) =>
+        wanted.SetupProblem is not null && merged?.JwtSecret is not null;
 
     private static bool AreEqual(NodeSetup? previous, NodeSetup? current) => previous == current
         || (HasOtherSecret(previous, current) && previous!.JwtSecret.AsSpan().SequenceEqual(current!.JwtSecret));
