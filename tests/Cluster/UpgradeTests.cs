@@ -35,6 +35,9 @@ public sealed class UpgradeTests(ClusterFixture fixture)
         }
 
         await deployment.AssertCompleteAsync();
-        await deployment.SaysAsync("/v1/status", "\"gateways\":[{");
+        await TestTime.UntilAsync(
+            () => deployment.GetAsync("/v1/status"),
+            static status => status["verdict"] is { } health
+                && health["gateways"] is not null && health["otherGatewaysUnknown"] is null);
     }
 }

@@ -82,7 +82,7 @@ internal static class StatusCommand
     {
         if (status.Verdict is not { Silos: { } known } health) return status;
         SiloReport[] silos = [.. known.Select(static s => s with { Activity = null })];
-        return status with { Verdict = health with { Silos = silos, Gateways = null } };
+        return status with { Verdict = health with { Silos = silos, Gateways = null, OtherGatewaysUnknown = false } };
     }
 
     private static string[] Draw(Snapshot snapshot, bool isWide, int? height)
