@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  curve, hoursKnown, lagHeight, place, rateAxisTop, steadyLag, summary, withCurrentRate,
+  curve, hoursKnown, lagHeight, periodOf, place, rateAxisTop, steadyLag, stepsOf, summary, withCurrentRate,
 } from '../../../src/Gateway/Dashboard/Assets/curve.js';
 import { gapsOf, countMissing, pieces, stretches, withProgress } from '../../../src/Gateway/Dashboard/Assets/scale.js';
 import { chain, range } from '../Scenes/answers.mjs';
@@ -79,6 +79,12 @@ test('A line breaks where nothing is known', () => {
   assert.deepEqual(curve([null, null], v => v, 100, 10), { line: '', area: '' });
   assert.deepEqual(summary([null, 5, 2, null]), { last: 2, most: 5 });
   assert.equal(summary([null]), null);
+});
+
+test('A chart ends when its history was loaded, also within a step', () => {
+  const history = { start: new Date(now).toISOString(), stepSeconds: 300, lag: [1, 1], loadedAt: now + 375_000 };
+  assert.deepEqual(periodOf(history), { from: now, to: history.loadedAt });
+  assert.equal(curve([0, 1], v => v, 100, 10, stepsOf(history)).line, 'M0.0,10.0H80.0V0.0H100.0');
 });
 
 test('All lags share one scale, from a normal lag at the bottom to five minutes at the top', () => {

@@ -27,6 +27,13 @@ test('Every value is old after 10 s without a heartbeat, and immediately without
   assert.equal(freshness.ageOf('verdict'), 0);
 });
 
+test('A value that an event replaces does not keep the age of the previous one', () => {
+  const { freshness } = start();
+  freshness.receiveHeartbeat(beat({ kind: 'verdict', id: 'all', ageSeconds: 7 }));
+  freshness.receiveValue('verdict', 'all');
+  assert.equal(freshness.ageOf('verdict'), Infinity);
+});
+
 test('An item that a heartbeat lists is old until one no longer does', () => {
   const { time, freshness } = start();
   freshness.receiveHeartbeat(beat({ kind: 'chain', id: '10', ageSeconds: 6 }, { kind: 'peer', id: 'a', ageSeconds: null }));

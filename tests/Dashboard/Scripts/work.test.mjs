@@ -6,9 +6,9 @@ import {
 } from '../../../src/Gateway/Dashboard/Assets/range-work.js';
 
 test('the callers and the silo of a range are named, or unknown', () => {
-  assert.equal(describeOrigin({ postedBy: ['', 'a'], silo: 's' }, true), 'Posted by a caller without a token and a, on s');
+  assert.equal(describeOrigin({ postedBy: ['', 'a'], silo: 's' }, true), 'Posted by a caller without a token and a; runs on s');
   assert.equal(describeOrigin({ postedBy: [...'abcde'] }, false), 'Posted by a, b, c and 2 others');
-  assert.equal(describeOrigin({}, true), 'Posted by an unknown caller, on an unknown silo');
+  assert.equal(describeOrigin({}, true), 'Posted by an unknown caller; runs on an unknown silo');
 });
 
 test('omitted stages are unknown, and an old range has no requests', () => {

@@ -42,12 +42,15 @@ function describeCoverage(lack, chain, isCurrent) {
 }
 
 /** Formats the current value (the last recorded one if unknown), and the period's peak if that is much higher. */
-function formatCurrentAndPeak(present, values, words) {
+function formatCurrentAndPeak(present, values, words, describePeak) {
   const { last, most } = summary(values) ?? { last: null, most: 0 };
   const now = present ?? last;
   if (now === null) return 'not known yet';
-  return `${words(now)} ${present === null ? 'recently' : 'now'}${most > now * 2 + 1 ? `, ${words(most)} at most` : ''}`;
+  return `${words(now)} ${present === null ? 'recently' : 'now'}${most > now * 2 + 1 ? `, ${describePeak(words(most))}` : ''}`;
 }
+
+const highestAverage = peak => `highest average ${peak}`;
+const atMost = peak => `${peak} at most`;
 
 /** Lists the highest anchors, so that the result of "Trust a block" is visible. total: the number of all anchors. */
 function describeAnchors(anchors, total) {
@@ -106,6 +109,7 @@ export function chainView(act, model) {
   const speed = rateChart();
   const lag = lagChart();
   const begin = make('span');
+  const step = make('span');
   const end = make('span');
   const speedNow = make('span.quiet');
   const lagNow = make('span.quiet');
@@ -180,12 +184,13 @@ export function chainView(act, model) {
     if (!box.hidden) showGaps(detail.islands.length > 0 ? gapsOf(detail, open) : []);
   }
 
-  /** The charts end now only while they are reloaded. Otherwise their axis shows the times. Their last step may not be over. */
-  function showPeriod(history, hours, now, isCurrent) {
+  /** The charts end now only while they are reloaded. Otherwise their axis shows the times. */
+  function showPeriod(history, hours, isCurrent) {
     const period = history && periodOf(history);
-    const at = time => (period ? hour(new Date(Math.min(period[time], now))) : '');
+    const at = time => (period ? hour(new Date(period[time])) : '');
     if (isCurrent) text(begin, hours === 1 ? 'an hour ago' : `${hours} hours ago`);
     else text(begin, at('from'));
+    text(step, history ? `in steps of ${about(history.stepSeconds)}` : '');
     text(end, isCurrent ? 'now' : at('to'));
   }
 
@@ -208,7 +213,7 @@ export function chainView(act, model) {
   const stock = make('div.stock', {}, whole, strip, make('p.axis', {}, low, high), legend);
   const noRuns = make('p.quiet', {}, 'The gaps between the stored blocks are unknown.');
   const days = make('div.days', {}, titled('Blocks per second', speedNow), speed.root, titled('Lag', lagNow), lag.root,
-    make('p.axis', {}, begin, end));
+    make('p.axis', {}, begin, step, end));
   const newest = make('p.newest', {}, tip, age);
   const parts = make('div.parts', {}, make('div', {}, heads.root, stock, noRuns), days);
   const header = make('header', {}, name, word, asOf, make('span.grow'), newest);
@@ -243,13 +248,13 @@ export function chainView(act, model) {
       const history = known.histories.get(chain.chainId);
       const own = known.incidents.filter(i => i.chainId === chain.chainId && !i.node);
       lag.show(history, history?.lag, own, chain.name);
-      showPeriod(history, known.hours, now, !isOld && known.ageOf('history', chain.chainId) === null);
+      showPeriod(history, known.hours, !isOld && known.ageOf('history', chain.chainId) === null);
       const hasOldRange = known.ranges.some(r => r.chainId === chain.chainId && known.ageOf('range', r.id) !== null);
       if (history) speed.show(history, isOld || hasOldRange ? null : known.speedOf(chain) ?? undefined, chain.name);
       if (isOld || hasOldRange) text(speedNow, 'unknown');
-      else text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate));
+      else text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate, highestAverage));
       const storedAge = chain.storedAt ? Math.max(0, now - Date.parse(chain.storedAt)) / 1000 : null;
-      text(lagNow, isOld ? 'unknown' : formatCurrentAndPeak(storedAge, history?.lag ?? [], about));
+      text(lagNow, isOld ? 'unknown' : formatCurrentAndPeak(storedAge, history?.lag ?? [], about, atMost));
       stock.hidden = Boolean(detail.isPlaceholder);
       noRuns.hidden = !detail.isPlaceholder || !isOld;
       showStrip(open, !isOld && !hasOldRange);

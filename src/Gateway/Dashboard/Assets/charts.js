@@ -1,6 +1,6 @@
 // History charts: lag and blocks per second.
 
-import { curve, lagHeight, periodOf, place, rateAxisTop, stepAt, summary, withCurrentRate } from './curve.js';
+import { curve, lagHeight, periodOf, place, rateAxisTop, stepAt, stepsOf, summary, withCurrentRate } from './curve.js';
 import { attribute, make, makeSvg } from './dom.js';
 import { about, hour, rate } from './format.js';
 import { readout } from './hover.js';
@@ -34,8 +34,8 @@ function canvas() {
       }));
       attribute(grid, 'd', ticks.map(([value]) => `M0,${((1 - heightOf(value)) * (height - 1)).toFixed(1)}H${width}`).join(''));
     },
-    drawLine(values, heightOf) {
-      const path = curve(values, heightOf, width, height - 1);
+    drawLine(history, values, heightOf) {
+      const path = curve(values, heightOf, width, height - 1, history && stepsOf(history));
       attribute(line, 'd', path.line || null);
       attribute(area, 'd', path.area || null);
     },
@@ -68,7 +68,7 @@ export function lagChart(ticks = lagAxis) {
         const box = { x: from.toFixed(1), y: 0, width: Math.max(2, to - from).toFixed(1), height };
         return makeSvg('rect', { class: levelTone[one.level], ...box });
       }));
-      drawLine(values ?? [], lagHeight);
+      drawLine(history, values ?? [], lagHeight);
       const sum = summary(values ?? []);
       const label = sum && `Lag of ${who} over the last hours: ${about(sum.last)} now, ${about(sum.most)} at most.`;
       attribute(svg, 'aria-label', label ?? `No lag of ${who} is known yet.`);
@@ -93,7 +93,7 @@ export function rateChart() {
       drawn = { history, current, rates: withCurrentRate(history.blocksPerSecond, current) };
       const top = rateAxisTop(history.blocksPerSecond, current);
       drawAxis([[top, rate(top)], [top / 2, rate(top / 2)], [0, '0']], speed => speed / top);
-      drawLine(drawn.rates, speed => speed / top);
+      drawLine(history, drawn.rates, speed => speed / top);
       attribute(svg, 'aria-label', `Blocks of ${name} stored per second over the last hours.`);
     },
   };

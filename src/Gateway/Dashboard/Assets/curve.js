@@ -10,10 +10,17 @@ export const lagHeight = seconds => Math.min(1, Math.log(Math.max(seconds, lagMi
 /** Returns the position of a time between two others, from 0 to 1. */
 export const place = (from, to) => moment => Math.min(1, Math.max(0, (moment - from) / (to - from)));
 
+/** Returns the number of steps that had passed when a history was loaded. The last step counts only in part. */
+export function stepsOf({ start, stepSeconds, lag, loadedAt }) {
+  const steps = Math.max(1, lag.length);
+  const passed = (loadedAt - Date.parse(start)) / 1000 / stepSeconds;
+  return passed > steps - 1 && passed < steps ? passed : steps;
+}
+
 /** The period that a history covers. */
-export const periodOf = ({ start, stepSeconds, lag }) => {
-  const from = Date.parse(start);
-  return { from, to: from + Math.max(1, lag.length) * stepSeconds * 1000 };
+export const periodOf = history => {
+  const from = Date.parse(history.start);
+  return { from, to: from + stepsOf(history) * history.stepSeconds * 1000 };
 };
 
 /** Returns the age of the oldest recorded value, in hours. */
@@ -26,10 +33,10 @@ export function hoursKnown({ lag, blocksPerSecond, nodes, stepSeconds }) {
 
 /**
  * Returns the SVG paths of a step line, broken where values are missing, and of the area below it, for a chart of
- * the given size. The y axis points down.
+ * the given size. The y axis points down. steps: the number of values that fill the width.
  */
-export function curve(values, heightOf, width, height) {
-  const x = i => (i / values.length * width).toFixed(1);
+export function curve(values, heightOf, width, height, steps = values.length) {
+  const x = i => (Math.min(1, i / steps) * width).toFixed(1);
   const y = value => (height - heightOf(value) * height).toFixed(1);
   let line = '';
   let area = '';
@@ -64,9 +71,9 @@ export function rateAxisTop(rates, current) {
 }
 
 /** Returns the start time and value of the step at a position in the chart. */
-export function stepAt({ start, stepSeconds }, values, share) {
-  const i = Math.floor(share * values.length);
-  return { when: new Date(Date.parse(start) + i * stepSeconds * 1000), value: values[i] ?? null };
+export function stepAt(history, values, share) {
+  const i = Math.floor(share * stepsOf(history));
+  return { when: new Date(Date.parse(history.start) + i * history.stepSeconds * 1000), value: values[i] ?? null };
 }
 
 /** The last value that is known, and the greatest; null if none is. */

@@ -55,6 +55,11 @@ export class Freshness {
     this.problem = problem;
   }
 
+  /** Records that an event replaced an item. A stale item stays stale, but its age is unknown until the next heartbeat. */
+  receiveValue(kind, id) {
+    if (this.#stale.has(`${kind}/${id}`)) this.#stale.set(`${kind}/${id}`, -Infinity);
+  }
+
   /** True if the gateway's feed has never read an item, as when the feed starts during an outage. */
   isUnread(kind, id) {
     return this.#unread.has(`${kind}/${id}`);

@@ -104,7 +104,7 @@ export async function loadHistories(model) {
 
   if (histories.length === 0) return;   // keeps the previous charts
   model.hours = hours;
-  model.histories = new Map(histories.map(h => [h.chainId, h]));
+  model.histories = new Map(histories.map(h => [h.chainId, { ...h, loadedAt: model.now() }]));
 }
 
 /** Reloads a chain shortly after it changes. One request per chain at a time keeps responses in order. */

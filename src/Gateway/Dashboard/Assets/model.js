@@ -245,6 +245,7 @@ export class Model {
   receive(type, data) {
     const id = type === 'verdict' ? verdictId : idOf(data);
     for (const updated of this.#pendingRequests) updated.add(id);
+    this.freshness.receiveValue(type, { verdict: 'all', chain: data.chainId }[type] ?? id);
     switch (type) {
       case 'chain': this.setDetail(withoutDetails(data)); break;
       case 'range': this.setRange(data); break;

@@ -17,7 +17,7 @@ function describeCallers(names) {
 
 /** hasSilo: true for an open range of a cluster, where a missing silo is unknown. */
 export const describeOrigin = (range, hasSilo) =>
-  `Posted by ${describeCallers(range.postedBy)}${hasSilo ? `, on ${range.silo ?? 'an unknown silo'}` : ''}`;
+  `Posted by ${describeCallers(range.postedBy)}${hasSilo ? `; runs on ${range.silo ?? 'an unknown silo'}` : ''}`;
 
 /** Returns the number of blocks by stage; undefined where it is unknown. An old range has no known requests. */
 export function stagesOf({ stored, stages }, isOld) {
