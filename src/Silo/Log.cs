@@ -82,6 +82,9 @@ internal static partial class Log
     [LoggerMessage(5089, LogLevel.Information, "Moving peer {PeerId} to silo {Silo}, which has fewer peers")]
     public static partial void PeerRebalanced(ILogger logger, string peerId, string silo);
 
+    [LoggerMessage(5090, LogLevel.Information, "Moved peer {PeerId} to silo {Silo}: it is connected there, and unreachable here")]
+    public static partial void UnreachablePeerMoved(ILogger logger, string peerId, string silo);
+
     [LoggerMessage(5086, LogLevel.Warning,
         "Handover of {Grain} timed out: it is waiting for the database or another silo. If it does not move before this silo "
             + "exits, it resumes once another silo can read its state from the database")]

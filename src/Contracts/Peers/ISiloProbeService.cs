@@ -24,6 +24,14 @@ public interface ISiloProbeService : IGrainService
     /// </summary>
     [Alias("offer-peer")]
     Task<PeerMoveResult> OfferPeer(PeerMoveOffer offer);
+
+    /// <summary>
+    /// Returns those of the caller's unreachable peers from which this silo can download without dialing. Call this only if it
+    /// reports <see cref="SiloProbeReport.HostedPeers"/>.
+    /// </summary>
+    /// <param name="epochs">The epoch of each peer's grain, by peer ID.</param>
+    [Alias("find-connected-peers")]
+    Task<string[]> FindConnectedPeers(Dictionary<string, long> epochs);
 }
 
 /// <summary>The state that a silo reports to the other silos.</summary>

@@ -23,7 +23,8 @@ namespace OpSync.Grains.Peers;
 /// banned   PeerPolicy       by an operator, or for reported outcomes and proven misbehavior unless it is static or
 ///                           protected; a tick detects the expiry
 /// stored   FlushAsync       immediately after a setup, a ban or an operator's action; a changed score within 5 s
-/// moved    IPeerPlacement   to a silo with fewer peers, once its requests have ended and its score is stored
+/// moved    IPeerPlacement   to a silo with fewer peers, or to one that is connected if dials fail here, once its requests
+///                           have ended and its score is stored
 /// </code>
 /// </remarks>
 [GrainType("peer")]

@@ -48,6 +48,7 @@ internal sealed class PeerLink : SourceLink
     private string _agent = "";
     private bool _mayGrantMore;
     private volatile bool _isNearby;
+    private int _dialsSinceIdentify;
 
     public PeerLink(PeerKey key, PeerId id, SwarmHolder swarm, ChainRegistry chains, ClusterPeerIds own, LinkContext context)
         : base(key, context)
@@ -80,6 +81,12 @@ internal sealed class PeerLink : SourceLink
     /// <summary>Null unless the peer has advertised the blocks of a chain.</summary>
     public HostedPeer? Hosted =>
         _chains is { Length: > 0 } ? new HostedPeer(Key.Value, Volatile.Read(ref _addresses), _mayGrantMore, IsConnected) : null;
+
+    /// <summary>
+    /// True once a dial has failed and the next one has begun. A peer that is full disconnects right after the handshake, so only
+    /// its identify message counts as success.
+    /// </summary>
+    public bool IsUnreachable => Volatile.Read(ref _dialsSinceIdentify) > 1 && !IsConnected;
 
     /// <remarks>
     /// Dials in the background, and again whenever the connection is lost. A new address is tried immediately, even during
@@ -164,6 +171,7 @@ internal sealed class PeerLink : SourceLink
         _spanChains = spanChains;
         _agent = agent;
         _mayGrantMore = mayGrantMore;
+        Volatile.Write(ref _dialsSinceIdentify, 0);
         NotifyChanged();
     }
 
@@ -233,6 +241,7 @@ internal sealed class PeerLink : SourceLink
             if (Multiaddr.TryParse(text, out Multiaddr? address)) addresses.Add(address);
         }
 
+        Interlocked.Increment(ref _dialsSinceIdentify);
         DialResult result;
         try
         {

@@ -167,6 +167,21 @@ internal sealed class PeerLinks(
     /// <summary>Peers that serve blocks and have a link here, connected or not.</summary>
     public IEnumerable<HostedPeer> Hosted => PeerLinksOnly.Select(static l => l.Hosted).OfType<HostedPeer>();
 
+    /// <summary>Links to the peers that this silo has failed to dial.</summary>
+    public IEnumerable<PeerLink> Unreachable => PeerLinksOnly.Where(static l => l.IsUnreachable);
+
+    /// <summary>Returns true if a peer whose grain is on another silo is connected here and serves blocks.</summary>
+    /// <param name="epoch">
+    /// Epoch of that grain. Recording it ends an earlier activation here, which would keep the grain from arriving.
+    /// </param>
+    public bool PrepareTakeover(PeerKey peer, long epoch)
+    {
+        if (!PeerId.TryParse(peer.Value, out PeerId? id) || own.Contains(peer)) return false;
+        if (!swarm.IsReady || !swarm.Value.IsConnected(id) || !chains.ChainIds.Any(chain => Serves(id, chain))) return false;
+        epochs.Observe(peer, epoch);
+        return true;
+    }
+
     /// <summary>Other OpSync peers that are connected here and hold a chain.</summary>
     public IEnumerable<PeerKey> Holding(ulong chainId) =>
         PeerLinksOnly.Where(l => l.SupportsSpans(chainId) && swarm.Value.IsConnected(l.Id)).Select(static l => l.Key)
