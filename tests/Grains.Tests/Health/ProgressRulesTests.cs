@@ -58,6 +58,26 @@ public sealed class ProgressRulesTests
         ChainSnapshot Snapshot() => WithSource((int)(speed * _now) - (3 * Hour), batchInterval, hidesDerivation);
     }
 
+    /// <summary>The source is 5 minutes behind L1 about 3 minutes after it has slowed down.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(30)]
+    [InlineData(60)]
+    [InlineData(90)]
+    [InlineData(120)]
+    [InlineData(150)]
+    public void Source_that_slows_down_has_its_warning_in_time_whenever_its_next_batch_is_due(int phase)
+    {
+        const int lag = 168;
+        Run(Hour, () => At(_now - lag));
+        Run((3 * Minute) + Deadline, () => At(Hour - lag + ((_now - Hour) / 4)));
+
+        Assert.Equal(["sourceLate"], Open);
+
+        ChainSnapshot At(int l1Position) =>
+            WithPosition(l1Position, RoundDown(l1Position + phase, 3 * Minute) - phase, hidesDerivation: false);
+    }
+
     /// <summary>The source's L1 position waits while it applies a batch, at 15 times the chain's speed.</summary>
     [Theory]
     [InlineData(false)]

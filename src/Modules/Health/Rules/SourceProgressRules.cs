@@ -22,6 +22,9 @@ internal sealed class SourceProgressRules(ProgressTracker progress)
     /// <summary>The safe head of each source that hides its L1 position, and when it was last seen to change.</summary>
     private readonly Dictionary<(ulong Chain, int Source), (ulong Height, TimeSpan? MovedAt)> _safeHeads = [];
 
+    /// <summary>The highest derived block of each other source, and the source's L1 head when that was first seen.</summary>
+    private readonly Dictionary<(ulong Chain, int Source), (DateTimeOffset Time, DateTimeOffset ReachedAt)> _derived = [];
+
     /// <param name="clock">Monotonic time.</param>
     public IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, TimeSpan clock)
     {
@@ -55,6 +58,9 @@ internal sealed class SourceProgressRules(ProgressTracker progress)
     {
         DateTimeOffset l1Head = ToTime(seen.Position.L1Time);
         DateTimeOffset l1Position = ToTime(seen.Position.L1DerivedTime);
+        var source = (seen.Chain.ChainId, seen.Index);
+        if (!_derived.TryGetValue(source, out var derived) || derived.Time != seen.DerivedTime)
+            _derived[source] = derived = (seen.DerivedTime, l1Head);
         if (l1Head - l1Position < L1LagMin)
         {
             progress.End(seen.KeyOf("l1"));
@@ -63,7 +69,7 @@ internal sealed class SourceProgressRules(ProgressTracker progress)
         }
 
         bool readsSlowly = progress.IsLosingGround(seen.KeyOf("l1"), l1Position, l1Head, seen.Clock);
-        bool derivesSlowly = progress.IsLosingGround(seen.KeyOf("derived"), seen.DerivedTime, l1Head, seen.Clock);
+        bool derivesSlowly = progress.IsLosingGround(seen.KeyOf("derived"), derived.Time, l1Head, seen.Clock, derived.ReachedAt);
         string text = string.Create(
             CultureInfo.InvariantCulture,
             $"{seen.Host}: The source is {(l1Head - l1Position).TotalMinutes:N0} minutes behind L1, and derives more slowly "

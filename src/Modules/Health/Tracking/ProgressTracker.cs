@@ -47,8 +47,13 @@ internal sealed class ProgressTracker(HealthMonitorDocument document)
 
     /// <summary>Records the position of a subject that is far behind.</summary>
     /// <param name="chainTime">The timestamp of the chain's latest block.</param>
+    /// <param name="reachedAt">
+    /// The chain's position when the subject reached its own, if that is known. A first measurement starts there, so that the
+    /// batch which is due next does not count as a gain.
+    /// </param>
     /// <returns>True if the subject has made no progress for <see cref="Limit"/>, while the chain has advanced.</returns>
-    public bool IsLosingGround(ProgressKey key, DateTimeOffset position, DateTimeOffset chainTime, TimeSpan clock)
+    public bool IsLosingGround(
+        ProgressKey key, DateTimeOffset position, DateTimeOffset chainTime, TimeSpan clock, DateTimeOffset? reachedAt = null)
     {
         TimeSpan observed = _marks.Measure(key, clock);
         Recovery current = new(chainTime - position, position, clock);
@@ -56,7 +61,8 @@ internal sealed class ProgressTracker(HealthMonitorDocument document)
         ProgressMark? mark = _marks.FindRunning(key);
         if (mark is null || KeepsUp(mark, position, chainTime) || clock - recovery.Since >= RecoveryTime)
         {
-            mark = new ProgressMark(key.ChainId, key.Subject, key.Measure, position, TimeSpan.Zero, chainTime);
+            DateTimeOffset since = mark is null ? reachedAt ?? chainTime : chainTime;
+            mark = new ProgressMark(key.ChainId, key.Subject, key.Measure, position, TimeSpan.Zero, since);
             observed = TimeSpan.Zero;
             recovery = current;
         }
