@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  curve, hoursKnown, lagHeight, periodOf, place, rateAxisTop, steadyLag, stepsOf, summary, withCurrentRate,
+  curve, finishedRates, hoursKnown, lagHeight, periodOf, place, rateAxisTop, steadyLag, stepsOf, summary,
 } from '../../../src/Gateway/Dashboard/Assets/curve.js';
 import { gapsOf, countMissing, pieces, stretches, withProgress } from '../../../src/Gateway/Dashboard/Assets/scale.js';
 import { chain, range } from '../Scenes/answers.mjs';
@@ -26,8 +26,8 @@ test('A chain counts the blocks that its ranges have stored since it was loaded,
   assert.deepEqual(withProgress(detail, [{ ...ahead, stored: 3 }, { ...ahead, visibleToAll: false }]), detail);
 });
 
-test('The last step of the rate chart is the current rate, and is omitted while that is unknown', () => {
-  assert.deepEqual([10.5, null, undefined].map(current => withCurrentRate([2, 0], current)), [[2, 10.5], [2, null], [2, 0]]);
+test('The rate chart omits the step that is not over, and has room for the current rate', () => {
+  assert.deepEqual(finishedRates([2, 0]), [2, null]);
   assert.deepEqual([0.5, 10.5, 12].map(current => rateAxisTop([null, 0], current)), [1, 16, 16]);
 });
 

@@ -8,6 +8,7 @@ import {
 test('the callers and the silo of a range are named, or unknown', () => {
   assert.equal(describeOrigin({ postedBy: ['', 'a'], silo: 's' }, true), 'Posted by a caller without a token and a; runs on s');
   assert.equal(describeOrigin({ postedBy: [...'abcde'] }, false), 'Posted by a, b, c and 2 others');
+  assert.equal(describeOrigin({ postedBy: ['a'], silo: 's' }, true, true), 'Posted by a; ran on s');
   assert.equal(describeOrigin({}, true), 'Posted by an unknown caller; runs on an unknown silo');
 });
 

@@ -210,7 +210,8 @@ export function chainView(act, model) {
   }
 
   const titled = (name, value) => make('p', {}, make('span', {}, name), value);
-  const stock = make('div.stock', {}, whole, strip, make('p.axis', {}, low, high), legend);
+  const stockAsOf = ageLabel();
+  const stock = make('div.stock', {}, whole, strip, make('p.axis', {}, low, stockAsOf, high), legend);
   const noRuns = make('p.quiet', {}, 'The gaps between the stored blocks are unknown.');
   const days = make('div.days', {}, titled('Blocks per second', speedNow), speed.root, titled('Lag', lagNow), lag.root,
     make('p.axis', {}, begin, step, end));
@@ -249,14 +250,16 @@ export function chainView(act, model) {
       const own = known.incidents.filter(i => i.chainId === chain.chainId && !i.node);
       lag.show(history, history?.lag, own, chain.name);
       showPeriod(history, known.hours, !isOld && known.ageOf('history', chain.chainId) === null);
-      const hasOldRange = known.ranges.some(r => r.chainId === chain.chainId && known.ageOf('range', r.id) !== null);
-      if (history) speed.show(history, isOld || hasOldRange ? null : known.speedOf(chain) ?? undefined, chain.name);
+      const rangeAges = known.ranges.filter(r => r.chainId === chain.chainId).map(r => known.ageOf('range', r.id));
+      const hasOldRange = rangeAges.some(seconds => seconds !== null);
+      if (history) speed.show(history, isOld || hasOldRange ? null : known.speedOf(chain) ?? null, chain.name);
       if (isOld || hasOldRange) text(speedNow, 'unknown');
       else text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate, highestAverage));
       const storedAge = chain.storedAt ? Math.max(0, now - Date.parse(chain.storedAt)) / 1000 : null;
       text(lagNow, isOld ? 'unknown' : formatCurrentAndPeak(storedAge, history?.lag ?? [], about, atMost));
       stock.hidden = Boolean(detail.isPlaceholder);
       noRuns.hidden = !detail.isPlaceholder || !isOld;
+      stockAsOf.show(stock, hasOldRange && !isOld ? Math.max(...rangeAges) : null);
       showStrip(open, !isOld && !hasOldRange);
       showStore(chain);
     },

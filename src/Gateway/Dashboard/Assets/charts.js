@@ -1,6 +1,6 @@
 // History charts: lag and blocks per second.
 
-import { curve, lagHeight, periodOf, place, rateAxisTop, stepAt, stepsOf, summary, withCurrentRate } from './curve.js';
+import { curve, finishedRates, lagHeight, periodOf, place, rateAxisTop, stepAt, stepsOf, summary } from './curve.js';
 import { attribute, make, makeSvg } from './dom.js';
 import { about, hour, rate } from './format.js';
 import { readout } from './hover.js';
@@ -79,6 +79,8 @@ export function lagChart(ticks = lagAxis) {
 /** Chart of blocks per second over the last day. */
 export function rateChart() {
   const { root, svg, drawAxis, drawLine } = canvas();
+  const marker = makeSvg('path', { class: 'line' });
+  svg.append(marker);
   let drawn = null;
   readout(svg, share => {
     const { when, value } = drawn ? stepAt(drawn.history, drawn.rates, share) : { value: null };
@@ -87,13 +89,14 @@ export function rateChart() {
   return {
     root,
 
-    /** current: see withCurrentRate(). */
+    /** current: the current rate, which is marked at the right edge; null if it is unknown. */
     show(history, current, name) {
       if (drawn?.history === history && drawn.current === current) return;
-      drawn = { history, current, rates: withCurrentRate(history.blocksPerSecond, current) };
-      const top = rateAxisTop(history.blocksPerSecond, current);
+      drawn = { history, current, rates: finishedRates(history.blocksPerSecond) };
+      const top = rateAxisTop(drawn.rates, current);
       drawAxis([[top, rate(top)], [top / 2, rate(top / 2)], [0, '0']], speed => speed / top);
       drawLine(history, drawn.rates, speed => speed / top);
+      attribute(marker, 'd', current === null ? null : `M${width - 2},${((1 - current / top) * (height - 1)).toFixed(1)}h4`);
       attribute(svg, 'aria-label', `Blocks of ${name} stored per second over the last hours.`);
     },
   };

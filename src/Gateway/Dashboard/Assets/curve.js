@@ -56,16 +56,12 @@ export function curve(values, heightOf, width, height, steps = values.length) {
   return { line, area };
 }
 
-/**
- * Returns the rates to draw. The last step is not over, so its recorded mean is out of date at once, and the current rate
- * replaces it. current: null if the rate is unknown, and undefined if it is not measured yet.
- */
-export const withCurrentRate = (rates, current) =>
-  (current === undefined || rates.length === 0 ? rates : rates.with(-1, current));
+/** Returns the rates of the steps that are over. The recorded mean of the last one is out of date immediately. */
+export const finishedRates = rates => (rates.length === 0 ? rates : rates.with(-1, null));
 
 /** Returns the top of a rate chart's axis. It doubles for a high current rate, so that it does not follow every change. */
 export function rateAxisTop(rates, current) {
-  const { last, most } = summary(current === undefined ? rates : rates.slice(0, -1)) ?? { last: 0, most: 0 };
+  const { last, most } = summary(rates) ?? { last: 0, most: 0 };
   const top = Math.max(most * 1.1, last * 2) || 1;   // puts a typical rate at half height
   return current > top ? top * 2 ** Math.ceil(Math.log2(current / top)) : top;
 }

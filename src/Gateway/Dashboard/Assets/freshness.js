@@ -46,7 +46,7 @@ export class Freshness {
       // An age is rounded down, so keeping the first result stops the label from jumping.
       const known = this.#stale.get(key) ?? -Infinity;
       if (ageSeconds === null) return known;
-      return Math.abs(now - ageSeconds - known) < 2 ? known : now - ageSeconds;
+      return Math.abs(now - ageSeconds - known) <= 1 ? known : now - ageSeconds;
     };
     this.#stale = new Map(stale.map(({ kind, id, ageSeconds }) => [`${kind}/${id}`, readAt(`${kind}/${id}`, ageSeconds)]));
     this.#unread = new Set(stale.filter(item => item.ageSeconds === null).map(({ kind, id }) => `${kind}/${id}`));

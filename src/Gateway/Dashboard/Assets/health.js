@@ -85,7 +85,7 @@ function problemView(remedy) {
       advice.hidden = !incident.advice;
       runbook.show(incident.code);
       asOf.show(this.root, age);
-      text(length, age === null ? `for ${about((model.now() - Date.parse(incident.began)) / 1000)}` : '');
+      text(length, age === null ? `open for ${about((model.now() - Date.parse(incident.began)) / 1000)}` : '');
       text(button, way ? remedies[way] : '');
       button.hidden = !way;
     },

@@ -16,8 +16,10 @@ function describeCallers(names) {
 }
 
 /** hasSilo: true for an open range of a cluster, where a missing silo is unknown. */
-export const describeOrigin = (range, hasSilo) =>
-  `Posted by ${describeCallers(range.postedBy)}${hasSilo ? `; runs on ${range.silo ?? 'an unknown silo'}` : ''}`;
+export function describeOrigin(range, hasSilo, isOld) {
+  const place = hasSilo ? `; ${isOld ? 'ran' : 'runs'} on ${range.silo ?? 'an unknown silo'}` : '';
+  return `Posted by ${describeCallers(range.postedBy)}${place}`;
+}
 
 /** Returns the number of blocks by stage; undefined where it is unknown. An old range has no known requests. */
 export function stagesOf({ stored, stages }, isOld) {
@@ -95,7 +97,7 @@ export function rangeWork(bar) {
       summary.hidden = peers.hidden = range.state === 'unknown';
       if (summary.hidden) return;
       const hasSilo = !isEnded(range) && (Boolean(range.silo) || model.isCluster);
-      text(origin, describeOrigin(range, hasSilo));
+      text(origin, describeOrigin(range, hasSilo, isOld));
       showStages(range, isOld);
 
       // Of the ended ranges, only one at the top of the list shows its peers while it is folded.
