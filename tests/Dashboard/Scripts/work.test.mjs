@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeActivity, describeNodes } from '../../../src/Gateway/Dashboard/Assets/cluster.js';
 import {
-  describeLostRequests, describeOrigin, selectShares, stagesOf,
+  describeLostRequests, describeOrigin, describeShareSilo, selectShares, stagesOf,
 } from '../../../src/Gateway/Dashboard/Assets/range-work.js';
 
 test('the callers and the silo of a range are named, or unknown', () => {
@@ -45,4 +45,9 @@ test('requests that no peer has are explained after a silo has failed', () => {
   assert.match(describeLostRequests(range, { mayHaveLostSilo: true, peers: [{ inFlight: 3 }] }), /lost with a silo/);
   assert.equal(describeLostRequests(range, { mayHaveLostSilo: true, peers: [{ inFlight: 64 }] }), '');
   assert.equal(describeLostRequests(range, { mayHaveLostSilo: false, peers: [{ inFlight: 3 }] }), '');
+});
+
+test('A peer is not shown as being on a silo that has ended', () => {
+  const silos = [{ name: 'a', state: 'lost' }, { name: 'b', state: 'active' }];
+  assert.deepEqual(['a', 'b', undefined].map(silo => describeShareSilo({ silo }, silos)), ['was on a', 'b', 'silo unknown']);
 });

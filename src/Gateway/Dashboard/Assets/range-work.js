@@ -39,6 +39,13 @@ export function describeLostRequests({ stages }, { mayHaveLostSilo, peers }) {
   return '“Requested” includes any requests that were lost with a silo, until they time out after 30 s.';
 }
 
+/** Names a peer's silo. The range only knows the silo of its last request, which may have ended since. */
+export function describeShareSilo({ silo }, silos) {
+  if (!silo) return 'silo unknown';
+  const hasEnded = silos?.some(one => one.name === silo && ['lost', 'stopped'].includes(one.state));
+  return hasEnded ? `was on ${silo}` : silo;
+}
+
 function shareView() {
   const name = make('code');
   const label = chip();
@@ -48,14 +55,14 @@ function shareView() {
   const amount = make('span.num.quiet');
   return {
     root: make('li', {}, make('span.who', {}, name, label), silo, make('div.share', {}, fill), part, amount),
-    update({ share, total, sanction, hasSilo }) {
+    update({ share, total, sanction, place }) {
       const percent = share.blocks / total * 100;
       attribute(this.root, 'data-share', share.peerId);
       attribute(name, 'title', share.peerId);
       text(name, peerName(share.peerId));
       label.hidden = !sanction;
       label.show('bad', sanction ?? '');
-      text(silo, hasSilo ? share.silo ?? 'silo unknown' : '');
+      text(silo, place);
       fill.style.inlineSize = `${percent}%`;
       text(part, percent < 1 ? '< 1 %' : `${percent.toFixed(0)} %`);
       text(amount, `${plural(share.blocks, 'block')}, ${bytes(share.bytes)}`);
@@ -104,7 +111,9 @@ export function rangeWork(bar) {
       const isListed = isUnfolded || !isEnded(range) || model.ranges[0]?.id === range.id;
       const total = Math.max(1, range.shares.reduce((sum, share) => sum + share.blocks, 0));
       const excluded = new Map(model.peers.filter(peer => peerStatus(peer) === 'out').map(peer => [peer.peerId, peer.state]));
-      const all = isListed ? range.shares.map(share => ({ share, total, hasSilo, sanction: excluded.get(share.peerId) })) : [];
+      const placeOf = share => (hasSilo ? describeShareSilo(share, model.verdict?.silos) : '');
+      const rowOf = share => ({ share, total, place: placeOf(share), sanction: excluded.get(share.peerId) });
+      const all = isListed ? range.shares.map(rowOf) : [];
       const shown = selectShares(all, isUnfolded);
       shares.show(shown, row => row.share.peerId);
       list.hidden = shown.length === 0;
