@@ -80,15 +80,30 @@ internal static class FleetDemo
     private static bool HasFailedOver(StatusJson status, ulong stoppedAt) => status.Verdict is { Ok: false }
         && status.Nodes?.Count(n => n.State == NodeState.AtTip && n.Head?.Number > stoppedAt) == DemoFleet.NodeCount - 1;
 
+    /// <summary>Returns the number of stored blocks that the lagging replica lacks; null if that is unknown.</summary>
+    private static long? LagOf(StatusJson status) =>
+        status.Chains is [{ Stored: { } top }]
+        && status.Nodes?.FirstOrDefault(static n => n.Name == DemoFleet.LaggingNode)?.Head is { } head
+            ? (long)top.Number - (long)head.Number
+            : null;
+
     /// <summary>Prints the status once it meets a condition, or on timeout.</summary>
+    /// <remarks>The timeout restarts whenever the lagging replica gains on the chain, which is slow on a busy machine.</remarks>
     /// <returns>False on timeout.</returns>
     private static async Task<bool> ShowWhenAsync(
         GatewayClient client, Func<StatusJson, bool> condition, CancellationToken cancellationToken)
     {
         long started = Stopwatch.GetTimestamp();
+        long lagMin = long.MaxValue;
         while (true)
         {
             StatusJson status = await client.GetAsync<StatusJson>("/v1/status", cancellationToken);
+            if (LagOf(status) is { } lag && lag < lagMin)
+            {
+                lagMin = lag;
+                started = Stopwatch.GetTimestamp();
+            }
+
             bool isReached = condition(status);
             if (isReached || Stopwatch.GetElapsedTime(started) > StepTimeout)
             {
