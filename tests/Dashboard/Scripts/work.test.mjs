@@ -47,6 +47,10 @@ test('requests that no peer has are explained after a silo has failed', () => {
   assert.equal(describeLostRequests(range, { mayHaveLostSilo: false, peers: [{ inFlight: 3 }] }), '');
 });
 
+test('A range that has not read the store yet has no count of stored blocks', () => {
+  assert.deepEqual([stagesOf({ stored: 0 }, false), stagesOf({ stored: 5 }, false)], [{}, { stored: 5 }]);
+});
+
 test('A peer is not shown as being on a silo that has ended', () => {
   const silos = [{ name: 'a', state: 'lost' }, { name: 'b', state: 'active' }];
   assert.deepEqual(['a', 'b', undefined].map(silo => describeShareSilo({ silo }, silos)), ['was on a', 'b', 'silo unknown']);

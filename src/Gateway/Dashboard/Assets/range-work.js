@@ -21,9 +21,12 @@ export function describeOrigin(range, hasSilo, isOld) {
   return `Posted by ${describeCallers(range.postedBy)}${place}`;
 }
 
+/** False while a range that has just started on a silo has not read the store. It then reports 0 blocks, and no stages. */
+export const isCounted = ({ stored, stages }) => stored > 0 || Boolean(stages);
+
 /** Returns the number of blocks by stage; undefined where it is unknown. An old range has no known requests. */
 export function stagesOf({ stored, stages }, isOld) {
-  if (!stages) return { stored };
+  if (!stages) return isCounted({ stored }) ? { stored } : {};
   return isOld ? { stored, quarantined: stages.quarantined, missing: stages.missing + stages.requested } : stages;
 }
 

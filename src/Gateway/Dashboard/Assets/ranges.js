@@ -3,7 +3,7 @@
 import { rangeCommandsOf } from './access.js';
 import { attribute, make, text } from './dom.js';
 import { bytes, abbreviateIds, count, left, moment, percent, plural, rate, short } from './format.js';
-import { rangeWork } from './range-work.js';
+import { isCounted, rangeWork } from './range-work.js';
 import { actionButton, ageLabel, chip, runbookLink, showFacts, unfold } from './row.js';
 import { isEnded, isStalled, nextStepOf, peerName, rangeName, rangeState, stateState, targetState } from './labels.js';
 
@@ -103,6 +103,7 @@ export function rangeView(act, model) {
       );
       const total = plural(range.total, 'block');
       if (ended) text(part, range.stored === range.total ? total : `${count(range.stored)} of ${total}`);
+      else if (!isCounted(range)) text(part, '');
       else text(part, remaining ? `${remaining} left` : `${done.toFixed(1)} %`);
       text(pause, range.state === 'paused' ? 'Resume' : 'Pause');
       attribute(pause, 'aria-label', `${pause.textContent} range ${name}`);
@@ -121,6 +122,7 @@ export function rangeView(act, model) {
       why.hidden = tone === 'good'; // the status label is enough
       const stored = `${count(range.stored)} of ${total}`;
       if (ended || isUnknown) text(why, sentence);
+      else if (!isCounted(range)) text(why, `The number of stored blocks is unknown. ${age === null ? sentence : ''}`);
       else text(why, age === null ? `${stored} are stored. ${sentence}` : `${stored} were stored.`);
       showDetail();
     },
