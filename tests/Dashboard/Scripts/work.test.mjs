@@ -15,7 +15,7 @@ test('the callers and the silo of a range are named, or unknown', () => {
 test('omitted stages are unknown, and an old range has no requests', () => {
   const stages = { stored: 60, quarantined: 10, requested: 5, missing: 25 };
   assert.deepEqual(stagesOf({ stored: 60, stages }, false), stages);
-  assert.deepEqual(stagesOf({ stored: 60, stages }, true), { stored: 60, quarantined: 10, missing: 30 });
+  assert.deepEqual(stagesOf({ stored: 60, stages }, true), { stored: 60, quarantined: 10, missing: 25 });
   assert.deepEqual(stagesOf({ stored: 60 }, false), { stored: 60 });
 });
 

@@ -27,7 +27,7 @@ export const isCounted = ({ stored, stages }) => stored > 0 || Boolean(stages);
 /** Returns the number of blocks by stage; undefined where it is unknown. An old range has no known requests. */
 export function stagesOf({ stored, stages }, isOld) {
   if (!stages) return isCounted({ stored }) ? { stored } : {};
-  return isOld ? { stored, quarantined: stages.quarantined, missing: stages.missing + stages.requested } : stages;
+  return isOld ? { stored, quarantined: stages.quarantined, missing: stages.missing } : stages;
 }
 
 /** Returns the largest shares, and those of banned or blocked peers. */
