@@ -206,6 +206,14 @@ internal sealed class ClientModel(BlockId genesis, ClientKind kind = ClientKind.
         if (_finalized?.Number > number) _finalized = null;
     }
 
+    /// <summary>Drops the highest blocks, but not the tags that name them. Unverified: no recording shows this.</summary>
+    public void LoseBlocksKeepingTags(ulong lost)
+    {
+        (BlockId? safe, BlockId? finalized) = (_safe, _finalized);
+        SetHead(Head.Number - lost);
+        (_safe, _finalized) = (safe, finalized);
+    }
+
     /// <summary>Restarts the client.</summary>
     /// <param name="lost">Number of blocks that it loses, because it was killed.</param>
     /// <param name="isFrozen">

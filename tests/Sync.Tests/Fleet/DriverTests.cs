@@ -292,6 +292,22 @@ public sealed class DriverTests
         Assert.Equal(0, world.Driver.CountRecentRestarts(world.Now + TimeSpan.FromMinutes(10)));
     }
 
+    [Fact]
+    public void Connections_that_close_in_quick_succession_count_as_one_restart()
+    {
+        EngineWorld world = Start(isAlone: true);
+        world.RunUntilTip();
+        int closes = 3;
+        world.Intercept = step => step is NodeStep.Push && closes-- > 0
+            ? new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable, "connection closed"))
+            : null;
+
+        world.Top++;
+        world.RunUntilTip();
+
+        Assert.Equal((3, 1), (world.Driver.Reconnects, world.Driver.CountRecentRestarts(world.Now)));
+    }
+
     /// <param name="hadDriver">True for a failover, false for a client that never had another driver.</param>
     [Theory]
     [InlineData(false)]

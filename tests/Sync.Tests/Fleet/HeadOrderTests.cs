@@ -102,6 +102,40 @@ public sealed class HeadOrderTests
         Assert.True(IsInOrder(world.Engine));
     }
 
+    [Theory]
+    [MemberData(nameof(Clients))]
+    public void Client_that_lost_its_tagged_blocks_gets_them_before_the_first_update(string client)
+    {
+        EngineWorld world = Create(client);
+        world.RunUntilTip();   // safe 280, finalized 260
+        world.Engine.LoseBlocksKeepingTags(130);
+        world.RunUntil(() => world.Driver.Head?.Number == 170);
+
+        RunInOrder(world);
+
+        Assert.DoesNotContain(world.Choices, static c => c.Tags.Safe?.Number < 280 || c.Tags.Finalized?.Number < 260);
+    }
+
+    [Theory]
+    [MemberData(nameof(Clients))]
+    public void Client_stays_in_order_whatever_it_lost_below_its_tags(string client)
+    {
+        for (int seed = 0; seed < 200; seed++)
+        {
+            Random random = new(seed);
+            EngineWorld world = Create(client);
+            world.RunUntil(() => world.IsAtTip);
+            ulong safe = (ulong)random.Next(1, 301);
+            world.Engine.Choose(world.At(300), world.At(safe), world.At((ulong)random.Next(1, (int)safe + 1)));
+            world.Engine.LoseBlocksKeepingTags((ulong)random.Next(1, 300));
+            world.Engine.ExecutionTime = TimeSpan.FromMilliseconds(random.Next(2) * 400);
+            (world.HasSafe, world.HasFinalized) = (random.Next(3) > 0, random.Next(3) > 0);
+            world.RunUntil(() => world.Driver.Head == world.Engine.Head);
+
+            RunInOrder(world);
+        }
+    }
+
     private static EngineWorld Create(string client) => new(kind: Enum.Parse<ClientKind>(client)) { Top = 300 };
 
     private static bool IsInOrder(ClientModel client) => !(client.Finalized?.Number > client.Safe?.Number

@@ -20,8 +20,11 @@ internal abstract class NodeDriver(Instant now)
     /// <summary>Period over which <see cref="CountRecentRestarts"/> counts.</summary>
     internal static readonly TimeSpan RestartWindow = TimeSpan.FromMinutes(10);
 
+    /// <summary>Reconnects closer together than this are one restart, or a proxy that closes a few connections.</summary>
+    private static readonly TimeSpan RestartSpacingMin = TimeSpan.FromSeconds(5);
+
     private readonly Instant _start = now;
-    private readonly Queue<Instant> _restarts = [];   // bounded by the window, since reconnects are at least 1 s apart
+    private readonly Queue<Instant> _restarts = [];   // bounded by the window and the spacing
     private readonly WriteRetryTracker _writes = new();
     private BlockId? _acceptedLater;   // a rejected block that the client has since accepted, but that is not its head
     private RateMeter _rate;
@@ -159,8 +162,7 @@ internal abstract class NodeDriver(Instant now)
             _isUnavailable = false;
             _calledInvalid = null;
             Reconnects++;
-            CountRecentRestarts(now);
-            _restarts.Enqueue(now);
+            if (CountRecentRestarts(now) == 0 || now - _restarts.Last() >= RestartSpacingMin) _restarts.Enqueue(now);
             OnReconnected();
         }
 

@@ -30,6 +30,7 @@ internal sealed class ClientHeads
     private BlockId? _seen;
     private BlockId? _stuckAt;
     private BlockId? _acceptedHead;
+    private BlockId? _seenBelowTag;   // the head at the last poll, if a tag was above it
     private int _unmoved;   // consecutive accepted updates after which the head had not moved
 
     /// <summary>The client's heads; null if unknown.</summary>
@@ -62,6 +63,23 @@ internal sealed class ClientHeads
     /// <summary>True if the client took another driver's tags but ignores new heads, as op-geth can after a crash.</summary>
     public bool IsStuckBelowSafeHead => Known?.Safe is { } safe && safe != DeadSafe && safe.Number > _stuckAt?.Number;
 
+    /// <summary>Height of the client's highest tag that is above its head and not known to be dead, or null.</summary>
+    public ulong? TagAboveHead
+    {
+        get
+        {
+            if (Known is not { AreTagsKnown: true } known) return null;
+            ulong safe = known.Safe == DeadSafe ? 0 : known.Safe?.Number ?? 0;
+            ulong finalized = known.Finalized == DeadFinalized ? 0 : known.Finalized?.Number ?? 0;
+            ulong highest = Math.Max(safe, finalized);
+            return highest > known.Unsafe.Number ? highest : null;
+        }
+    }
+
+    /// <summary>True if the last two polls found the same head with a tag above it.</summary>
+    /// <remarks>One poll is no proof: it reads the tags after the head, which can rise meanwhile.</remarks>
+    public bool HasLostTaggedBlock { get; private set; }
+
     /// <summary>Height of the client's finalized block; null if it has none, or if it is not on the client's chain.</summary>
     public ulong? FinalizedFloor =>
         Known?.Finalized is { } own && own != DeadFinalized && own.Number <= Known.Unsafe.Number ? own.Number : null;
@@ -89,7 +107,7 @@ internal sealed class ClientHeads
         Traits = ClientTraits.Of(heads.Client);
         if (heads.Unsafe == expected)
         {
-            Known = heads;
+            Record(heads);
             if (HasAccepted) _unmoved = 0;
             return HeadsComparison.AsSent;
         }
@@ -102,7 +120,7 @@ internal sealed class ClientHeads
 
         if (HasAccepted) CountIgnoredUpdate(heads.Unsafe, before);
         Reset();
-        Known = heads;
+        Record(heads);
         if (_unmoved < 2) return HeadsComparison.Changed;
         _unmoved = 1;
         return HeadsComparison.Unmoved;
@@ -122,6 +140,13 @@ internal sealed class ClientHeads
     {
         Known = null;
         _acceptedHead = null;
+    }
+
+    private void Record(NodeHeads heads)
+    {
+        Known = heads;
+        HasLostTaggedBlock = TagAboveHead is not null && _seenBelowTag == heads.Unsafe;
+        _seenBelowTag = TagAboveHead is null ? null : heads.Unsafe;
     }
 
     /// <param name="before">The head at the previous poll.</param>

@@ -53,10 +53,19 @@ internal abstract record DriverState
     /// <summary>The driver sends blocks in order, each batch followed by a forkchoice update.</summary>
     public abstract record Delivering(PayloadDeliveryCursor Blocks) : DriverState
     {
-        /// <summary>Number of payloads that may be sent before a forkchoice update.</summary>
-        public int BatchRoom => Blocks.NeedsForkchoice ? 0 : Math.Max(0, BatchMax - Blocks.SinceForkchoice);
+        /// <summary>Returns the number of payloads that may be sent before a forkchoice update.</summary>
+        public int BatchRoom(ClientHeads heads) =>
+            Blocks.NeedsForkchoice ? 0 : Math.Max(CountUntilLostTag(heads), BatchMax - Blocks.SinceForkchoice);
 
         protected abstract int BatchMax { get; }
+
+        /// <summary>A batch that restores the blocks of the client's tags saves the update from lowering them.</summary>
+        private int CountUntilLostTag(ClientHeads heads)
+        {
+            if (this is not Following || heads.IsStuckBelowSafeHead || heads.TagAboveHead is not { } tag) return 0;
+            bool isWithinReach = tag - heads.Known!.Unsafe.Number <= EngineDriverOptions.RestoringBatchMax;
+            return isWithinReach && tag > Blocks.Delivered.Number ? (int)(tag - Blocks.Delivered.Number) : 0;
+        }
     }
 
     /// <summary>The client's head is on another branch. It gets stored blocks from the common ancestor upward.</summary>

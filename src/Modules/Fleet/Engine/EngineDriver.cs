@@ -214,7 +214,8 @@ internal sealed class EngineDriver : NodeDriver
         bool isOnTipPath = _tip.IsOnTipPath(state);
         bool hasChainReorged = !isOnTipPath && delivered.Number >= target.Top.Number && delivered != target.Top;
         if (hasChainReorged) ForgetHeads();
-        if (hasChainReorged || _polls.IsDue(state, now)) return new NodeStep.GetHeads();
+        bool mayHaveLostTaggedBlock = _heads is { TagAboveHead: not null, HasLostTaggedBlock: false };
+        if (hasChainReorged || mayHaveLostTaggedBlock || _polls.IsDue(state, now)) return new NodeStep.GetHeads();
 
         ulong newest = _tip.Newest(target.Top).Number;
         _lag = newest - Math.Min(newest, delivered.Number);
@@ -222,7 +223,7 @@ internal sealed class EngineDriver : NodeDriver
         NodeStep? fromMemory =
             isOnTipPath ? _tip.NextOverdueTagUpdate(state, target, now) ?? _tip.Next(state, WithheldSiblings(now)) : null;
         if (fromMemory is not null) return fromMemory;
-        if (state.Blocks.Next(target.Top, state.BatchRoom, Withheld(now)?.Number) is { } storedBlocks) return storedBlocks;
+        if (state.Blocks.Next(target.Top, state.BatchRoom(_heads), Withheld(now)?.Number) is { } stored) return stored;
         NodeStep? update = isOnTipPath ? _tip.NextTagUpdate(state, target, now) : _planner.Next(state, target, now);
         return update ?? Idle(delivered, target.Top, now);
     }

@@ -69,6 +69,9 @@ internal sealed record EngineDriverOptions
     /// </summary>
     public const int ForkchoiceInterval = 32;
 
+    /// <summary>Longest batch for a client that has lost its safe or finalized block. It stays below those 128.</summary>
+    public const int RestoringBatchMax = 120;
+
     /// <summary>Execution time after which a forkchoice update follows sooner, so that a slow client's head advances.</summary>
     public static readonly TimeSpan ForkchoiceDelayMax = TimeSpan.FromSeconds(1);
 

@@ -26,16 +26,15 @@ internal sealed class HeadOrder(ClientHeads heads, BlockId? genesis)
     /// <param name="forkPoint">The common ancestor if the update reorgs the client; otherwise null.</param>
     public HeadTags? RepairOwnTags(BlockId head, HeadTags sent, BlockId? forkPoint)
     {
-        // A tag above the head is replaced only if it is dead. A poll reads the tags after the head, which can rise meanwhile.
         BlockId? safe = sent.Safe ?? heads.Tags.Safe;
-        bool isSafeDead = sent.Safe is null && IsDead(safe, heads.DeadSafe, forkPoint);
+        bool isSafeDead = sent.Safe is null && IsDead(safe, heads.DeadSafe, forkPoint, head);
         bool dropsSafe = isSafeDead && HeightOf(safe) > head.Number;
 
         // Every repair sets the safe block, which could lower a canonical one that the last poll failed to read.
         if (sent.Safe is null && !isSafeDead && !AreTagsCurrent) return null;
 
         BlockId? finalized = sent.Finalized ?? heads.Tags.Finalized;
-        bool isFinalizedDead = sent.Finalized is null && IsDead(finalized, heads.DeadFinalized, forkPoint);
+        bool isFinalizedDead = sent.Finalized is null && IsDead(finalized, heads.DeadFinalized, forkPoint, head);
         if (isFinalizedDead && (dropsSafe || HeightOf(finalized) > HeightOf(safe)))
         {
             BlockId? kept = isSafeDead ? genesis : safe;
@@ -46,8 +45,13 @@ internal sealed class HeadOrder(ClientHeads heads, BlockId? genesis)
         return dropsSafe || isSafePassed ? new HeadTags(UpTo(head, finalized ?? genesis), null) : null;
     }
 
-    private static bool IsDead(BlockId? tag, BlockId? polledAsDead, BlockId? forkPoint) =>
-        tag is { } block && (block == polledAsDead || block.Number > forkPoint?.Number);
+    /// <summary>True if the client has lost the block of a tag, and the update does not restore it.</summary>
+    /// <remarks>The tags of a client that ignores new heads stay, because its op-node would raise them again.</remarks>
+    private bool IsLost(BlockId tag, BlockId head) =>
+        tag.Number > head.Number && heads.HasLostTaggedBlock && !heads.IsStuckBelowSafeHead;
+
+    private bool IsDead(BlockId? tag, BlockId? polledAsDead, BlockId? forkPoint, BlockId head) =>
+        tag is { } block && (block == polledAsDead || block.Number > forkPoint?.Number || IsLost(block, head));
 
     private static ulong HeightOf(BlockId? tag) => tag?.Number ?? 0;
 

@@ -41,7 +41,7 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, Forkchoi
         BlockId delivered = state.Blocks.Delivered;
 
         // A backlog shares its forkchoice updates, like stored blocks. One per block would double the calls of a late client.
-        if (state.BatchRoom > 0 && buffer!.FindChild(delivered, except: withheld) is { } child)
+        if (state.BatchRoom(heads) > 0 && buffer!.FindChild(delivered, except: withheld) is { } child)
         {
             return new NodeStep.Push(child.Number, child.Number, delivered.Hash) { Buffered = child, Store = StoreAccess.None };
         }
