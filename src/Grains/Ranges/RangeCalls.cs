@@ -9,6 +9,11 @@ namespace OpSync.Grains.Ranges;
 /// <summary>Makes a range's calls to peer and block grains, each with a timeout. A failed call is only logged.</summary>
 internal sealed class RangeCalls(IGrainFactory grains, TimeSpan timeout, TimeProvider time, ILogger log)
 {
+    /// <summary>A slow silo or store fails hundreds of calls together, and logging each one would slow it down further.</summary>
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
+
+    private long? _loggedAt;
+
     public Task<FetchBatchResult?> FetchAsync(PeerKey peer, FetchBatch batch) =>
         CallAsync("peer", () => grains.GetPeer(peer.Value).Fetch(batch));
 
@@ -32,6 +37,8 @@ internal sealed class RangeCalls(IGrainFactory grains, TimeSpan timeout, TimePro
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
+            if (_loggedAt is { } at && time.GetElapsedTime(at) < LogInterval) return default;
+            _loggedAt = time.GetTimestamp();
             SharedLog.CallFailed(log, grain, e);
             return default;
         }
