@@ -56,8 +56,8 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
             foreach (StreamRoute route in routes) await run.MeasureStreamsAsync(route);
         }
 
-        // Moving grains would add statements, and peers that have not moved yet would raise the busiest silo's share.
-        if ((groups & (FigureGroups.Followers | FigureGroups.Backfill)) != 0) await rebalanced;
+        // Moving grains would add statements, and peers that have not moved yet would put the downloads on one silo.
+        if ((groups & (FigureGroups.Followers | FigureGroups.Backfill | FigureGroups.Tip)) != 0) await rebalanced;
         if (groups.HasFlag(FigureGroups.Followers))
         {
             foreach (StreamRoute route in routes) await run.MeasureFollowersAsync(route);
