@@ -60,6 +60,11 @@ public sealed class ActivityStatusTests
     }
 
     [Fact]
+    public void Rate_that_a_silo_omits_is_unknown() => Assert.Matches(
+        "silo-1 +active +0 +1 +2 +unknown +unknown ",
+        Draw(new HealthSummary { Silos = [Silo with { Activity = new SiloActivity(1, 2) }] }, [Range], streams: null));
+
+    [Fact]
     public void Facts_that_a_member_omits_are_unknown() => Assert.Contains(
         """
           posted by: unknown; silo: unknown

@@ -27,8 +27,8 @@ internal static class ClusterColumns
         new("nodes", s => DescribeNodes(s, nodes), 1),
         new("ranges", static s => Describe(s, static a => $"{a.Ranges}"), 1),
         new("peers", static s => Describe(s, static a => $"{a.Peers}"), 1),
-        new("blocks/s", static s => Describe(s, static a => a.BlocksPerSecond.ToString("F0", CultureInfo.InvariantCulture)), 1),
-        new("download", static s => Describe(s, static a => $"{DisplayFormat.Bytes(a.BytesPerSecond)}/s"), 2),
+        new("blocks/s", static s => Describe(s, static a => a.BlocksPerSecond?.ToString("F0", CultureInfo.InvariantCulture)), 1),
+        new("download", static s => Describe(s, DescribeDownload), 2),
         new("address", static s => s.Address, 3),
     ];
 
@@ -39,10 +39,13 @@ internal static class ClusterColumns
         _ => $"{nodes.Count(n => n.Silo == silo.Name)}",
     };
 
+    private static string? DescribeDownload(SiloActivity activity) =>
+        activity.BytesPerSecond is { } bytes ? $"{DisplayFormat.Bytes(bytes)}/s" : null;
+
     /// <summary>A silo that has ended does no work. For any other, a missing report means that its work is unknown.</summary>
-    private static string Describe(SiloReport silo, Func<SiloActivity, string> cell) => silo switch
+    private static string Describe(SiloReport silo, Func<SiloActivity, string?> cell) => silo switch
     {
-        { Activity: { } activity } => cell(activity),
+        { Activity: { } activity } => cell(activity) ?? RangeFacts.Unknown,
         { State: SiloState.Lost or SiloState.Stopped } => "-",
         _ => RangeFacts.Unknown,
     };

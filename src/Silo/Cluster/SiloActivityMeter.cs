@@ -8,29 +8,34 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Cluster;
 
-/// <summary>Measures this silo's backfill work every second, from memory. Other silos read it with their probes.</summary>
+/// <summary>Measures this silo's backfill work, from memory. Other silos read it with their probes.</summary>
 internal sealed class SiloActivityMeter(
-    WindowShares shares, PeerLinks links, FetchReporter fetches, TimeProvider time, ILogger<SiloActivityMeter> log)
-    : BackgroundService
+    WindowShares shares, PeerLinks links, PeerRequestSender requests, FetchReporter fetches, TimeProvider time,
+    ILogger<SiloActivityMeter> log) : BackgroundService
 {
+    private readonly Lock _lock = new();
     private readonly DownloadRateWindow _rates = new();
-    private volatile SiloActivity? _current;
 
-    /// <summary>Null before the first measurement, and outside a cluster.</summary>
-    public SiloActivity? Current => _current;
+    /// <summary>Returns the work at this moment. The last periodic sample may predate the start of a download.</summary>
+    public SiloActivity Measure()
+    {
+        SiloActivity activity = new(shares.CountClaims(time.GetElapsedTime(0)), links.CountConnected());
+        return AddSample() is var (blocks, bytes)
+            ? activity with { BlocksPerSecond = Math.Round(blocks, 1), BytesPerSecond = Math.Round(bytes) }
+            : activity;
+    }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
-        ClusterMonitor.Period, time, MeasureAsync, e => SharedLog.Failed(log, nameof(SiloActivityMeter), e), stoppingToken);
+        ClusterMonitor.Period, time, SampleAsync, e => SharedLog.Failed(log, nameof(SiloActivityMeter), e), stoppingToken);
 
-    private Task MeasureAsync(CancellationToken stop)
+    private Task SampleAsync(CancellationToken stop)
     {
-        TimeSpan now = time.GetElapsedTime(0);
-        if (_rates.Add(now, fetches.BlocksReceived, fetches.BytesReceived) is var (blocks, bytes))
-        {
-            _current = new SiloActivity(
-                shares.CountClaims(now), links.CountConnected(), Math.Round(blocks, 1), Math.Round(bytes));
-        }
-
+        AddSample();
         return Task.CompletedTask;
+    }
+
+    private (double Blocks, double Bytes)? AddSample()
+    {
+        lock (_lock) return _rates.Add(time.GetElapsedTime(0), fetches.BlocksReceived, fetches.BytesReceived, requests.Open > 0);
     }
 }

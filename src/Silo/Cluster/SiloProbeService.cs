@@ -17,7 +17,7 @@ internal sealed class SiloProbeService(
         AcceptsChains = true,
         HasHeartbeat = settings.CurrentValue.Webhooks.Heartbeat is not null,
         HostedPeers = rebalancer.Counts,
-        Activity = activity.Current,
+        Activity = activity.Measure(),
     });
 
     public Task<bool> CanReach(string origin) => routes.CanReachAsync(origin);

@@ -67,11 +67,29 @@ public sealed class RangeSyncStatusTests
     public void Download_rate_is_unknown_at_first_and_zero_3_s_after_the_last_block()
     {
         DownloadRateWindow window = new();
-        Assert.Null(window.Add(TimeSpan.Zero, 100, 7_000));
-        Assert.Equal((20.0, 500.0), window.Add(TimeSpan.FromSeconds(1), 120, 7_500));
+        Assert.Null(window.Add(TimeSpan.Zero, 100, 7_000, hasRequests: true));
+        Assert.Equal((20.0, 500.0), window.Add(TimeSpan.FromSeconds(1), 120, 7_500, hasRequests: true));
         for (int second = 2; second < 4; second++)
-            Assert.Equal((20.0 / second, 500.0 / second), window.Add(TimeSpan.FromSeconds(second), 120, 7_500));
-        Assert.Equal((0.0, 0.0), window.Add(TimeSpan.FromSeconds(4), 120, 7_500));
+        {
+            TimeSpan now = TimeSpan.FromSeconds(second);
+            Assert.Equal((20.0 / second, 500.0 / second), window.Add(now, 120, 7_500, hasRequests: true));
+        }
+
+        Assert.Equal((0.0, 0.0), window.Add(TimeSpan.FromSeconds(4), 120, 7_500, hasRequests: true));
+    }
+
+    [Theory]
+    [InlineData(3, 0, null)]
+    [InlineData(3, 6, 2.0)]
+    [InlineData(5, 0, 0.0)]
+    public void Rate_of_a_new_download_is_unknown_until_its_first_block_or_for_3_s(int second, int blocks, double? expected)
+    {
+        DownloadRateWindow window = new();
+        window.Add(TimeSpan.Zero, 0, 0, hasRequests: false);
+        Assert.Equal((0.0, 0.0), window.Add(TimeSpan.FromSeconds(1), 0, 0, hasRequests: false));
+        Assert.Null(window.Add(TimeSpan.FromSeconds(2), 0, 0, hasRequests: true));
+
+        Assert.Equal(expected, window.Add(TimeSpan.FromSeconds(second), blocks, blocks, hasRequests: true)?.Blocks);
     }
 
     [Fact]

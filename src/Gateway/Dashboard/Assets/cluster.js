@@ -9,8 +9,9 @@ const hasEnded = state => ['lost', 'stopped'].includes(state);
 /** Returns the texts of a silo's ranges, peers and download rate. A silo that has ended does no work. */
 export function describeActivity({ state, activity }, isOld) {
   if (!activity) return Array(3).fill(hasEnded(state) ? '–' : 'unknown');
-  const download = isOld ? '–' : `${rate(activity.blocksPerSecond)} blocks/s, ${bytes(activity.bytesPerSecond)}/s`;
-  return [count(activity.ranges), count(activity.peers), download];
+  const { ranges, peers, blocksPerSecond, bytesPerSecond } = activity;
+  const download = blocksPerSecond === undefined ? 'unknown' : `${rate(blocksPerSecond)} blocks/s, ${bytes(bytesPerSecond)}/s`;
+  return [count(ranges), count(peers), isOld ? '–' : download];
 }
 
 /** Returns the text of a silo's number of nodes. nodes: null if the list is unavailable. */

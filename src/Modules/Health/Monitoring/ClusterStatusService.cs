@@ -27,7 +27,7 @@ internal sealed class ClusterStatusService(
             _entries is { } entries ? SiloListBuilder.Build(entries, StateOf, time.GetUtcNow(), ActivityOf) : null);
 
         SiloActivity? ActivityOf(SiloAddress silo) =>
-            silo.Equals(self.SiloAddress) ? activity.Current : health.Find(silo)?.Report?.Activity;
+            silo.Equals(self.SiloAddress) ? activity.Measure() : health.Find(silo)?.Report?.Activity;
 
         SiloState StateOf(SiloAddress silo) => silo.Equals(self.SiloAddress) && health.HasMissedStoreProbe
             ? SiloState.NoDatabase
