@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  curve, finishedRates, hoursKnown, lagHeight, periodOf, place, rateAxisTop, steadyLag, stepsOf, summary,
+  curve, describeRate, finishedRates, hoursKnown, lagHeight, periodOf, place, rateAxisTop, steadyLag, stepsOf, summary,
 } from '../../../src/Gateway/Dashboard/Assets/curve.js';
 import { gapsOf, countMissing, pieces, stretches, withProgress } from '../../../src/Gateway/Dashboard/Assets/scale.js';
 import { chain, range } from '../Scenes/answers.mjs';
@@ -109,4 +109,9 @@ test('A small lag does not flicker, and a large one disappears as soon as the no
   assert.deepEqual([steady(8, 0), steady(1, 500)], [8, 1]);   // the first is not kept
   assert.deepEqual([steady(2, 600), steady(1, 1_000), steady(3, 2_000), steady(0, 11_000), steady(0, 12_001)], [2, 2, 3, 3, 0]);
   assert.deepEqual([steady(400, 13_000), steady(399, 14_000), steady(1, 15_000), steady(null, 15_500)], [400, 399, 1, null]);
+});
+
+test('The highest average omits the unfinished step, as the chart does', () => {
+  assert.equal(describeRate(1, { blocksPerSecond: [null, 50] }), '1.0 now');
+  assert.equal(describeRate(1, { blocksPerSecond: [8, 50] }), '1.0 now, highest average 8.0');
 });

@@ -165,7 +165,7 @@ test('Recent events are listed newest first, both ended and open', () => {
     ['n', 'Down.', 'ongoing'],
     ['b', 'Reorg: blocks from 9 on were replaced.', ''],
     [null, 'Range 1 – 2 ended: complete.', ''],
-    ['b', 'Resolved: Late.', 'for 60 s'],
+    ['b', 'Resolved: Late.', 'observed for 60 s'],
   ]);
 });
 
@@ -173,7 +173,7 @@ test('A catch-up is listed as an event only after it ends; until then the header
   const happened = given => buildTimeline({ details: [], ranges: [], peers: [],
     incidents: withStatuses([incident(now, { code: 'nodeCatchingUp', node: 'n', began: 100, ...given })], null) });
   assert.equal(happened({}).length, 0);
-  assert.equal(happened({ ended: 40 })[0].length, 'for 60 s');
+  assert.equal(happened({ ended: 40 })[0].length, 'observed for 60 s');
   const catching = withStatuses([incident(now, { code: 'nodeCatchingUp', node: 'n', began: 100 })], null);
   assert.equal(latestOf(catching, 'n'), null);
 });
@@ -207,7 +207,7 @@ test('An outage of several nodes has one length, from the first start to the las
   const model = { details: [], ranges: [], peers: [] };
   const [one] = buildTimeline({ ...model,
     incidents: withStatuses([lost('a', { began: 100, ended: 70 }), lost('b', { began: 90, ended: 40 })], null) });
-  assert.deepEqual([one.who, one.length], ['a and b', 'for 60 s']);
+  assert.deepEqual([one.who, one.length], ['a and b', 'observed for 60 s']);
   assert.deepEqual(namesOf([...'abcd'].map(n => lost(n)), []), { names: ['a', 'b', 'c', 'd'], others: 0 });
   assert.deepEqual(namesOf([...'abcde'].map(n => lost(n)), []), { names: ['a', 'b', 'c'], others: 2 });
 });

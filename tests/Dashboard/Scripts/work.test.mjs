@@ -12,11 +12,10 @@ test('the callers and the silo of a range are named, or unknown', () => {
   assert.equal(describeOrigin({}, true), 'Posted by an unknown caller; runs on an unknown silo');
 });
 
-test('omitted stages are unknown, and an old range has no requests', () => {
+test('omitted stages are unknown', () => {
   const stages = { stored: 60, quarantined: 10, requested: 5, missing: 25 };
-  assert.deepEqual(stagesOf({ stored: 60, stages }, false), stages);
-  assert.deepEqual(stagesOf({ stored: 60, stages }, true), { stored: 60, quarantined: 10, missing: 25 });
-  assert.deepEqual(stagesOf({ stored: 60 }, false), { stored: 60 });
+  assert.deepEqual(stagesOf({ stored: 60, stages }), stages);
+  assert.deepEqual(stagesOf({ stored: 60 }), { stored: 60 });
 });
 
 test('a folded range lists its largest shares and every banned peer', () => {
@@ -29,6 +28,7 @@ test('the work of a silo is unknown if omitted, and has no rate if old', () => {
   const silo = { state: 'active', activity: { ranges: 0, peers: 2, blocksPerSecond: 120, bytesPerSecond: 400e3 } };
   assert.deepEqual(describeActivity(silo, false), ['0', '2', '120 blocks/s, 400 kB/s']);
   assert.deepEqual(describeActivity(silo, true), ['0', '2', '–']);
+  assert.deepEqual(describeActivity({ ...silo, activity: { ranges: 0, peers: 2 } }, false), ['0', '2', 'unknown']);
   assert.deepEqual(describeActivity({ state: 'active' }, false), ['unknown', 'unknown', 'unknown']);
   assert.deepEqual(describeActivity({ state: 'lost' }, false), ['–', '–', '–']);
 });
@@ -48,7 +48,7 @@ test('requests that no peer has are explained after a silo has failed', () => {
 });
 
 test('A range that has not read the store yet has no count of stored blocks', () => {
-  assert.deepEqual([stagesOf({ stored: 0 }, false), stagesOf({ stored: 5 }, false)], [{}, { stored: 5 }]);
+  assert.deepEqual([stagesOf({ stored: 0 }), stagesOf({ stored: 5 })], [{}, { stored: 5 }]);
 });
 
 test('A peer is not shown as being on a silo that has ended', () => {

@@ -1,8 +1,8 @@
 // One panel per chain: its tip, sync rate and stored blocks.
 
-import { periodOf, summary } from './curve.js';
+import { describeRate, formatCurrentAndPeak, periodOf } from './curve.js';
 import { attribute, make, text } from './dom.js';
-import { about, bytes, count, hour, plural, rate, short } from './format.js';
+import { about, bytes, count, hour, plural, short } from './format.js';
 import { lagChart, rateChart } from './charts.js';
 import { actionButton, ageLabel, chip, showFacts, unfold } from './row.js';
 import { gapsOf, countMissing, pieces, stretches, withProgress } from './scale.js';
@@ -23,6 +23,9 @@ const gapLabels = {
 /** Returns the tone and a one-sentence summary of the block strip. */
 function describeCoverage(lack, chain, isCurrent) {
   if (lack.total === 0) return [null, isCurrent ? 'Nothing is stored yet.' : 'Nothing was stored.'];
+
+  // An open range contributes to the count, which then does not have the chain's age. The range shows its own count.
+  if (!isCurrent && lack.missing < lack.blocks) return [null, 'The solid part of the bar shows the last known stored blocks.'];
   if (!isCurrent) return [null, `${count(lack.total - lack.blocks)} of ${plural(lack.total, 'block')} were stored.`];
   if (lack.blocks === 0 && chain.state === 'behind' && chain.missing > 0) {
     // The strip shows heights, and a height can hold a block of another branch.
@@ -35,21 +38,15 @@ function describeCoverage(lack, chain, isCurrent) {
   let how = '';
   if (parts.length > 1) how = `: ${parts.map(kind => `${count(lack[kind])} ${gapLabels[kind]}`).join(', ')}`;
   else if (only !== 'missing') how = `, ${gapLabels[only]}`;
+
+  // A range has its own, lower count of missing blocks, which omits the requested and quarantined ones.
+  const what = how ? 'not stored yet' : 'missing';
   return [
     lack.stalled > 0 ? 'warn' : null,
-    `${count(lack.blocks)} of ${plural(lack.total, 'block')} ${lack.blocks === 1 ? 'is' : 'are'} missing${how}.`,
+    `${count(lack.blocks)} of ${plural(lack.total, 'block')} ${lack.blocks === 1 ? 'is' : 'are'} ${what}${how}.`,
   ];
 }
 
-/** Formats the current value (the last recorded one if unknown), and the period's peak if that is much higher. */
-function formatCurrentAndPeak(present, values, words, describePeak) {
-  const { last, most } = summary(values) ?? { last: null, most: 0 };
-  const now = present ?? last;
-  if (now === null) return 'not known yet';
-  return `${words(now)} ${present === null ? 'recently' : 'now'}${most > now * 2 + 1 ? `, ${describePeak(words(most))}` : ''}`;
-}
-
-const highestAverage = peak => `highest average ${peak}`;
 const atMost = peak => `${peak} at most`;
 
 /** Lists the highest anchors, so that the result of "Trust a block" is visible. total: the number of all anchors. */
@@ -238,7 +235,7 @@ export function chainView(act, model) {
       word.show(tone, label);
       text(tip, chain.unsafe || chain.stored ? count(known.tipOf(chain)) : 'no block yet');
       if (chain.unsafe) text(age, `${about(now / 1000 - chain.unsafe.timestamp)} old`);
-      else text(age, chain.stored ? 'the highest stored' : '');
+      else text(age, chain.stored ? 'highest stored block' : '');
       age.hidden = !age.textContent;
       text(note, chain.problem ?? chain.note ?? '');
       note.hidden = (isOld && !chain.problem) || !note.textContent
@@ -253,8 +250,7 @@ export function chainView(act, model) {
       const rangeAges = known.ranges.filter(r => r.chainId === chain.chainId).map(r => known.ageOf('range', r.id));
       const hasOldRange = rangeAges.some(seconds => seconds !== null);
       if (history) speed.show(history, isOld || hasOldRange ? null : known.speedOf(chain) ?? null, chain.name);
-      if (isOld || hasOldRange) text(speedNow, 'unknown');
-      else text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate, highestAverage));
+      text(speedNow, isOld || hasOldRange ? 'unknown' : describeRate(known.speedOf(chain), history));
       const storedAge = chain.storedAt ? Math.max(0, now - Date.parse(chain.storedAt)) / 1000 : null;
       text(lagNow, isOld ? 'unknown' : formatCurrentAndPeak(storedAge, history?.lag ?? [], about, atMost));
       stock.hidden = Boolean(detail.isPlaceholder);

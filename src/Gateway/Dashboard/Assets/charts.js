@@ -80,7 +80,9 @@ export function lagChart(ticks = lagAxis) {
 export function rateChart() {
   const { root, svg, drawAxis, drawLine } = canvas();
   const marker = makeSvg('path', { class: 'line' });
+  const drawAxisTo = top => drawAxis([[top, rate(top)], [top / 2, rate(top / 2)], [0, '0']], speed => speed / top);
   svg.append(marker);
+  drawAxisTo(1);
   let drawn = null;
   readout(svg, share => {
     const { when, value } = drawn ? stepAt(drawn.history, drawn.rates, share) : { value: null };
@@ -94,7 +96,7 @@ export function rateChart() {
       if (drawn?.history === history && drawn.current === current) return;
       drawn = { history, current, rates: finishedRates(history.blocksPerSecond) };
       const top = rateAxisTop(drawn.rates, current);
-      drawAxis([[top, rate(top)], [top / 2, rate(top / 2)], [0, '0']], speed => speed / top);
+      drawAxisTo(top);
       drawLine(history, drawn.rates, speed => speed / top);
       attribute(marker, 'd', current === null ? null : `M${width - 2},${((1 - current / top) * (height - 1)).toFixed(1)}h4`);
       attribute(svg, 'aria-label', `Blocks of ${name} stored per second over the last hours.`);

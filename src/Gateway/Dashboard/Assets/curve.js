@@ -1,4 +1,6 @@
-// Computes the SVG paths and scales of the history charts.
+// Computes the SVG paths, scales and captions of the history charts.
+
+import { rate } from './format.js';
 
 const holdMax = 10;               // seconds
 const lagMin = 3;                 // seconds, at the bottom of a chart
@@ -77,6 +79,18 @@ export function summary(values) {
   const known = values.filter(v => v !== null);
   return known.length > 0 ? { last: known.at(-1), most: known.reduce((a, b) => Math.max(a, b)) } : null;
 }
+
+/** Formats the current value (the last recorded one if unknown), and the period's peak if that is much higher. */
+export function formatCurrentAndPeak(present, values, words, describePeak) {
+  const { last, most } = summary(values) ?? { last: null, most: 0 };
+  const now = present ?? last;
+  if (now === null) return 'not known yet';
+  return `${words(now)} ${present === null ? 'recently' : 'now'}${most > now * 2 + 1 ? `, ${describePeak(words(most))}` : ''}`;
+}
+
+/** Returns the caption of the rate chart, from the steps that the chart draws. */
+export const describeRate = (present, history) =>
+  formatCurrentAndPeak(present, finishedRates(history?.blocksPerSecond ?? []), rate, peak => `highest average ${peak}`);
 
 /**
  * A small lag fluctuates with every block. Returns a function that holds the peak of the last few seconds. The first

@@ -22,7 +22,7 @@ export function historyView() {
       ranges: model.endedRanges,
       peers: model.peers,
     }).slice(0, shownMax);
-    const empty = age === Infinity ? 'The history is unavailable.' : 'Nothing happened within the last week.';
+    const empty = age === Infinity ? 'The history is unavailable.' : 'No incident, reorg or ended range is recorded.';
     const state = JSON.stringify([all, empty, age === null]);
     if (state === drawn) return;
     drawn = state;

@@ -104,7 +104,9 @@ export function buildTimeline({ incidents, details, ranges, peers }) {
   for (const group of groupByCause(incidents.filter(i => !isActiveCatchUp(i)))) {
     const one = mergeGroup(group);
     const { names, others } = namesOf(group, chains);
-    const length = { open: 'ongoing', over: 'just resolved', ended: `for ${lengthOf(one)}` }[one.status];
+
+    // An incident ends at the last check that found it, so its cause may have lasted longer.
+    const length = { open: 'ongoing', over: 'just resolved', ended: `observed for ${lengthOf(one)}` }[one.status];
     const who = listed(others > 0 ? [...names, `${count(others)} others`] : names) || null;
     const tone = one.status === 'open' ? levelTone[one.level] ?? 'warn' : 'plain';
     add(one.began, tone, who, describeIncident(one), length, one.code);

@@ -96,7 +96,8 @@ export function lists(act, model, redraw) {
     const shown = fewPeers(all);
     peers.show(shown.map(peer => ({ peer, most })), item => item.peer.peerId);
     byId('peers').hidden = all.length === 0;
-    byId('peers-saved').hidden = all.length === 0 || !known.mayHaveLostSilo;
+    const hadOutage = known.mayHaveLostSilo || known.incidents.some(({ code }) => code === 'databaseUnavailable');
+    byId('peers-saved').hidden = all.length === 0 || !hadOutage;
     const isUnknown = known.unavailable.includes('peers') || known.chains.some(c => known.ageOf('chain', c.chainId) !== null);
     byId('peers-empty').hidden = all.length > 0 || isUnknown;
     byId('peers-unknown').hidden = all.length > 0 || !isUnknown;
@@ -111,7 +112,8 @@ export function lists(act, model, redraw) {
   return () => {
     const known = model();
     const lacking = listed(known.unavailable);
-    text(byId('unavailable'), lacking && `Not loaded yet, so possibly incomplete: ${lacking}.`);
+    const noun = known.unavailable.length === 1 ? 'list' : 'lists';
+    text(byId('unavailable'), lacking && `The ${noun} of ${lacking} may be incomplete.`);
     showNodes();
     showChains(known);
     showSources(known);

@@ -24,11 +24,8 @@ export function describeOrigin(range, hasSilo, isOld) {
 /** False while a range that has just started on a silo has not read the store. It then reports 0 blocks, and no stages. */
 export const isCounted = ({ stored, stages }) => stored > 0 || Boolean(stages);
 
-/** Returns the number of blocks by stage; undefined where it is unknown. An old range has no known requests. */
-export function stagesOf({ stored, stages }, isOld) {
-  if (!stages) return isCounted({ stored }) ? { stored } : {};
-  return isOld ? { stored, quarantined: stages.quarantined, missing: stages.missing } : stages;
-}
+/** Returns the number of blocks by stage; undefined where it is unknown. */
+export const stagesOf = ({ stored, stages }) => stages ?? (isCounted({ stored }) ? { stored } : {});
 
 /** Returns the largest shares, and those of banned or blocked peers. */
 export const selectShares = (rows, isUnfolded) => rows.filter((row, i) => isUnfolded || i < sharesShown || row.sanction);
@@ -87,8 +84,8 @@ export function rangeWork(bar) {
   const peers = make('div.work', {}, list, others, lost);
   bar.append(...parts);
 
-  function showStages(range, isOld) {
-    const stages = stagesOf(range, isOld);
+  function showStages(range) {
+    const stages = stagesOf(range);
     legend.hidden = isEnded(range);
     stageNames.forEach((stage, i) => {
       text(labels[i], stages[stage] === undefined ? `${stage}: unknown` : `${count(stages[stage])} ${stage}`);
@@ -108,7 +105,7 @@ export function rangeWork(bar) {
       if (summary.hidden) return;
       const hasSilo = !isEnded(range) && (Boolean(range.silo) || model.isCluster);
       text(origin, describeOrigin(range, hasSilo, isOld));
-      showStages(range, isOld);
+      showStages(range);
 
       // Of the ended ranges, only one at the top of the list shows its peers while it is folded.
       const isListed = isUnfolded || !isEnded(range) || model.ranges[0]?.id === range.id;
