@@ -15,6 +15,7 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
     [InlineData("healthy", "Healthy.", "[data-node=reth-2]", "connection refused")]
     [InlineData("picture", "Healthy.", ".range .shares li:has(.chip:visible)", "banned")]
     [InlineData("mixed", "Unhealthy: 1 problem.", ".stages [data-stage=requested]", "requested: unknown")]
+    [InlineData("mixed", "Unhealthy: 1 problem.", "#peers", "at least")]
     [InlineData("forty", "Unhealthy: 1 problem.", "[data-node=base-12]", "for 90 min now")]
     [InlineData("rollout", "Unhealthy: 1 problem.", "[data-node=op-07] .chip", "draining")]
     [InlineData("large", "Unhealthy: 2 problems.", "[data-node=op-201]", "no route to host")]

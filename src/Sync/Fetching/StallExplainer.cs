@@ -73,7 +73,7 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
         if (reasons.Count == 0) return (StallReason.None, "");   // a cooldown has just ended: the next step sends a request
 
         double wait = Math.Max(0, (peers.NextCooldownEnd(now) - now).TotalSeconds);
-        string until = wait < TimeSpan.FromDays(1).TotalSeconds ? $" The next is available in {wait:0.#} s." : "";
+        string until = wait < TimeSpan.FromDays(1).TotalSeconds ? $" The next attempt is in {wait:0.#} s." : "";
         if (!reasons.Contains(RefusalReason.RateLimited) && !reasons.Contains(RefusalReason.InFlightFull))
         {
             return (StallReason.NoPeers,

@@ -94,9 +94,9 @@ export function lists(act, model, redraw) {
     const all = known.peers;
     const most = all.reduce((top, p) => Math.max(top, p.bytes), 0);
     const shown = fewPeers(all);
-    peers.show(shown.map(peer => ({ peer, most })), item => item.peer.peerId);
-    byId('peers').hidden = all.length === 0;
     const hadOutage = known.mayHaveLostSilo || known.incidents.some(({ code }) => code === 'databaseUnavailable');
+    peers.show(shown.map(peer => ({ peer, most, hadOutage })), item => item.peer.peerId);
+    byId('peers').hidden = all.length === 0;
     byId('peers-saved').hidden = all.length === 0 || !hadOutage;
     const isUnknown = known.unavailable.includes('peers') || known.chains.some(c => known.ageOf('chain', c.chainId) !== null);
     byId('peers-empty').hidden = all.length > 0 || isUnknown;

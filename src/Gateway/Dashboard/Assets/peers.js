@@ -20,11 +20,12 @@ export function peerView(act, model) {
   const word = chip();
   const stateMore = make('span.sub');
   const fill = make('div.fill');
+  const share = make('div.share', {}, fill);
   const given = make('span');
   const ledger = make('ol.ledger');
   const asOf = ageLabel();
   state.append(word, stateMore, asOf);
-  gave.append(given, make('div.share', {}, fill));
+  gave.append(given, share);
   const isOut = () => peerStatus(peer) === 'out';
   const isResting = () => peer.restingUntil && Date.parse(peer.restingUntil) > model().now();
   forgive.addEventListener('click', () => act('unblock', peer));   // also clears a cooldown
@@ -80,7 +81,7 @@ export function peerView(act, model) {
 
   return {
     root: row.root,
-    update({ peer: next, most }) {
+    update({ peer: next, most, hadOutage }) {
       peer = next;
       const known = model();
       const [tone, label, below] = peerState(peer, known.now());
@@ -95,7 +96,8 @@ export function peerView(act, model) {
       const age = isUnread(peer) ? Infinity : known.ageOf('peer', peer.peerId);
       asOf.show(row.root, age);
       text(stateMore, age === null ? below : '');
-      text(given, isUnread(peer) ? '–' : bytes(peer.bytes));
+      text(given, isUnread(peer) ? '–' : `${hadOutage ? 'at least ' : ''}${bytes(peer.bytes)}`);
+      share.hidden = hadOutage;   // lower bounds cannot be compared
       fill.style.inlineSize = `${peer.bytes / Math.max(1, most) * 100}%`;
       const isBusy = age === null && peer.inFlight > 0;
       text(doing, describeMisbehavior(peer) || (isBusy ? `${plural(peer.inFlight, 'block')} in flight` : ''));

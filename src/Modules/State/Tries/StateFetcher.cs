@@ -231,7 +231,7 @@ internal sealed class StateFetcher
         TimeSpan wait = peers.NextCooldownEnd(_now);
         return peers.CooldownReasons(_now) is { Count: > 0 } reasons && wait < TimeSpan.MaxValue
             ? $"None of {peers.Count} sources is available ({string.Join(", ", reasons)}). "
-                + $"The next is available in {(wait - _now).TotalSeconds:0.#} s."
+                + $"The next attempt is in {(wait - _now).TotalSeconds:0.#} s."
             : "";
     }
 }
