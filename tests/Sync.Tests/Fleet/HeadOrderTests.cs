@@ -104,16 +104,45 @@ public sealed class HeadOrderTests
 
     [Theory]
     [MemberData(nameof(Clients))]
-    public void Client_that_lost_its_tagged_blocks_gets_them_before_the_first_update(string client)
+    public void Client_that_lost_its_tagged_blocks_keeps_its_tags_even_if_the_chain_has_lower_ones(string client)
     {
         EngineWorld world = Create(client);
-        world.RunUntilTip();   // safe 280, finalized 260
-        world.Engine.LoseBlocksKeepingTags(130);
-        world.RunUntil(() => world.Driver.Head?.Number == 170);
+        world.RunUntilTip();
+        world.Engine.Choose(world.At(300), safe: world.At(290), finalized: world.At(270));   // the chain has 280 and 260
+        LoseBlocks(world, 130);
 
         RunInOrder(world);
 
-        Assert.DoesNotContain(world.Choices, static c => c.Tags.Safe?.Number < 280 || c.Tags.Finalized?.Number < 260);
+        Assert.DoesNotContain(world.Choices, static c => c.Tags.Safe?.Number < 290 || c.Tags.Finalized?.Number < 270);
+    }
+
+    [Theory]
+    [MemberData(nameof(Clients))]
+    public void Lost_finalized_block_is_restored_even_if_the_safe_block_is_too_far(string client)
+    {
+        EngineWorld world = Create(client);
+        world.RunUntilTip();
+        world.Engine.Choose(world.At(300), safe: world.At(280), finalized: world.At(110));
+        world.SafeLag = null;
+        LoseBlocks(world, 250);
+
+        RunInOrder(world);
+
+        Assert.Equal(world.At(110), world.Engine.Finalized);
+    }
+
+    [Fact]
+    public void Client_that_fails_in_every_restoring_batch_still_reaches_the_tip()
+    {
+        EngineWorld world = Create(nameof(ClientKind.Reth));
+        world.RunUntilTip();   // safe 280, finalized 260
+        LoseBlocks(world, 130);
+        NodeRpcResponse closed = new(NodeStatusCode.Unreachable, "connection closed");
+        world.Intercept = step => step is NodeStep.Push { First: var first } push && push.Last - first > 60
+            ? new NodeStepResult.Pushed(world.At(first + 59), 60, PushStopReason.Refused, closed, world.At(first + 60))
+            : null;
+
+        RunInOrder(world);
     }
 
     [Theory]
@@ -127,16 +156,22 @@ public sealed class HeadOrderTests
             world.RunUntil(() => world.IsAtTip);
             ulong safe = (ulong)random.Next(1, 301);
             world.Engine.Choose(world.At(300), world.At(safe), world.At((ulong)random.Next(1, (int)safe + 1)));
-            world.Engine.LoseBlocksKeepingTags((ulong)random.Next(1, 300));
             world.Engine.ExecutionTime = TimeSpan.FromMilliseconds(random.Next(2) * 400);
             (world.HasSafe, world.HasFinalized) = (random.Next(3) > 0, random.Next(3) > 0);
-            world.RunUntil(() => world.Driver.Head == world.Engine.Head);
+            LoseBlocks(world, (ulong)random.Next(1, 300));
 
             RunInOrder(world);
         }
     }
 
     private static EngineWorld Create(string client) => new(kind: Enum.Parse<ClientKind>(client)) { Top = 300 };
+
+    /// <summary>Returns once the driver has polled the lower head.</summary>
+    private static void LoseBlocks(EngineWorld world, ulong count)
+    {
+        world.Engine.LoseBlocksKeepingTags(count);
+        world.RunUntil(() => world.Driver.Head == world.Engine.Head);
+    }
 
     private static bool IsInOrder(ClientModel client) => !(client.Finalized?.Number > client.Safe?.Number
         || client.Safe?.Number > client.Head.Number || client.Finalized?.Number > client.Head.Number);

@@ -27,10 +27,14 @@ internal enum HeadsComparison
 /// <summary>Tracks an execution client's heads, as polled or as accepted since.</summary>
 internal sealed class ClientHeads
 {
+    /// <summary>A client that fails in every long batch must still advance, so its lost tags are then lowered.</summary>
+    private const int RestoreAttemptsMax = 3;
+
     private BlockId? _seen;
     private BlockId? _stuckAt;
     private BlockId? _acceptedHead;
     private BlockId? _seenBelowTag;   // the head at the last poll, if a tag was above it
+    private int _abandonedBatches;   // since the last accepted update
     private int _unmoved;   // consecutive accepted updates after which the head had not moved
 
     /// <summary>The client's heads; null if unknown.</summary>
@@ -57,32 +61,20 @@ internal sealed class ClientHeads
     /// <summary>True if the last poll found the client on a branch that was reorged out.</summary>
     public bool IsReorgedOut => Relation is HeadRelation.Left or HeadRelation.Replaced;
 
-    /// <summary>True if the client's safe block was reorged out, or is above its head.</summary>
-    public bool IsSafeOffChain => Known?.Safe is { } safe && (safe == DeadSafe || safe.Number > Known.Unsafe.Number);
-
     /// <summary>True if the client took another driver's tags but ignores new heads, as op-geth can after a crash.</summary>
     public bool IsStuckBelowSafeHead => Known?.Safe is { } safe && safe != DeadSafe && safe.Number > _stuckAt?.Number;
 
-    /// <summary>Height of the client's highest tag that is above its head and not known to be dead, or null.</summary>
-    public ulong? TagAboveHead
-    {
-        get
-        {
-            if (Known is not { AreTagsKnown: true } known) return null;
-            ulong safe = known.Safe == DeadSafe ? 0 : known.Safe?.Number ?? 0;
-            ulong finalized = known.Finalized == DeadFinalized ? 0 : known.Finalized?.Number ?? 0;
-            ulong highest = Math.Max(safe, finalized);
-            return highest > known.Unsafe.Number ? highest : null;
-        }
-    }
+    /// <summary>True if a tag that is not known to be dead is above the client's head.</summary>
+    public bool HasTagAboveHead => FindTagAboveHead(ulong.MaxValue) is not null;
+
+    /// <summary>Height of the highest lost tag whose block the next batch can restore, or null.</summary>
+    public ulong? RestorableTag => IsStuckBelowSafeHead || _abandonedBatches >= RestoreAttemptsMax
+        ? null
+        : FindTagAboveHead(EngineDriverOptions.RestoringBatchMax);
 
     /// <summary>True if the last two polls found the same head with a tag above it.</summary>
     /// <remarks>One poll is no proof: it reads the tags after the head, which can rise meanwhile.</remarks>
     public bool HasLostTaggedBlock { get; private set; }
-
-    /// <summary>Height of the client's finalized block; null if it has none, or if it is not on the client's chain.</summary>
-    public ulong? FinalizedFloor =>
-        Known?.Finalized is { } own && own != DeadFinalized && own.Number <= Known.Unsafe.Number ? own.Number : null;
 
     /// <summary>True if the client stores zero hashes and may have a tag that no poll has returned yet.</summary>
     public bool MayLoseTags =>
@@ -90,6 +82,14 @@ internal sealed class ClientHeads
 
     /// <summary>True if the client has accepted a forkchoice update since the last reset.</summary>
     public bool HasAccepted => _acceptedHead is not null;
+
+    /// <summary>True if the client's safe block was reorged out, or is above its blocks.</summary>
+    public bool IsSafeOffChain(DriverState state) =>
+        Known?.Safe is { } safe && (safe == DeadSafe || safe.Number > HeightIn(state));
+
+    /// <summary>Height of the client's finalized block; null if it has none, or if it is not on the client's chain.</summary>
+    public ulong? FindFinalizedFloor(DriverState state) =>
+        Known?.Finalized is { } own && own != DeadFinalized && own.Number <= HeightIn(state) ? own.Number : null;
 
     /// <summary>Records a poll. If the head is not the expected one, the last accepted update no longer counts.</summary>
     /// <param name="blocks">The blocks delivered so far; null if delivery has not started.</param>
@@ -131,9 +131,13 @@ internal sealed class ClientHeads
     {
         NodeHeads heads = Known!;
         _acceptedHead = sent.Head;
+        _abandonedBatches = 0;
         Tags = new HeadTags(sent.Tags.Safe ?? heads.Safe, sent.Tags.Finalized ?? heads.Finalized);
         Known = heads with { Unsafe = sent.Head, Safe = Tags.Safe, Finalized = Tags.Finalized };
     }
+
+    /// <summary>Records that a batch ended without its forkchoice update.</summary>
+    public void OnBatchAbandoned() => _abandonedBatches++;
 
     /// <summary>Marks the client's heads as unknown.</summary>
     public void Reset()
@@ -142,11 +146,25 @@ internal sealed class ClientHeads
         _acceptedHead = null;
     }
 
+    /// <summary>Returns the height up to which the client has its head's branch, including the current batch.</summary>
+    private ulong HeightIn(DriverState state) =>
+        Math.Max(Known!.Unsafe.Number, (state as DriverState.Following)?.Blocks.Delivered.Number ?? 0);
+
+    private ulong? FindTagAboveHead(ulong distanceMax)
+    {
+        if (Known is not { AreTagsKnown: true, Unsafe.Number: var head } known) return null;
+        ulong highest = Math.Max(HeightOf(known.Safe, DeadSafe), HeightOf(known.Finalized, DeadFinalized));
+        return highest > head ? highest : null;
+
+        ulong HeightOf(BlockId? tag, BlockId? dead) =>
+            tag is { Number: var height } && tag != dead && height > head && height - head <= distanceMax ? height : 0;
+    }
+
     private void Record(NodeHeads heads)
     {
         Known = heads;
-        HasLostTaggedBlock = TagAboveHead is not null && _seenBelowTag == heads.Unsafe;
-        _seenBelowTag = TagAboveHead is null ? null : heads.Unsafe;
+        HasLostTaggedBlock = HasTagAboveHead && _seenBelowTag == heads.Unsafe;
+        _seenBelowTag = HasTagAboveHead ? heads.Unsafe : null;
     }
 
     /// <param name="before">The head at the previous poll.</param>

@@ -60,12 +60,10 @@ internal abstract record DriverState
         protected abstract int BatchMax { get; }
 
         /// <summary>A batch that restores the blocks of the client's tags saves the update from lowering them.</summary>
-        private int CountUntilLostTag(ClientHeads heads)
-        {
-            if (this is not Following || heads.IsStuckBelowSafeHead || heads.TagAboveHead is not { } tag) return 0;
-            bool isWithinReach = tag - heads.Known!.Unsafe.Number <= EngineDriverOptions.RestoringBatchMax;
-            return isWithinReach && tag > Blocks.Delivered.Number ? (int)(tag - Blocks.Delivered.Number) : 0;
-        }
+        private int CountUntilLostTag(ClientHeads heads) =>
+            this is Following && heads.RestorableTag is { } tag && tag > Blocks.Delivered.Number
+                ? (int)(tag - Blocks.Delivered.Number)
+                : 0;
     }
 
     /// <summary>The client's head is on another branch. It gets stored blocks from the common ancestor upward.</summary>

@@ -214,7 +214,7 @@ internal sealed class EngineDriver : NodeDriver
         bool isOnTipPath = _tip.IsOnTipPath(state);
         bool hasChainReorged = !isOnTipPath && delivered.Number >= target.Top.Number && delivered != target.Top;
         if (hasChainReorged) ForgetHeads();
-        bool mayHaveLostTaggedBlock = _heads is { TagAboveHead: not null, HasLostTaggedBlock: false };
+        bool mayHaveLostTaggedBlock = _heads is { HasTagAboveHead: true, HasLostTaggedBlock: false };
         if (hasChainReorged || mayHaveLostTaggedBlock || _polls.IsDue(state, now)) return new NodeStep.GetHeads();
 
         ulong newest = _tip.Newest(target.Top).Number;
@@ -721,6 +721,7 @@ internal sealed class EngineDriver : NodeDriver
     private void ForgetPosition()
     {
         _planner.OnPositionLost();
+        if (Blocks?.SinceForkchoice > 0) _heads.OnBatchAbandoned();
         if (_state is not DriverState.ElSync) Enter(new DriverState.Unknown());
     }
 

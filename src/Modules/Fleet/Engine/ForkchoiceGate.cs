@@ -28,8 +28,8 @@ internal sealed class ForkchoiceGate(ClientHeads heads, Action<string> onViolati
             return null;
         }
 
-        BlockId? finalized = Admit("finalized", proposal.Tags.Finalized, proposal, floor: null, ceiling: target.Finalized);
-        BlockId? safe = Admit("safe", proposal.Tags.Safe, proposal, floor: finalized, ceiling: target.Safe);
+        BlockId? finalized = Admit("finalized", proposal.Tags.Finalized, proposal, state, floor: null, target.Finalized);
+        BlockId? safe = Admit("safe", proposal.Tags.Safe, proposal, state, floor: finalized, target.Safe);
         HeadTags tags = _order.RaiseSafe(new HeadTags(safe, finalized));
         _last = new NodeStep.UpdateForkchoice(head, tags.Safe, tags.Finalized)
         {
@@ -69,7 +69,8 @@ internal sealed class ForkchoiceGate(ClientHeads heads, Action<string> onViolati
     /// <summary>Returns the tag, or null if it violates an invariant.</summary>
     /// <param name="floor">The finalized block of the same update, or null.</param>
     /// <param name="ceiling">Fork choice's head of that kind, or null if it has none.</param>
-    private BlockId? Admit(string name, BlockId? proposed, NodeStep.ProposeForkchoice proposal, BlockId? floor, BlockId? ceiling)
+    private BlockId? Admit(
+        string name, BlockId? proposed, NodeStep.ProposeForkchoice proposal, DriverState state, BlockId? floor, BlockId? ceiling)
     {
         if (proposed is not { } tag) return null;
         string? violation = tag switch
@@ -78,7 +79,7 @@ internal sealed class ForkchoiceGate(ClientHeads heads, Action<string> onViolati
             _ when !IsAtOrBelow(tag, proposal.Head) => $"cannot be an ancestor of the head {proposal.Head}",
             _ when ceiling is not { } limit || tag.Number > limit.Number => $"is above the chain's {name} head",
             _ when floor is { } finalized && !IsAtOrBelow(finalized, tag) => $"cannot descend from the finalized {finalized}",
-            _ when tag.Number < heads.FinalizedFloor => "is below the client's canonical finalized block",
+            _ when tag.Number < heads.FindFinalizedFloor(state) => "is below the client's canonical finalized block",
             _ => null,
         };
         if (violation is null) return tag;

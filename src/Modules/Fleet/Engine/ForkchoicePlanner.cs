@@ -130,12 +130,13 @@ internal sealed class ForkchoicePlanner(ClientHeads heads)
         tags = KeepInOrder(tags, state);
 
         // A more recent driver may have set that block.
-        if (tags.Safe?.Number < heads.FinalizedFloor) tags = tags with { Safe = null };
-        if (tags.Finalized?.Number < heads.FinalizedFloor) tags = tags with { Finalized = null };
+        ulong? floor = heads.FindFinalizedFloor(state);
+        if (tags.Safe?.Number < floor) tags = tags with { Safe = null };
+        if (tags.Finalized?.Number < floor) tags = tags with { Finalized = null };
 
         if (heads.Known!.Safe is not { } own || tags.Safe is not { } safe) return tags;
         bool isReplaced = state is DriverState.Reorging reorg && own.Number > reorg.Blocks.ForkPoint?.Number;
-        if (safe.Number >= own.Number || isReplaced || heads.IsSafeOffChain) return tags;
+        if (safe.Number >= own.Number || isReplaced || heads.IsSafeOffChain(state)) return tags;
 
         // Only the chain's safe head can lower a canonical one. A substitute for it, such as the finalized block, cannot.
         return safe == target.Safe && !_safeHead.IsHeld(target, now) ? tags : tags with { Safe = null };
