@@ -11,7 +11,7 @@ internal static class StreamProblems
         new(503, "busy", "Other streams are using all memory for blocks. Resume the stream.");
 
     public static StreamStep.Fail PreviousSilo { get; } =
-        Unavailable("Missing blocks cannot be fetched while a silo of the previous release has this chain. Try again later.");
+        Unavailable("Missing blocks cannot be fetched while a silo runs the previous release. Try again later.");
 
     public static StreamStep.Fail Unavailable(string detail) => new(503, "unavailable", detail);
 
