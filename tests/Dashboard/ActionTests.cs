@@ -73,6 +73,43 @@ public sealed class ActionTests(Browser browser, Scenes scenes) : IClassFixture<
     }
 
     [Fact]
+    public async Task Pausing_a_shared_range_asks_an_administrator_before_it_stops_the_range_for_all()
+    {
+        JsonNode? paused = null;
+        await using Tab tab = await OpenAsync("gaps", request => request.Url.EndsWith("?force=true", StringComparison.Ordinal)
+            ? (200, paused!)
+            : (409, new JsonObject { ["code"] = "range-shared", ["detail"] = "The range is shared." }));
+        paused = await FindStalledAsync(tab);
+        paused["state"] = "paused";
+
+        await tab.Page.ClickAsync($"{Stalled} button:text('Pause')");
+        await tab.Page.ClickAsync("#ask-yes:text('Pause for all owners')");
+
+        await tab.SeeAsync("#result", "is paused.");
+        Assert.Equal(2, _changes.Count);
+    }
+
+    [Fact]
+    public async Task One_click_answers_only_one_of_two_questions()
+    {
+        await using Tab tab = await OpenAsync("gaps", static _ => (500, new JsonObject()));
+        await tab.Page.EvaluateAsync(
+            """
+            async () => {
+              const { ask } = await import(new URL('forms.js', document.querySelector('script[type=module]').src));
+              window.answers = Promise.all([ask('First?', '', 'Yes'), ask('Second?', '', 'Yes')]);
+            }
+            """);
+
+        await tab.SeeAsync("#ask-title", "First?");
+        await tab.Page.ClickAsync("#ask-yes");
+        await tab.SeeAsync("#ask-title", "Second?");
+        await tab.Page.Keyboard.PressAsync("Escape");
+
+        Assert.Equal("true,false", await tab.Page.EvaluateAsync<string>("async () => `${await window.answers}`"));
+    }
+
+    [Fact]
     public async Task Editing_the_last_block_of_a_gap_keeps_its_anchor_and_a_timeout_is_not_reported_as_success()
     {
         string hash = "0x" + new string('a', 64);

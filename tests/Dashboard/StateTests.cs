@@ -94,6 +94,22 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await other.SeeAsync("#locked:visible", "needs a token");
         await tab.SeeAsync("#link-text", "not signed in");
         Assert.Null(await StoredAsync(tab, "localStorage"));
+
+        // A tab with its own token is signed out too, even if it shows another page meanwhile.
+        foreach (Tab signingIn in (Tab[])[tab, other])
+        {
+            await signingIn.Page.UncheckAsync("#locked-keep");
+            await signingIn.Page.FillAsync("#locked-token", token);
+            await signingIn.Page.PressAsync("#locked-token", "Enter");
+            await signingIn.SeeAsync("#link-text", "connected");
+        }
+
+        await tab.Page.GotoAsync("about:blank");
+        await other.Page.ClickAsync("#open-token");
+        await other.Page.ClickAsync("#forget");
+        await tab.Page.GotoAsync(service.Address);
+        await tab.SeeAsync("#link-text", "not signed in");
+        Assert.Null(await StoredAsync(tab, "sessionStorage"));
         Assert.Empty(tab.Complaints);
     }
 

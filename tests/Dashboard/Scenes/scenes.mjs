@@ -325,8 +325,8 @@ function gaps(now) {
     })],
     ranges: [
       range(now, { first: mainnet - 1_518, last: mainnet - 519, stored: 0, cursor: mainnet - 1_038, stall: unserved,
-        missing: [mainnet - 1_038], began: 900 }),
-      range(now, { first: from + 519, last: mainnet - 1_519, state: 'paused' }),
+        missing: [mainnet - 1_038], began: 900, postedBy: ['indexer'] }),
+      range(now, { first: from + 519, last: mainnet - 1_519, state: 'paused', postedBy: ['indexer'] }),
       range(now, { first: 1_000, last: 2_000, state: 'anchorMismatch', stored: 0, ended: 400, stall: { code: 'anchorMismatch',
         text: 'The peers that answer have another hash at block 2,000.' } }),
       range(now, { first: mainnet - 518, last: mainnet, state: 'complete', stored: 519, began: 9_000, ended: 8_800 }),

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Freshness } from '../../../src/Gateway/Dashboard/Assets/freshness.js';
-import { Model, withoutDetails } from '../../../src/Gateway/Dashboard/Assets/model.js';
+import { Model, peersInEvents, withoutDetails } from '../../../src/Gateway/Dashboard/Assets/model.js';
 import { chain, incident, node, peer, range, verdict } from '../Scenes/answers.mjs';
 
 const now = Date.parse('2026-12-01T09:00:00Z');
@@ -84,4 +84,20 @@ test('Ranges and peers from an earlier connection are old while the new feed has
   assert.deepEqual(ages(), [Infinity, Infinity]);
   model.receive('heartbeat', beat());
   assert.deepEqual(ages(), [null, null]);
+});
+
+test('Peers that the events do not cover are as old as their chain', () => {
+  const model = new Model(), peers = Array.from({ length: peersInEvents + 1 }, (_, i) => ({ ...peer(now, {}), peerId: `p${i}` }));
+  model.load({ status: { now }, peers });
+  model.receive('heartbeat', beat({ kind: 'chain', id: '10', ageSeconds: 7 }));
+  assert.ok(model.ageOf('peer', peers.at(-1).peerId) >= 7);
+  model.receive('heartbeat', beat());
+  assert.equal(model.ageOf('peer', peers.at(-1).peerId), null);
+});
+
+test('A chain that the status no longer lists is removed', () => {
+  const model = new Model(), [kept, removed] = [10, 130].map(chainId => ({ chainId }));
+  model.load({ status: { now, chains: [kept, removed] }, details: [kept, removed].map(withoutDetails) });
+  model.load({ status: { now, chains: [kept] } });
+  assert.deepEqual(model.chains, [kept]);
 });

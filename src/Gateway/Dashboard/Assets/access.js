@@ -13,10 +13,10 @@ export function missingScopes(status) {
   return missing.length === changingScopes.length ? [...missing, 'any'] : missing;
 }
 
-/** Returns the commands for an open range that its owners leave to the caller. If they are unknown, the gateway decides. */
+/** Returns the commands for an open range that its owners leave to the caller. Only an administrator needs no ownership. */
 export function rangeCommandsOf(status, { postedBy }) {
-  if (!postedBy || !status?.access || isAllowed(status, 'admin')) return ['pause', 'resume', 'cancel'];
-  if (!postedBy.includes(status.access.name ?? '')) return [];
+  if (!status?.access || isAllowed(status, 'admin')) return ['pause', 'resume', 'cancel'];
+  if (!postedBy?.includes(status.access.name ?? '')) return [];
   return postedBy.length > 1 ? ['resume', 'cancel'] : ['pause', 'resume', 'cancel'];
 }
 

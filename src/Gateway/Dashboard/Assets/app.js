@@ -9,8 +9,8 @@ import { forms, showExpiredLink } from './forms.js';
 import { Live, Refused, token } from './gateway.js';
 import { lists } from './lists.js';
 import { Refresher, loadHistories, loadSnapshot, loadRest, loadRollout } from './loading.js';
-import { Model, areMany } from './model.js';
-import { dropExpiredToken, followLink, hasLinkToken, onSignOut } from './sign-in.js';
+import { Model, areMany, peersInEvents } from './model.js';
+import { dropExpiredToken, followLink, hasLinkToken } from './sign-in.js';
 import { ConnectionSlots } from './tab-connections.js';
 import { healthView } from './health.js';
 
@@ -19,7 +19,6 @@ const historyPeriod = 60;   // seconds; the first hour of a service is drawn mor
 const rolloutPeriod = 3;    // seconds; a node drains for 10 by default
 const heartbeatPeriod = 5;
 const firstHeartbeatWaitMax = 10;
-const peersInEvents = 128;  // per chain; from LiveSource.cs
 const listsWaitMax = 3_000; // ms; in an outage, the events arrive sooner than the lists
 const slots = new ConnectionSlots(globalThis.BroadcastChannel ? new BroadcastChannel('opsync') : null);
 
@@ -241,7 +240,7 @@ async function signIn() {
   else showExpiredLink();
 }
 
-onSignOut(() => {
+token.onChange(() => {
   for (const dialog of document.querySelectorAll('dialog[open]')) dialog.close();
   tokenChanged();
 });

@@ -6,7 +6,6 @@ import { call, newKey, token } from './gateway.js';
 import { formSpecs } from './form-specs.js';
 import { readToken } from './format.js';
 import { perform } from './perform.js';
-import { signOut } from './sign-in.js';
 
 for (const box of document.querySelectorAll('dialog')) box.querySelector('.cancel')?.addEventListener('click', () => box.close());
 
@@ -32,8 +31,15 @@ function onSubmit(form, send) {
   });
 }
 
-/** Asks for confirmation. Resolves to true if the user agrees. */
+let lastQuestion = Promise.resolve();
+
+/** Asks for confirmation. Resolves to true if the user agrees. Questions take turns, so that one click answers only one. */
 export function ask(title, what, yes) {
+  lastQuestion = lastQuestion.then(() => showQuestion(title, what, yes));
+  return lastQuestion;
+}
+
+function showQuestion(title, what, yes) {
   const box = byId('ask-dialog');
   text(byId('ask-title'), title);
   text(byId('ask-text'), what);
@@ -154,7 +160,7 @@ function accessForm(status, changed) {
   const form = byId('token-form');
   onSubmit(form, () => adopt(form, changed));
   forget.addEventListener('click', () => {
-    signOut();
+    token.signOut();
     byId('token-dialog').close();
     changed();
   });

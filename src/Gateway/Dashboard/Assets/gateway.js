@@ -1,6 +1,7 @@
 // API client: authenticated requests, and the resumable live event stream.
 
 const tokenKey = 'opsync.token';
+const signOutKey = 'opsync.sign-out';   // identifies the browser's latest sign-out
 const silenceMax = 20_000;        // a connection without data for this long is replaced
 const retryMax = 15_000;
 const requestMax = 15_000;
@@ -20,13 +21,33 @@ export class Refused extends Error {
   }
 }
 
+const signOutIn = place => place.getItem(signOutKey) ?? '';
+
 /** The token of this tab, or else the one that the browser keeps for all tabs. */
 export const token = {
-  get: () => sessionStorage.getItem(tokenKey) ?? localStorage.getItem(tokenKey),
+  get() {
+    // A tab that was not loaded during a sign-out still holds its token.
+    if (signOutIn(sessionStorage) !== signOutIn(localStorage)) sessionStorage.removeItem(tokenKey);
+    return sessionStorage.getItem(tokenKey) ?? localStorage.getItem(tokenKey);
+  },
   forget: () => [sessionStorage, localStorage].forEach(place => place.removeItem(tokenKey)),
   take(value, isForAll) {
     token.forget();
+    sessionStorage.setItem(signOutKey, signOutIn(localStorage));
     (isForAll ? localStorage : sessionStorage).setItem(tokenKey, value);
+  },
+
+  /** Removes the token from every tab. */
+  signOut() {
+    token.forget();
+    localStorage.setItem(signOutKey, newKey());
+  },
+
+  /** Calls changed() after another tab has signed out, or has changed the shared token that this tab uses. */
+  onChange(changed) {
+    addEventListener('storage', ({ key }) => {
+      if (key === signOutKey || (key === tokenKey && sessionStorage.getItem(tokenKey) === null)) changed();
+    });
   },
 };
 

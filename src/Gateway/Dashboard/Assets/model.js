@@ -7,6 +7,7 @@ import { isEnded, isProblem, isUnread, peerStatus } from './labels.js';
 
 export const endedMax = 8;        // ranges that ended, and are shown
 export const chainsShown = 6;     // panels of a folded list
+export const peersInEvents = 128; // per chain; from LiveSource.cs
 export const allLists = ['chains', 'nodes', 'peers', 'ranges'];
 
 /** True if the chains' panels are folded. Details are then loaded only for the chains on the screen. */
@@ -74,7 +75,15 @@ export class Model {
     const isChainUnread = chainId => this.freshness.isUnread('chain', chainId);
     if (kind === 'range' && isChainUnread(this.#ranges.get(id)?.chainId)) return Infinity;
     if (kind === 'peer' && this.#peers.get(id)?.chains.some(isChainUnread)) return Infinity;
-    return this.freshness.ageOf(kind, id) ?? (kind === 'node' ? this.freshness.ageOf('nodes') : null);
+    return this.freshness.ageOf(kind, id) ?? this.#ageOfList(kind, id);
+  }
+
+  /** Returns the age of the list that holds an item, for the items that a heartbeat may omit. */
+  #ageOfList(kind, id) {
+    if (kind === 'node') return this.freshness.ageOf('nodes');
+    if (kind !== 'peer' || this.#peers.size <= peersInEvents) return null;
+    const ages = (this.#peers.get(id)?.chains ?? []).map(chainId => this.freshness.ageOf('chain', chainId));
+    return ages.find(age => age !== null) ?? null;
   }
 
   /** Applies responses of the REST API. A part that is absent keeps its last known state. updated: see answer(). */
@@ -84,6 +93,10 @@ export class Model {
       this.status = status;
       this.#clockOffset = Date.parse(status.now) - Date.now();
       if (status.verdict && !updated.has(verdictId)) this.verdict = status.verdict;
+
+      // No event announces a chain that was removed by a restart.
+      const removed = this.chains.filter(({ chainId }) => status.chains?.every(chain => chain.chainId !== chainId));
+      for (const { chainId } of removed) this.remove('chain', chainId);
     }
 
     for (const detail of details) this.setDetail(detail);

@@ -1,23 +1,8 @@
-// Sign-in with the token that a service without credentials generates at each start, and sign-out.
+// Sign-in with the token that a service without credentials generates at each start.
 
 import { call, token } from './gateway.js';
 
 const linkStart = '#token=';
-const otherTabs = globalThis.BroadcastChannel ? new BroadcastChannel('opsync-sign-out') : null;
-
-/** Removes the token from every tab. Each holds its own copy, or a connection that the token has opened. */
-export function signOut() {
-  token.forget();
-  otherTabs?.postMessage(null);
-}
-
-/** Calls signedOut() after another tab has signed out. */
-export function onSignOut(signedOut) {
-  otherTabs?.addEventListener('message', () => {
-    token.forget();
-    signedOut();
-  });
-}
 
 /** True if the page's address has a token. */
 export const hasLinkToken = () => location.hash.startsWith(linkStart);
