@@ -39,6 +39,21 @@ public sealed class LivePollerTests
     }
 
     [Fact]
+    public async Task Child_that_is_no_longer_listed_is_read_until_one_more_read_succeeds()
+    {
+        Queue<LiveResult?> responses = new([Result("range/a", "running"), null, Result("range/a", "complete")]);
+        LiveRead range = new("range/a", () => ReturnAsync(responses.Dequeue()));
+        LiveResult chain = Result("chain/1", "live") with { Children = [range] };
+        LiveRead[] reads = [new("chain/1", () => ReturnAsync(chain))];
+        await _poller.PollAsync(reads);
+
+        chain = chain with { Children = [], UnreadKeys = ["range/a"] };
+        for (int pass = 0; pass < 4; pass++) Assert.Empty(await _poller.PollAsync(reads));
+
+        Assert.Equal(["chain live", "range complete"], Events());
+    }
+
+    [Fact]
     public async Task Hanging_read_delays_only_one_pass_and_is_not_repeated()
     {
         int calls = 0;

@@ -58,11 +58,30 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
             {
                 state.Last = response;
                 state.AskedAt = null;
+                state.HasFinalResult = state.HasLeft;
             }
         }
 
-        state.Children = await RefreshAsync(state.Children, state.Last.Result?.Children ?? []);
+        state.Children = await RefreshAsync(state.Children, state.Last.Result is { } result ? ListChildren(state, result) : []);
         return state;
+    }
+
+    /// <summary>Returns a result's children, and those that it no longer reads until they have been read once more.</summary>
+    /// <remarks>Without that read, a range that ends together with many others would keep its last event as running.</remarks>
+    private static List<LiveRead> ListChildren(ReadState parent, LiveResult result)
+    {
+        List<LiveRead> reads = [.. result.Children];
+        HashSet<string> unread = [.. result.UnreadKeys.Except(reads.Select(static r => r.Key))];
+        foreach (ReadState child in parent.Children)
+        {
+            bool hasLeft = unread.Contains(child.Read.Key);
+            if (hasLeft && !child.HasLeft) child.Pending = null;   // its result may predate the change
+            child.HasLeft = hasLeft;
+            child.HasFinalResult &= hasLeft;
+            if (hasLeft && !child.HasFinalResult) reads.Add(child.Read);
+        }
+
+        return reads;
     }
 
     private async Task<Response> RunAsync(LiveRead read) => new(await read.RunAsync(), time);
@@ -125,6 +144,12 @@ internal sealed class LivePoller(LiveLog log, TimeProvider time)
 
         /// <summary>When the first attempt since the last successful response started.</summary>
         public long? AskedAt { get; set; }
+
+        /// <summary>True if the item still exists, but its parent no longer lists the read.</summary>
+        public bool HasLeft { get; set; }
+
+        /// <summary>True if a read has succeeded since then.</summary>
+        public bool HasFinalResult { get; set; }
 
         public ReadState[] Children { get; set; } = [];
     }
