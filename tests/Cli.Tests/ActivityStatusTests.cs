@@ -65,6 +65,11 @@ public sealed class ActivityStatusTests
         Draw(new HealthSummary { Silos = [Silo with { Activity = new SiloActivity(1, 2) }] }, [Range], streams: null));
 
     [Fact]
+    public void Blocks_of_a_range_that_has_not_read_the_store_are_unknown() => Assert.Contains(
+        "  blocks: unknown\n", Draw(new HealthSummary { Silos = [Silo] }, [Range with { Stored = 0 }], streams: null),
+        StringComparison.Ordinal);
+
+    [Fact]
     public void Facts_that_a_member_omits_are_unknown() => Assert.Contains(
         """
           posted by: unknown; silo: unknown

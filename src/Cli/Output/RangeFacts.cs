@@ -13,9 +13,15 @@ internal static class RangeFacts
         Incidents.FormatNames((range.PostedBy ?? []).Select(static n => n.Length > 0 ? n : "a caller without a token"))
             ?? Unknown;
 
-    public static string DescribeStages(RangeReport range) => range.Stages is { } stages
-        ? $"{stages.Stored} stored, {stages.Quarantined} quarantined, {stages.Requested} requested, {stages.Missing} missing"
-        : $"{range.Stored} of {range.Total} stored, other stages {Unknown}";
+    /// <summary>False while a range that is starting on a silo has not read the store. It then reports 0 blocks.</summary>
+    public static bool IsCounted(RangeReport range) => range is not { State: RangeState.Running, Stages: null, Stored: 0 };
+
+    public static string DescribeStages(RangeReport range) => range.Stages switch
+    {
+        { } s => $"{s.Stored} stored, {s.Quarantined} quarantined, {s.Requested} requested, {s.Missing} missing",
+        null when IsCounted(range) => $"{range.Stored} of {range.Total} stored, other stages {Unknown}",
+        null => Unknown,
+    };
 
     /// <summary>Returns a peer's percentage of the blocks that the listed peers have sent.</summary>
     public static string DescribeShare(PeerContribution share, RangeReport range) => string.Create(

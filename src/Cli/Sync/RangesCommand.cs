@@ -75,7 +75,7 @@ internal static class RangesCommand
 
     private static void PrintMore(RangeReport range)
     {
-        Line("stored", $"{range.Stored} of {range.Total} blocks");
+        Line("stored", RangeFacts.IsCounted(range) ? $"{range.Stored} of {range.Total} blocks" : RangeFacts.Unknown);
         if (range.State < RangeState.Complete) Line("blocks", RangeFacts.DescribeStages(range));
         Line("posted by", RangeFacts.DescribeCallers(range));
         if (range.Silo is { } silo) Line("silo", silo);
@@ -123,8 +123,9 @@ internal static class RangesCommand
             new("first", static r => $"{r.First}", 2),
             new("last", static r => $"{r.Last}", 2),
             new("state", static r => DisplayFormat.Humanize(r.StatusLabel)) { Tone = ToneOf },
-            new("stored", static r => string.Create(
-                CultureInfo.InvariantCulture, $"{Math.Floor(1_000.0 * r.Stored / r.Total) / 10:F1} %"), 1),
+            new("stored", static r => RangeFacts.IsCounted(r)
+                ? string.Create(CultureInfo.InvariantCulture, $"{Math.Floor(1_000.0 * r.Stored / r.Total) / 10:F1} %")
+                : RangeFacts.Unknown, 1),
             new("blocks/s", static r => r is { State: RangeState.Running, IsStalled: false }
                 ? r.BlocksPerSecond.ToString("F0", CultureInfo.InvariantCulture) : "-", 3),
             new("stall reason", static r => r.StallText) { IsText = true });
