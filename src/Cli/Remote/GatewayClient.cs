@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -32,7 +33,7 @@ internal sealed class GatewayClient : IDisposable
     /// <summary>Maximum response size. The largest response is a 20 MiB block with all its transactions.</summary>
     private const int ResponseBytesMax = 64 << 20;
 
-    private readonly SocketsHttpHandler _handler = new();
+    private readonly SocketsHttpHandler _handler = new() { ConnectCallback = ConnectAsync };
     private readonly HttpClient _http;
     private readonly bool _hasShortDeadline;
     private readonly LocalService? _own;
@@ -167,6 +168,9 @@ internal sealed class GatewayClient : IDisposable
         AdminTokenFile? generated = AddCredentials(request);
         if (body is not null) request.Content = new StringContent(ToJson(body), new MediaTypeHeaderValue("application/json"));
 
+        // If the connection closes before the response, the handler silently resends a request that has no content.
+        if (method != HttpMethod.Get) request.Content ??= new ByteArrayContent([]);
+
         using HttpResponseMessage response = await SendRequestAsync(request, cancellationToken);
         byte[] content = await response.Content.ReadAsByteArrayAsync(cancellationToken);
         if (response.IsSuccessStatusCode) return content;
@@ -189,6 +193,22 @@ internal sealed class GatewayClient : IDisposable
         Explain((HttpStatusCode)(status ?? 0), detail, code, lacksLocalToken: false);
 
     public void Dispose() => _http.Dispose();
+
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        Socket socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
+            TcpLiveness.Apply(socket);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
 
     /// <returns>The generated token, if the request uses it.</returns>
     private AdminTokenFile? AddCredentials(HttpRequestMessage request)
