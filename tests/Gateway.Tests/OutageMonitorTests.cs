@@ -61,6 +61,24 @@ public sealed class OutageMonitorTests : IDisposable
         Assert.Empty(await payloads.ReadAsync(1, query));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Probe_that_times_out_is_no_outage_while_the_reads_of_callers_complete(bool isQueueMoving)
+    {
+        PayloadSource payloads = new(new OwnReader(this), _outages, _time);
+        _faults[Ids[1]] = _faults[Ids[2]] = Failure;
+        _ownRead = new TaskCompletionSource<ServedPage>().Task;
+        Task probe = _monitor.ProbeAsync();
+
+        _ownRead = Task.FromResult(ServedPage.Empty);
+        if (isQueueMoving) await payloads.ReadAsync(1, new(1, 1, 1, 1, TimeSpan.Zero));
+        _time.Advance(TimeSpan.FromSeconds(3));
+        await probe;
+
+        Assert.Equal(isQueueMoving, _outages.Current is null);
+    }
+
     [Fact]
     public async Task Read_that_the_database_never_answers_times_out()
     {

@@ -80,11 +80,20 @@ internal sealed class OutageMonitor(
         if (!await RespondsAsync(() => grains.GetReader(chain.ChainId).Read(query))) return false;
         if (payloads is null) return true;
         using CancellationTokenSource done = new();
-        bool canRead = await RespondsAsync(
-            () => payloads.ReadAsync(chain.ChainId, query, isPooled: false, done.Token), e => LogOnce(chain.ChainId, e.Message));
-        if (canRead) _ownFaults.TryRemove(chain.ChainId, out _);
+        long readsBefore = outages.CompletedReads;
+        Exception? fault = null;
+        await RespondsAsync(() => payloads.ReadAsync(chain.ChainId, query, isPooled: false, done.Token), e => fault = e);
         await done.CancelAsync();   // a late probe must not stay in the queue for a connection
-        return canRead;
+
+        // The probe queues behind the reads of streams, and a long queue that moves is no outage.
+        if (fault is null || (fault is TimeoutException && outages.CompletedReads != readsBefore))
+        {
+            _ownFaults.TryRemove(chain.ChainId, out _);
+            return true;
+        }
+
+        LogOnce(chain.ChainId, fault.Message);
+        return false;
     }
 
     /// <summary>The silos can read the chain, so nothing else reports why this gateway cannot.</summary>

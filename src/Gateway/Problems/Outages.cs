@@ -7,8 +7,12 @@ namespace OpSync.Gateway.Problems;
 internal sealed class Outages(TimeProvider time)
 {
     private volatile Outage? _current;
+    private long _completedReads;
 
     public Outage? Current => _current;
+
+    /// <summary>Number of payload reads for callers that have succeeded.</summary>
+    public long CompletedReads => Interlocked.Read(ref _completedReads);
 
     /// <summary>Gateway addresses of the silos that cannot reach the database while another silo can.</summary>
     public IReadOnlyList<string> SilosWithoutDatabase { get; set; } = [];
@@ -18,6 +22,8 @@ internal sealed class Outages(TimeProvider time)
     {
         if (_current is { What: UnavailableComponent.Silos, IsConfirmed: true } outage) throw new OutageException(outage);
     }
+
+    public void OnReadCompleted() => Interlocked.Increment(ref _completedReads);
 
     /// <summary>Records a probe result. The same result twice in a row confirms the outage and keeps its start time.</summary>
     public void Record(UnavailableComponent missing)

@@ -33,7 +33,9 @@ internal sealed class PayloadSource(IPayloadReader reader, Outages outages, Time
         reading.Ignore();
         try
         {
-            return await reading.WaitAsync(stop.Token);
+            T result = await reading.WaitAsync(stop.Token);
+            outages.OnReadCompleted();
+            return result;
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
