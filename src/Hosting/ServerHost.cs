@@ -181,6 +181,7 @@ internal static class ServerHost
         if (config.CreateChecker is { } createChecker) builder.Services.AddSingleton(createChecker);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
+        if (config.Silo.Cluster is not null) MemberConnections.CloseWhenDead(builder.Services);
         if (config.UsesMemberKey)
         {
             // Before Orleans, whose start blocks in a gateway until a silo runs.
@@ -249,7 +250,9 @@ internal static class ServerHost
         {
             PostgresGatewayStores stores = s.GetRequiredService<PostgresGatewayStores>();
             GatewayChains chains = s.GetRequiredService<GatewayChains>();
-            return new StorePayloadReader((id, stop) => stores.FindAsync(ChainIdentity.Of(chains.Find(id)!.Spec), stop));
+            StorePayloadReader database = new((id, stop) => stores.FindAsync(ChainIdentity.Of(chains.Find(id)!.Spec), stop));
+            GrainPayloadReader silos = new(s.GetRequiredService<IGrainFactory>());
+            return new StandbyAwarePayloadReader(database, silos, stores.WatchForStandby);
         });
     }
 

@@ -34,7 +34,7 @@ public static class TcpLiveness
             if (OperatingSystem.IsLinux()) SetRaw(LinuxUserTimeout, TimeoutSeconds * 1_000);
             if (OperatingSystem.IsMacOS()) SetRaw(MacOSDropTime, TimeoutSeconds);
         }
-        catch (SocketException)
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             // The connection was just reset, or a sandbox lacks an option. Each call still has its own timeout.
         }

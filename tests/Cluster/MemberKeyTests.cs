@@ -76,6 +76,28 @@ public sealed class MemberKeyTests(ClusterFixture fixture) : IAsyncLifetime
         await UntilReadyAsync();
     }
 
+    /// <summary>Orleans' own keepalive starts after 90 s. The kernel lists timers in hundredths of a second.</summary>
+    [Fact]
+    public async Task Both_ends_of_a_connection_between_members_check_its_liveness_within_seconds()
+    {
+        const string established = "01", keepaliveTimer = "02:";
+        await using Member silo = new(["silo", .. SiloOptions]);
+        await using Member gateway = CreateGateway();
+        await silo.StartAsync();
+        await gateway.StartAsync();
+        await UntilReadyAsync();
+
+        string port = $":{_gatewayPort:X4}";
+        string[] timers = await TestTime.UntilAsync(
+            async () => (await File.ReadAllLinesAsync("/proc/net/tcp", Token))
+                .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+                .Where(row => row[3] == established && row[1..3].Any(end => end.EndsWith(port, StringComparison.Ordinal)))
+                .Select(static row => row[5]).ToArray(),
+            static all => all.Length >= 2 && all.All(static t => t.StartsWith(keepaliveTimer, StringComparison.Ordinal)));
+
+        Assert.All(timers, static t => Assert.InRange(Convert.ToInt32(t[3..], 16), 0, TcpLiveness.KeepaliveIdleSeconds * 100));
+    }
+
     [Fact]
     public async Task Cluster_of_version_0_6_gets_a_key_from_the_command_once_all_members_have_stopped()
     {

@@ -184,6 +184,9 @@ public sealed class PostgresDatabase : IAsyncDisposable
             },
             cancellationToken);
 
+    /// <inheritdoc cref="StandbySessionEvictor.Watch"/>
+    internal Func<bool> WatchForStandby() => _standby.Watch();
+
     /// <summary>Returns the gate that limits one chain's share of <see cref="ReadGate"/>.</summary>
     internal SemaphoreSlim ReadGateOf(ulong chainId)
     {

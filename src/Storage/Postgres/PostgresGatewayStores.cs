@@ -34,5 +34,8 @@ public sealed class PostgresGatewayStores : IAsyncDisposable
         return _stores.GetOrAdd(chain.ChainId, await _database.OpenBlocksAsync(chain, cancellationToken).ConfigureAwait(false));
     }
 
+    /// <summary>Returns a function that tells whether a standby server may have responded to a read since this call.</summary>
+    public Func<bool> WatchForStandby() => _database.WatchForStandby();
+
     public ValueTask DisposeAsync() => _database.DisposeAsync();
 }

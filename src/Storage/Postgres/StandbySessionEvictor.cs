@@ -19,6 +19,8 @@ internal sealed class StandbySessionEvictor(TimeProvider time)
 
     private int _isClosing;
     private long _recheckedAt;
+    private long _evictionsBegun;
+    private long _evictionsEnded;
 
     /// <summary>The connection pool; null until it is created.</summary>
     public NpgsqlDataSource? Source { get; set; }
@@ -27,6 +29,13 @@ internal sealed class StandbySessionEvictor(TimeProvider time)
     public void OnReadOnlySession()
     {
         if (Interlocked.Exchange(ref _isClosing, 1) == 0) _ = CloseAsync();
+    }
+
+    /// <summary>Returns a function that tells whether the pool has held a read-only session since this call.</summary>
+    public Func<bool> Watch()
+    {
+        long ended = Interlocked.Read(ref _evictionsEnded);
+        return () => Interlocked.Read(ref _evictionsBegun) != ended || Volatile.Read(ref _isClosing) == 1;
     }
 
     /// <summary>Clears the pool. With several servers, also clears the cached primary.</summary>
@@ -46,8 +55,10 @@ internal sealed class StandbySessionEvictor(TimeProvider time)
 
     private async Task CloseAsync()
     {
+        Interlocked.Increment(ref _evictionsBegun);
         await Task.Delay(SessionLifetime, time).ConfigureAwait(false);
         Volatile.Write(ref _isClosing, 0);
         Close();
+        Interlocked.Increment(ref _evictionsEnded);
     }
 }

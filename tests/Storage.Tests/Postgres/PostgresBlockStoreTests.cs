@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Npgsql;
 using OpSync.Storage.Postgres;
 using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
@@ -53,6 +54,27 @@ public sealed class PostgresBlockStoreTests : BlockStoreContract
         Assert.True(TestChain.Same(chain.Block(2), await found!.GetAsync(2, TrustRank.Signed, Token)));
         Assert.Null(await gateway.FindAsync(new ChainIdentity(902, TestChain.Identity.GenesisHash), Token));
         Assert.Equal([TestChain.Identity], await PostgresChains.ListAsync(_options!, Token));
+    }
+
+    [Theory]
+    [InlineData("off", false)]
+    [InlineData("on", true)]
+    public async Task Gateway_notices_that_a_read_only_session_has_responded(string readOnly, bool isStandby)
+    {
+        await Store.AppendAsync(new TestChain(1).Items(1, 3), Token);
+        NpgsqlConnectionStringBuilder text = new(_options!.ConnectionString)
+        {
+            Options = $"-c default_transaction_read_only={readOnly}",
+        };
+        await using PostgresGatewayStores gateway = new(_options with { ConnectionString = text.ConnectionString }, chainIds: []);
+
+        for (int read = 0; read < 2; read++)
+        {
+            Func<bool> hasUsedStandby = gateway.WatchForStandby();
+            IBlockStore? found = await gateway.FindAsync(TestChain.Identity, Token);
+            Assert.NotNull(await found!.GetAsync(2, TrustRank.Signed, Token));
+            Assert.Equal(isStandby, hasUsedStandby());
+        }
     }
 
     protected override async ValueTask<IBlockStore> OpenAsync()

@@ -1,0 +1,60 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Serving;
+using OpSync.Gateway.Payloads;
+using OpSync.Hosting.Stores;
+using Xunit;
+
+namespace OpSync.Gateway.Tests;
+
+/// <summary>Which results a gateway takes from a standby server, which may be behind the primary.</summary>
+public sealed class StandbyAwarePayloadReaderTests
+{
+    private static readonly ServedBlock OfDatabase = new(new BlockId(5, default), default, 1, default, null);
+    private static readonly ServedBlock OfSilos = OfDatabase with { Timestamp = 2 };
+    private static readonly BlockPageQuery Query = new(5, 5, 1, 1, TimeSpan.Zero);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Canonical_blocks_come_from_the_silos_only_if_a_standby_has_responded(bool isStandby)
+    {
+        ServedPage page = await Create(OfDatabase, isStandby).ReadAsync(1, Query, isPooled: false, Token);
+
+        Assert.Same(isStandby ? OfSilos : OfDatabase, Assert.Single(page.Blocks));
+    }
+
+    [Fact]
+    public async Task Ancestors_are_taken_from_a_standby_but_their_absence_is_an_error()
+    {
+        BlockPageQuery linked = Query with { Descendant = new BlockId(9, default) };
+
+        ServedPage page = await Create(OfDatabase, isStandby: true).ReadAsync(1, linked, isPooled: false, Token);
+
+        Assert.Same(OfDatabase, Assert.Single(page.Blocks));
+        Assert.Empty((await Create(null, isStandby: false).ReadAsync(1, linked, isPooled: false, Token)).Blocks);
+        await Assert.ThrowsAsync<IOException>(() => Create(null, isStandby: true).ReadAsync(1, linked, isPooled: false, Token));
+    }
+
+    [Fact]
+    public async Task Hash_that_a_standby_lacks_is_requested_from_the_silos()
+    {
+        Assert.Same(OfDatabase, await Create(OfDatabase, isStandby: true).GetByHashAsync(1, default, Token));
+        Assert.Same(OfSilos, await Create(null, isStandby: true).GetByHashAsync(1, default, Token));
+        Assert.Null(await Create(null, isStandby: false).GetByHashAsync(1, default, Token));
+    }
+
+    private static StandbyAwarePayloadReader Create(ServedBlock? stored, bool isStandby) =>
+        new(new FixedReader(stored), new FixedReader(OfSilos), () => () => isStandby);
+
+    private sealed class FixedReader(ServedBlock? block) : IPayloadReader
+    {
+        public Task<ServedPage> ReadAsync(
+            ulong chainId, BlockPageQuery query, bool isPooled, CancellationToken cancellationToken) =>
+            Task.FromResult(block is null ? ServedPage.Empty : new ServedPage([block]));
+
+        public Task<ServedBlock?> GetByHashAsync(ulong chainId, Hash32 hash, CancellationToken cancellationToken) =>
+            Task.FromResult(block);
+    }
+}
