@@ -1,5 +1,8 @@
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.Json;
 using OpSync.Contracts.Nodes;
+using OpSync.Grains.Documents;
+using OpSync.Modules.Fleet.Calls;
 using OpSync.Modules.Fleet.Driving;
 using OpSync.Modules.Fleet.Nodes;
 using OpSync.SiloKit;
@@ -36,6 +39,28 @@ public sealed class NodeLinksTests
 
         foreach (NodeStep step in steps) await links.DoAsync(NodePorts.AddressOf(setup), step, Token);
         Assert.InRange(server.Requests, steps.Length, int.MaxValue);
+    }
+
+    /// <summary>After a freeze, another silo may have taken over the node, and paused it.</summary>
+    [Fact]
+    public async Task Batch_ends_after_a_call_during_which_the_process_was_frozen()
+    {
+        await using SiloWorld world = await NodeFixture.StartAsync(3);
+        FakeTime clock = new();
+        await using RpcEndpoint server = new(TestChain.Id, static _ => null)
+        {
+            Method = _ =>
+            {
+                clock.Advance(FencingEpoch.FrozenAfter);
+                return "\"result\":null";
+            },
+        };
+        NodeLinks links = ActivatorUtilities.CreateInstance<NodeLinks>(world.Service<IServiceProvider>(), clock);
+        NodeAddress node = new(TestChain.Id, NodeKind.OpNode, server.Url, JwtSecret: null);
+
+        NodeStepResult result = await links.DoAsync(node, new NodeStep.Push(1, 3, null), Token);
+
+        Assert.Equal(1, Assert.IsType<NodeStepResult.Pushed>(result).Count);
     }
 
     [Fact]

@@ -49,9 +49,12 @@ public sealed class NodeStepExecutorTests
     public void Unreadable_payload_ends_a_batch_with_the_accepted_blocks_and_fails_the_next_step()
     {
         SimEngineCalls client = new(new ClientModel(_store.Genesis));
-        INodeCalls node = StubProxy.Of<INodeCalls>((_, arguments) => arguments[0] is BlockLink { Id.Number: < 3 } block
-            ? client.PushAsync(block, null)
-            : throw new IOException("disk error"));
+        INodeCalls node = StubProxy.Of<INodeCalls>((_, arguments) => arguments switch
+        {
+            [] => false,
+            [BlockLink { Id.Number: < 3 } block, _] => client.PushAsync(block, null),
+            _ => throw new IOException("disk error"),
+        });
 
         Assert.Equal(new NodeStepResult.Pushed(_store.At(2), 2), _store.Do(new NodeStep.Push(1, 5, null), node));
         Assert.True(_store.Do(new NodeStep.Push(3, 5, null), node) is NodeStepResult.Failed { IsStoreFault: true });

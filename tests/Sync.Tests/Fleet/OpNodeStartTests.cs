@@ -94,6 +94,27 @@ public sealed class OpNodeStartTests
         Assert.Equal(2, world.Node.Resets);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Reset_that_times_out_is_repeated(bool isReorgedOut)
+    {
+        OpNodeWorld world = new(OpNodeKind.OpNode, has: isReorgedOut ? 440 : 400) { LostResets = 2 };
+        if (isReorgedOut)
+        {
+            world.Reorganise(430);
+        }
+        else
+        {
+            world.Node.IsLeavingSync = true;
+            world.Node.Take(world.At(440), world.At(439).Hash);
+        }
+
+        world.RunUntilTip();
+
+        Assert.Equal((0, 1), (world.LostResets, world.Node.Resets));
+    }
+
     /// <summary>The second branch ends below the fork point of the first reorg.</summary>
     [Fact]
     public void Node_follows_two_successive_reorgs()
@@ -123,7 +144,9 @@ public sealed class OpNodeStartTests
             else if (step is NodeStep.GetHeads) driver.On(new NodeStepResult.HeadsReported(heads, HeadRelation.Left), now);
             else if (step is NodeStep.Compare { Number: var at })
                 driver.On(new NodeStepResult.BlockUnavailable(at, store.At(at)), now);
-            else if (step is NodeStep.Reset) heads = heads with { Safe = store.At(400) };
+            if (step is not NodeStep.Reset) continue;
+            heads = heads with { Safe = store.At(400) };
+            driver.On(new NodeStepResult.WasReset(), now);
         }
 
         Assert.Equal(new NodeStep.Push(401, 420, store.At(400).Hash), step);

@@ -36,6 +36,9 @@ internal sealed class OpNodeWorld : ListStore
 
     public OpNodeDriver Driver { get; }
 
+    /// <summary>Number of further resets that time out before they reach the node.</summary>
+    public int LostResets { get; set; }
+
     public bool IsAtTip => Driver.Status.State == NodeState.AtTip && Node.Executed == At(Top);
 
     /// <summary>Simulates an L1 reorg that replaces the blocks from a height on.</summary>
@@ -65,8 +68,19 @@ internal sealed class OpNodeWorld : ListStore
     {
         NodeStep step = Driver.Next(new NodeSyncTarget(At(Top)), Now);
         Now += TimeSpan.FromMilliseconds(1);
-        if (step is NodeStep.Wait wait) Now += wait.Timeout;
-        else Driver.On(Do(step, _calls), Now);
+        if (step is NodeStep.Wait wait)
+        {
+            Now += wait.Timeout;
+        }
+        else if (step is NodeStep.Reset && LostResets > 0)
+        {
+            LostResets--;
+            Driver.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Timeout)), Now);
+        }
+        else
+        {
+            Driver.On(Do(step, _calls), Now);
+        }
     }
 
     private TimeSpan Reset()

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
 using OpSync.Grains;
+using OpSync.Grains.Documents;
 using OpSync.Modules.Fleet.Driving;
 using OpSync.Modules.Fleet.Payloads;
 using OpSync.Modules.Heads.Tip;
@@ -69,6 +70,7 @@ internal sealed class NodeLinks(
         NodeAddress node, NodeStep step, OwnWaitTimer ownWaits, CancellationToken cancellationToken)
     {
         ownWaits.Stop();
+        long startedAt = time.GetTimestamp();
         if (node.Kind == NodeKind.OpNode && step is NodeStep.Push or NodeStep.Reset)
         {
             // A separate client, so that a proxy's rejection of this optional method does not count as a failed call.
@@ -88,7 +90,8 @@ internal sealed class NodeLinks(
             NodeStepResult reply = await (step is NodeStep.FindHeads find
                 ? L2HeadFinderRunner.FindAsync(client, rpc, node, chain, find.Heads, time, cancellationToken)
                 : new NodeStepExecutor(store).DoAsync(
-                    step, new StepCalls(this, node, chain, rpc, calls, sender, cancellationToken))).ConfigureAwait(false);
+                    step, new StepCalls(this, node, chain, rpc, calls, sender, startedAt, cancellationToken)))
+                .ConfigureAwait(false);
 
             // A client that now accepts a block it had rejected was probably upgraded.
             if (reply is NodeStepResult.Failed { IsStoreFault: false }
@@ -121,11 +124,16 @@ internal sealed class NodeLinks(
             ?? _payloads.GetOrAdd(id, new PayloadProvider(chain, tips.GetTip(id), GuardOf(chain), payloadCalls, budget, time));
     }
 
+    /// <summary>Ownership is checked before each step, and a process can freeze in the middle of a batch.</summary>
+    private bool HasOutlastedOwnership(long startedAt) => time.GetElapsedTime(startedAt) >= FencingEpoch.FrozenAfter;
+
     /// <summary>The calls of one step. Uses what the silo has cached: the node's software and serialized payloads.</summary>
     private sealed class StepCalls(
         NodeLinks links, NodeAddress node, ServedChain chain, NodeRpc rpc, NodeCalls calls, PayloadSender sender,
-        CancellationToken cancellationToken) : INodeCalls
+        long startedAt, CancellationToken cancellationToken) : INodeCalls
     {
+        public bool NeedsOwnershipCheck => links.HasOutlastedOwnership(startedAt);
+
         public async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync()
         {
             (NodeSoftwareInfo software, NodeRpcResponse? fault) = await links._software.FindAsync(

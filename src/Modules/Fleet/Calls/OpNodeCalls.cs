@@ -93,8 +93,11 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     /// <summary>Resets the derivation pipeline, so that the node finds its heads again.</summary>
     public async Task<NodeStepResult> ResetAsync()
     {
-        await Rpc.CallAsync("admin_resetDerivationPipeline", "[]", JsonValueKind.Null).ConfigureAwait(false);
-        return new NodeStepResult.WasReset();
+        (_, NodeRpcResponse? failure) =
+            await Rpc.CallAsync("admin_resetDerivationPipeline", "[]", JsonValueKind.Null).ConfigureAwait(false);
+
+        // A node that rejects the method would reject it again, so that counts as a reset without effect.
+        return failure is { IsTransient: true } ? new NodeStepResult.Failed(failure) : new NodeStepResult.WasReset();
     }
 
     /// <summary>Finds the highest block that op-node's execution client has, up to the reported head.</summary>

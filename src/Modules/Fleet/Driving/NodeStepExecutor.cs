@@ -218,7 +218,7 @@ internal sealed class NodeStepExecutor(INodeStore store)
                 return new NodeStepResult.Pushed(last, i, PushStopReason.Refused, response, blocks[i].Id);
             last = blocks[i].Id;
             executionTime += response.ExecutionTime;
-            if (executionTime >= EngineDriverOptions.ForkchoiceDelayMax)
+            if (executionTime >= EngineDriverOptions.ForkchoiceDelayMax || node.NeedsOwnershipCheck)
             {
                 return new NodeStepResult.Pushed(last, i + 1) { ExecutionTime = executionTime };
             }

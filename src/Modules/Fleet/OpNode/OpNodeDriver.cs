@@ -68,6 +68,7 @@ internal sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesi
             case NodeStepResult.Compared both: _recovery?.OnReply(both); break;
             case NodeStepResult.BlockUnavailable unavailable: _recovery?.OnReply(unavailable); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
+            case NodeStepResult.WasReset: OnReset(); break;
             case NodeStepResult.BackfillRequested backfill:
                 _isMissing = false;
                 _isPolled = false;   // it may get blocks elsewhere in the meantime
@@ -150,8 +151,14 @@ internal sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesi
         if (!isOverdue || _resetAt == (head, reported)) return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
         _awaitsSince = null;
         _posted = null;
-        _resetAt = (head, reported);
         return new NodeStep.Reset();
+    }
+
+    /// <summary>Only a reset that the node has received counts, so a lost one is repeated.</summary>
+    private void OnReset()
+    {
+        if (_recovery is { } recovery) recovery.IsReset = true;
+        else _resetAt = (_head!.Value, _reported!.Value);
     }
 
     private NodeStep Begin(OpNodeHeadProbe probe, BlockId top, Instant now)

@@ -22,6 +22,7 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
 
     private CommonAncestorSearch _common = new(orphaned, genesis);
     private Instant? _sentAt;
+    private bool _hasSentReset;
 
     /// <summary>The head that was reorged out.</summary>
     public BlockId OrphanedHead => orphaned;
@@ -29,18 +30,18 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
     /// <summary>The node's safe block, or null. It may move backward while the head is unchanged.</summary>
     public BlockId? Safe { get; set; }
 
-    /// <summary>True once the node has been reset.</summary>
-    public bool IsReset { get; private set; }
+    /// <summary>True once the node has responded to a reset.</summary>
+    public bool IsReset { get; set; }
 
     /// <summary>Returns the next step, or null to wait.</summary>
     public NodeStep? Next(BlockId top, Instant now)
     {
         if (_sentAt is { } at)
         {
-            if (now - at < (IsReset ? RetryInterval : ResetDelay)) return null;
+            if (now - at < (_hasSentReset ? RetryInterval : ResetDelay)) return null;
             if (!IsReset)
             {
-                IsReset = true;
+                _hasSentReset = true;
                 _sentAt = now;
                 return new NodeStep.Reset();
             }
