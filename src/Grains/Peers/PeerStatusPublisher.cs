@@ -6,19 +6,13 @@ namespace OpSync.Grains.Peers;
 
 /// <summary>Sends a peer's availability to its chains, and its ban to the cluster.</summary>
 /// <remarks>Updates are one-way and may be lost, so they are repeated.</remarks>
-internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider time)
+internal sealed class PeerStatusPublisher(IGrainFactory grains, UpdateSequence sequence, TimeProvider time)
 {
     /// <summary>Interval for resending an unchanged status.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
     /// <summary>Number of "not banned" updates sent to the cluster after a ban ends and after activation.</summary>
     private const int UnbanUpdateCount = 3;
-
-    /// <summary>
-    /// Sequence number of the last update. Starts at the wall-clock time, above the numbers of previous activations, whose
-    /// updates may still arrive.
-    /// </summary>
-    private long _sequence = time.GetUtcNow().ToUnixTimeMilliseconds();
 
     private long _sentAt = time.GetTimestamp();
     private int _unbanUpdatesLeft = UnbanUpdateCount;
@@ -48,7 +42,7 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider tim
         _gossipOnlyLastSent = gossipOnly;
         _usableLastSent = usableFor;
         _sentAt = time.GetTimestamp();
-        _sequence++;
+        sequence.Next();
         PublishBan(peer, document, snapshot);
         foreach (ulong chain in chains)
         {
@@ -60,7 +54,7 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider tim
                     BannedUntil: snapshot.BannedUntil,
                     Headers: link.HeaderChains?.Contains(chain) == true,
                     Problem: status.DescribeProblem(chain),
-                    Sequence: _sequence,
+                    Sequence: sequence.Last,
                     Site: link.Site,
                     IsOperators: document.Configured || snapshot.Protected,
                     Pardons: snapshot.Pardons,
@@ -81,6 +75,6 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider tim
         else _unbanUpdatesLeft--;
         DateTimeOffset? until = snapshot.BannedUntil == DateTimeOffset.MaxValue ? null : snapshot.BannedUntil;
         _ = grains.GetCluster().ReportPeerBan(
-            new PeerBanUpdate(peer.Value, isBanned, until, [.. document.BlockedAddresses], snapshot.Blocked, _sequence));
+            new PeerBanUpdate(peer.Value, isBanned, until, [.. document.BlockedAddresses], snapshot.Blocked, sequence.Last));
     }
 }
