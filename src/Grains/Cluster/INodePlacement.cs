@@ -20,6 +20,9 @@ public interface INodePlacement
     /// <summary>True while another silo may have activated a grain of this one, and the store can resolve that.</summary>
     bool MayHaveDuplicates => false;
 
+    /// <summary>Number of silos that this one has seen end without a graceful stop.</summary>
+    int LostSilos => 0;
+
     /// <summary>True if this silo lacks a chain that another one serves. The chain's nodes then move there.</summary>
     bool IsOnlyServedElsewhere(ulong chainId) => false;
 

@@ -64,6 +64,7 @@ internal sealed class SyncRangeGrain(
     private bool _awaitsPruning;
     private string _caller = "";
     private long _stateChanges;
+    private int _lostSilos = placement.LostSilos;
 
     public TimeSpan Now => time.GetElapsedTime(_start);
 
@@ -309,6 +310,9 @@ internal sealed class SyncRangeGrain(
     {
         if (!Epoch.IsHeld && !await ConfirmAsync()) return;
         Epoch.Renew();
+        int lostSilos = placement.LostSilos;
+        if (lostSilos != _lostSilos) Step(new RangeEvent.SiloLost());
+        _lostSilos = lostSilos;
         _runner?.Tick();
     }
 

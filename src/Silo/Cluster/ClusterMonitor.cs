@@ -31,6 +31,8 @@ internal sealed class ClusterMonitor(
 
     private volatile ClusterHealth _current = new();
     private volatile bool _hasRecentMembershipChange;
+    private volatile int _lostSilos;
+    private SiloAddress[] _active = [];
     private (MembershipVersion Version, long SeenAt) _membership;
     private bool _hasStoreResponded;   // since the previous round, also to a late probe
 
@@ -40,6 +42,9 @@ internal sealed class ClusterMonitor(
 
     /// <summary>True for a while after a silo has joined or left. Never true outside a cluster.</summary>
     public bool HasRecentMembershipChange => _hasRecentMembershipChange;
+
+    /// <inheritdoc cref="Grains.Cluster.INodePlacement.LostSilos"/>
+    public int LostSilos => _lostSilos;
 
     public SiloProbeReport DescribeSelf()
     {
@@ -81,6 +86,8 @@ internal sealed class ClusterMonitor(
         ClusterMembershipSnapshot table = membership.CurrentSnapshot;
         if (table.Version != _membership.Version) _membership = (table.Version, time.GetTimestamp());
         _hasRecentMembershipChange = table.Members.Count > 1 && time.GetElapsedTime(_membership.SeenAt) < DirectorySettleTime;
+        _lostSilos += _active.Count(silo => table.GetSiloStatus(silo) == SiloStatus.Dead);
+        _active = [.. table.Members.Values.Where(static m => m.Status == SiloStatus.Active).Select(static m => m.SiloAddress)];
     }
 
     /// <summary>

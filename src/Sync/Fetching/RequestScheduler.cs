@@ -39,6 +39,9 @@ internal sealed class RequestScheduler
     /// <summary>Delay before the next step when a scan was cut short.</summary>
     private static readonly TimeSpan RescanDelay = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>A cluster needs longer than this to declare a silo dead, so that silo has accepted no newer request.</summary>
+    private static readonly TimeSpan SiloLossDelayMin = TimeSpan.FromSeconds(2);
+
     private readonly RequestOptions _options;
     private readonly HeightOrder _order;
     private readonly RequestTracker _tracker;
@@ -262,6 +265,13 @@ internal sealed class RequestScheduler
             next = at.Next;
             if (at.Value.PeerIndex == peer) _tracker.Cancel(at.Value);
         }
+    }
+
+    /// <summary>Cancels the requests that a dead silo may have accepted, so that they are sent again without a penalty.</summary>
+    public void OnSiloLost(TimeSpan now)
+    {
+        while (InFlightRequests.Oldest is { Value: var request } && After(request.RequestedAt, SiloLossDelayMin) <= now)
+            _tracker.Cancel(request);
     }
 
     /// <summary>Cancels requests at or beyond an offset, the newest first, until the window is within its byte limit.</summary>

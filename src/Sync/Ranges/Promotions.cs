@@ -156,13 +156,14 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         bool resumed = StoreStall is not null && reason is null;
         StoreStall = reason;
         _requests.MayHedge = reason is null;
-        if (!resumed) return;
-        for (long depth = _window.Base; depth < _window.Next; depth++)
-        {
-            if (blocks[depth].State == SlotState.Linked) blocks[depth].PromoteAt = range.Now;
-        }
+        if (resumed) RepeatAllNow();
+    }
 
-        _due = range.Now;
+    /// <summary>Stops waiting for the store writers, so that a block that a dead silo had queued is fetched again.</summary>
+    public void OnSiloLost()
+    {
+        for (long depth = _window.Base; depth < _window.Next; depth++) blocks[depth].QueuedUntil = default;
+        RepeatAllNow();
     }
 
     /// <summary>Merges the blocks that became durable in this step into as few runs as possible.</summary>
@@ -179,6 +180,16 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         }
 
         stored.RemoveRange(kept + 1, stored.Count - kept - 1);
+    }
+
+    private void RepeatAllNow()
+    {
+        for (long depth = _window.Base; depth < _window.Next; depth++)
+        {
+            if (blocks[depth].State == SlotState.Linked) blocks[depth].PromoteAt = range.Now;
+        }
+
+        _due = range.Now;
     }
 
     private void Send(long depth)

@@ -60,6 +60,9 @@ public abstract record RangeEvent
     /// <param name="Reason">Human-readable reason for the stop, or null on resume.</param>
     public sealed record StoreState(string? Reason) : RangeEvent;
 
+    /// <summary>A silo has died, with any requests that its peers had accepted and any blocks that it had not stored.</summary>
+    public sealed record SiloLost : RangeEvent;
+
     /// <summary>
     /// The owner pauses or resumes the range. A paused range sends no new requests but still processes responses.
     /// </summary>

@@ -167,6 +167,10 @@ public sealed class RangeSync
             case RangeEvent.StoreState state:
                 _promotions.OnStoreState(state.Reason);
                 break;
+            case RangeEvent.SiloLost:
+                _requests.OnSiloLost(_range.Now);
+                _promotions.OnSiloLost();
+                break;
             case RangeEvent.Pause pause:
                 _requests.IsPaused = pause.On;
                 break;

@@ -191,6 +191,18 @@ public sealed class RangeSyncRequestTests
         Assert.InRange(rounds, 3, 10);
     }
 
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(5, 3)]
+    public void Requests_that_a_lost_silo_may_have_accepted_are_repeated_at_once_to_the_same_peer(int ageSeconds, int repeated)
+    {
+        Script script = new Script(10, 12).Peers("a").Wait(TimeSpan.FromSeconds(ageSeconds));
+
+        script.Step(new RangeEvent.SiloLost());
+
+        Assert.Equal((repeated, 3 + repeated), (script.Cancelled.Count, script.Asked.Count));
+    }
+
     [Fact]
     public void Lost_request_is_retried_on_another_peer_and_its_late_response_is_used()
     {

@@ -38,6 +38,20 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
+    public void Queued_block_that_is_missing_is_refetched_as_soon_as_a_silo_is_lost()
+    {
+        Script script = new Script(10, 10).Peers("a").Good(10).Answer(10, PromoteOutcome.Queued);
+        script.Answer(10, PromoteOutcome.Missing);
+        Assert.Empty(script.Open);
+
+        script.Step(new RangeEvent.SiloLost());
+        Assert.Equal(2, script.Promoted.Count);
+
+        script.Answer(10, PromoteOutcome.Missing).Good(10).Ack(10);
+        Assert.Equal(RangeResult.Complete, script.Core.Result);
+    }
+
+    [Fact]
     public void Acknowledgment_overrides_a_missing_block_notification_in_either_order()
     {
         Script script = new Script(10, 11).Peers("a").Good(11).Good(10).Ack(10, 11).Answer(11, PromoteOutcome.Missing);
