@@ -26,10 +26,13 @@ public sealed class UpgradeTests(ClusterFixture fixture)
         foreach ((int i, int member) in order.Index())
         {
             // The range starts with one mix of versions and ends with the next.
-            string range = await deployment.PostAsync(blocks.Count - (Step * (i + 1)) + 1);
+            int first = blocks.Count - (Step * (i + 1)) + 1;
+            string range = await deployment.PostAsync(first);
             await deployment.UpgradeAsync(member);
             JsonNode done = await deployment.EndAsync(range);
             Assert.True("complete" == (string?)done["state"], await deployment.DescribeAsync(range));
+            string download = $"/v1/chains/{blocks.Spec.ChainId}/blocks?range={range}&from={first}&format=header";
+            await deployment.SaysAsync(download, $"\"hash\":\"{blocks.Tip.Hash}\"");
             await deployment.SaysAsync("/v1/nodes/client", "\"name\":\"client\"");
             foreach (string path in (string[])["/v1/status", "/v1/peers", "/v1/blocked"]) await deployment.SaysAsync(path, "{\"");
         }

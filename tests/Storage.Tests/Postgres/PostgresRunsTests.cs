@@ -95,6 +95,20 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         await AssertFoundByHashAsync(connection);
     }
 
+    /// <summary>A gateway may freeze in this transaction, which blocks the chain's writers.</summary>
+    [Fact]
+    public async Task Run_cache_update_lowers_the_idle_in_transaction_timeout_to_5_seconds_for_that_transaction()
+    {
+        await using NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(Token);
+        await connection.ExecuteAsync(
+            "ALTER TABLE opsync_runs ADD timeout text DEFAULT current_setting('idle_in_transaction_session_timeout')");
+
+        Assert.True(await _runs.StoreAsync(connection, Everything));
+
+        Assert.Equal("5s", await connection.ScalarAsync("SELECT string_agg(DISTINCT timeout, ',') FROM opsync_runs"));
+        Assert.Equal("30s", await connection.ScalarAsync("SHOW idle_in_transaction_session_timeout"));
+    }
+
     /// <summary>A query expects changes near the previous ones, and must notice those elsewhere.</summary>
     [Fact]
     public async Task Queries_match_a_row_scan_while_the_tip_grows_and_ranks_change_far_below_it()
