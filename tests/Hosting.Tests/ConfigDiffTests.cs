@@ -260,6 +260,10 @@ public sealed class ConfigDiffTests : IDisposable
         ConfigChange other = Assert.Single(Find(source, changes.Plan).Steps.OfType<ConfigChange.Node>());
         Assert.False(other.AppliesAfterClientRestart);
         Assert.False(renewed.After(other).AppliesAfterClientRestart);
+
+        // The new secret stays pending, unless the node is removed.
+        Assert.Equal((false, true), (other.HasNewSecret, other.After(renewed).HasNewSecret));
+        Assert.False(new ConfigChange.Node("one", null).After(renewed).HasNewSecret);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Monitoring;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
+using OpSync.Libp2p.Identity;
 using OpSync.TestKit;
 using Xunit;
 
@@ -67,6 +68,92 @@ public sealed class ConfigReloaderTests
         List<ConfigReloadStatus> all = await reports.Reader.ReadAllAsync(Token).ToListAsync(Token);
         Assert.Equal([true, false, true], all.Select(static r => r.IsHealthy));
         Assert.All(all, r => Assert.Equal(config.ProcessName, r.Process));
+    }
+
+    [Theory]
+    [InlineData("p2p.keyDir", "will fail at its next start")]
+    [InlineData("p2p.key", "no longer has the key in use")]
+    public async Task Deleted_key_is_reported(string setting, string expected)
+    {
+        using TempDirectory temp = new();
+        using PeerIdentity identity = IdentityFile.LoadOrCreate(temp["opsync-silo-1.key"]);
+        IdentityFile.LoadOrCreate(temp["opsync-silo-0.key"]).Dispose();
+        ServiceConfig config = ParseSilo(setting, setting == "p2p.key" ? temp["opsync-silo-1.key"] : temp.Path);
+        FakeTime time = new();
+        Channel<ConfigReloadStatus> reports = Channel.CreateBounded<ConfigReloadStatus>(256);
+        await using ServiceProvider services = new ServiceCollection().AddLogging().AddSingleton<TimeProvider>(time)
+            .AddSingleton(config.Silo with { Identity = identity, SecretKeys = IdentityFile.SecretKeys(config, identity) })
+            .AddSingleton((IGrainFactory)RecordingMonitor.Make(typeof(IGrainFactory), reports)).BuildServiceProvider();
+        using ConfigReloader reloader = ActivatorUtilities.CreateInstance<ConfigReloader>(services, config);
+        await reloader.StartAsync(Token);
+
+        File.Delete(temp["opsync-silo-1.key"]);
+
+        Assert.Contains(expected, await TestTime.UntilAsync(ReadAsync, static p => p is not null), StringComparison.Ordinal);
+        await reloader.StopAsync(Token);
+
+        Task<string?> ReadAsync()
+        {
+            time.Advance(ConfigReloader.Period);
+            return Task.FromResult(reports.Reader.TryRead(out ConfigReloadStatus? report) ? report.SecretsInMemory : null);
+        }
+    }
+
+    [Fact]
+    public void Key_directory_may_be_rotated_while_one_key_in_use_remains_and_all_files_load()
+    {
+        using TempDirectory temp = new();
+        Replace(0);
+        Replace(1);
+        ServiceConfig config = ParseSilo("p2p.keyDir", temp.Path);
+        IReadOnlyList<byte[]> running = IdentityFile.SecretKeys(config, own: null);
+
+        Replace(1);
+        Assert.Null(KeyFileMonitor.CheckDirectory(config, running));
+
+        Replace(0);
+        Assert.Contains("any of the keys in use", KeyFileMonitor.CheckDirectory(config, running), StringComparison.Ordinal);
+
+        File.WriteAllText(temp["opsync-silo-0.key"], "truncated");
+        Assert.Contains("opsync-silo-0.key", KeyFileMonitor.CheckDirectory(config, running), StringComparison.Ordinal);
+
+        void Replace(int ordinal)
+        {
+            File.Delete(temp[$"opsync-silo-{ordinal}.key"]);
+            IdentityFile.LoadOrCreate(temp[$"opsync-silo-{ordinal}.key"]).Dispose();
+        }
+    }
+
+    [Fact]
+    public async Task Changed_cluster_secret_is_reported_until_it_is_restored()
+    {
+        ServiceConfig config = ParseSilo("cluster.secret", "a long random text");
+        Channel<ConfigReloadStatus> reports = Channel.CreateBounded<ConfigReloadStatus>(16);
+        await using ServiceProvider services = new ServiceCollection().AddLogging().AddSingleton<TimeProvider>(new FakeTime())
+            .AddSingleton((IGrainFactory)RecordingMonitor.Make(typeof(IGrainFactory), reports)).BuildServiceProvider();
+        using ConfigReloader reloader = ActivatorUtilities.CreateInstance<ConfigReloader>(services, config);
+
+        Assert.StartsWith("cluster.secret has changed", await ReloadAsync("another long random text"), StringComparison.Ordinal);
+        Assert.Null(await ReloadAsync("a long random text"));
+
+        async Task<string?> ReloadAsync(string secret)
+        {
+            reloader.QueueSteps(ParseSilo("cluster.secret", secret));
+            await reloader.ReportStatusAsync(Token);
+            Assert.True(reports.Reader.TryRead(out ConfigReloadStatus? report));
+            return report.SecretsInMemory;
+        }
+    }
+
+    private static ServiceConfig ParseSilo(string setting, string value)
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "op-mainnet", "test");
+        values.AddText("postgres", "Host=db;Database=opsync", "test");
+        values.AddText("cluster.siloName", "opsync-silo-1", "test");
+        values.AddText(setting, value, "test");
+        ConfigSource source = new(values, Role.Silo);
+        return new ServiceConfigParser(values, Role.Silo).Parse()! with { Source = source };
     }
 
     /// <summary>A stub health monitor that records the configuration reports.</summary>

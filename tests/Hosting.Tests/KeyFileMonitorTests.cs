@@ -16,7 +16,7 @@ public sealed class KeyFileMonitorTests
         FakeTime time = new();
         string path = temp["p2p.key"];
         using PeerIdentity running = IdentityFile.LoadOrCreate(path);
-        KeyFileMonitor monitor = new(path, running.Id, time);
+        KeyFileMonitor monitor = new(() => KeyFileMonitor.CheckFile(path, running.Id), time);
 
         File.Delete(path);
         if (isReplaced) IdentityFile.LoadOrCreate(path).Dispose();

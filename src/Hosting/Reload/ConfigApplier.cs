@@ -96,10 +96,14 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     }
 
     /// <summary>Sets up a node.</summary>
-    public Task SetAsync(string name, NodeSetup setup) => TryAsync(name, async () =>
+    public Task SetAsync(string name, NodeSetup setup) => SetAsync(name, _ => setup);
+
+    /// <summary>Sets up a node with settings that depend on its current ones.</summary>
+    /// <param name="define">Receives the current settings or null, and returns the new ones, or null to change nothing.</param>
+    public Task SetAsync(string name, Func<NodeSetup?, NodeSetup?> define) => TryAsync(name, async () =>
     {
-        NodeChangeResult change = await _nodes.PutAsync(name, NodeOrigin.File, setup);
-        if (change.Previous is { IsPaused: true } paused && paused.Setup.Url != setup.Url)
+        NodeChangeResult change = await _nodes.PutAsync(name, NodeOrigin.File, define);
+        if (change.Previous is { IsPaused: true } paused && paused.Setup.Url != define(paused.Setup)?.Url)
         {
             LogMessages.Warning(
                 log, $"Node {name} is paused, and its URL has changed. The pause stays with the name, not with the "
@@ -115,8 +119,9 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     });
 
     /// <summary>Reconfigures a node from the configuration if it is rejecting requests.</summary>
-    /// <param name="setup">The node's settings, with the secret that its file has now.</param>
-    public async Task<SecretRenewal> RenewAsync(string name, NodeSetup setup)
+    /// <param name="secret">The secret that the node's file has now.</param>
+    /// <param name="define">Returns the node's settings with that secret.</param>
+    public async Task<SecretRenewal> RenewAsync(string name, byte[]? secret, Func<NodeSetup?, NodeSetup?> define)
     {
         INodeGrain grain = grains.GetNode(name);
         if (await grain.GetReport() is not { IsConfigured: true } node) return SecretRenewal.Pending;
@@ -124,14 +129,14 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         // The state of a paused node does not show a rejection.
         if (node.State == NodeState.Refusing || node.IsUnauthorized)
         {
-            await SetAsync(name, setup);
+            await SetAsync(name, define);
             return SecretRenewal.Renewed;
         }
 
         // A client that is down reads the file when it starts. The file may also have been restored.
         bool isResponding = node is { IsSilent: false, Head: not null, State: not NodeState.Starting };
         bool usesOther = isResponding && await grain.GetOverrides() is { Setup.JwtSecret: { } used }
-            && !used.AsSpan().SequenceEqual(setup.JwtSecret);
+            && !used.AsSpan().SequenceEqual(secret);
         return usesOther ? SecretRenewal.UsesPreviousSecret : SecretRenewal.Pending;
     }
 

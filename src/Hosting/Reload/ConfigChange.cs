@@ -13,19 +13,30 @@ internal abstract record ConfigChange
     public virtual string Subject => GetType().Name;
 
     /// <summary>
-    /// True if only the clients' JWT secret changed. Clients read it at startup, so they expect the previous secret until they
-    /// restart.
+    /// True if the clients' JWT secret changed. Clients read it at startup, so each keeps the secret in use until it rejects
+    /// that one, or gets another URL. The step stays pending meanwhile, but its other changes apply immediately.
     /// </summary>
+    public bool HasNewSecret { get; init; }
+
+    /// <summary>True if nothing but the new secret remains to be applied.</summary>
     public bool AppliesAfterClientRestart { get; init; }
 
+    /// <summary>True if the step leaves its clients with a JWT secret.</summary>
+    protected virtual bool HasSecret => false;
+
     /// <summary>Combines this step with an earlier one that is still pending.</summary>
-    public virtual ConfigChange After(ConfigChange earlier) =>
-        this with { AppliesAfterClientRestart = AppliesAfterClientRestart && earlier.AppliesAfterClientRestart };
+    public virtual ConfigChange After(ConfigChange earlier) => this with
+    {
+        HasNewSecret = HasNewSecret || (HasSecret && earlier.HasNewSecret),
+        AppliesAfterClientRestart = AppliesAfterClientRestart && earlier.AppliesAfterClientRestart,
+    };
 
     /// <summary>A node was added or changed, or was removed, in which case the setup is null.</summary>
     public sealed record Node(string Name, NodeSetup? Setup) : ConfigChange
     {
         public override string Subject => $"node {Name}";
+
+        protected override bool HasSecret => Setup?.JwtSecret is not null;
     }
 
     /// <summary>A DNS-discovered node group was added, changed or removed.</summary>
@@ -33,8 +44,12 @@ internal abstract record ConfigChange
     {
         public override string Subject => $"group {(Previous ?? Current)!.Name}";
 
-        public override ConfigChange After(ConfigChange earlier) =>
-            (Group)base.After(earlier) with { Previous = ((Group)earlier).Previous ?? Previous };
+        protected override bool HasSecret => Current?.Setup.JwtSecret is not null;
+
+        public override ConfigChange After(ConfigChange earlier) => (Group)base.After(earlier) with
+        {
+            Previous = earlier.AppliesAfterClientRestart ? Previous : ((Group)earlier).Previous ?? Previous,
+        };
     }
 
     /// <summary>A chain's follow settings, retention or data sources changed.</summary>

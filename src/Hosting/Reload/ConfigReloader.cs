@@ -75,9 +75,9 @@ internal sealed class ConfigReloader(
 
     private ConfigSource Source => started.Source!;
 
-    /// <summary>Null for a gateway, and in a cluster whose keys are derived, or are rotated in a shared directory.</summary>
-    private KeyFileMonitor? KeyFile => field ??= started.OwnsKeyFile && services.GetService<SiloSettings>() is { } silo
-        ? new KeyFileMonitor(started.KeyFile, silo.Identity.Id, time)
+    /// <summary>Null for a gateway, and in a cluster whose keys are derived.</summary>
+    private KeyFileMonitor? KeyFile => field ??= !started.DerivesIdentity && services.GetService<SiloSettings>() is { } silo
+        ? new KeyFileMonitor(() => CheckKeys(silo), time)
         : null;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -157,6 +157,10 @@ internal sealed class ConfigReloader(
             : $"These clients still use a JWT secret that is no longer in their file: {names}. They will reject OpSync after "
                 + "its next restart. Restart them and their op-nodes first, or restore the file.";
 
+    private string? CheckKeys(SiloSettings silo) => started.HasKeyDir
+        ? KeyFileMonitor.CheckDirectory(started, silo.SecretKeys)
+        : KeyFileMonitor.CheckFile(started.KeyFile, silo.Identity.Id);
+
     /// <summary>Logs a failure once. The failed step keeps being retried.</summary>
     private void LogFailure(Exception fault)
     {
@@ -202,8 +206,15 @@ internal sealed class ConfigReloader(
         stop.ThrowIfCancellationRequested();
         try
         {
-            if (step.AppliesAfterClientRestart && !await RenewAsync(step)) return;
-            if (!step.AppliesAfterClientRestart) await ApplyAsync(step);
+            if (!step.AppliesAfterClientRestart)
+            {
+                await ApplyAsync(step);
+                ConfigChange rest = step with { AppliesAfterClientRestart = true };
+                lock (_steps) _steps[_steps.IndexOf(step)] = rest;
+                step = rest;
+            }
+
+            if (step.HasNewSecret && !await RenewAsync(step)) return;
             lock (_steps) _steps.Remove(step);
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
@@ -224,20 +235,21 @@ internal sealed class ConfigReloader(
     /// <returns>True if no clients remain to be switched.</returns>
     private async Task<bool> RenewAsync(ConfigChange step)
     {
-        if (step is ConfigChange.Node(var node, { } setup)) return await RenewAsync(node, setup);
+        if (step is ConfigChange.Node(var node, { } setup)) return await RenewAsync(node, setup, _ => setup);
         NodeGroup group = ((ConfigChange.Group)step).Current!;
         foreach (string name in (await grains.GetNodeRegistry().List()).Where(group.Has))
-        {
-            if (await grains.GetNode(name).GetOverrides() is { } current)
-                await RenewAsync(name, current.Setup with { JwtSecret = group.Setup.JwtSecret });
-        }
+            await RenewAsync(name, group.Setup, WithNewSecret);
 
         return false;   // other clients of the group may restart later
+
+        // Discovery may be changing the node's other settings at the same time.
+        NodeSetup? WithNewSecret(NodeSetup? current) =>
+            current is null ? null : current with { JwtSecret = group.Setup.JwtSecret };
     }
 
-    private async Task<bool> RenewAsync(string node, NodeSetup setup)
+    private async Task<bool> RenewAsync(string node, NodeSetup setup, Func<NodeSetup?, NodeSetup?> define)
     {
-        SecretRenewal result = await services.GetRequiredService<ConfigApplier>().RenewAsync(node, setup);
+        SecretRenewal result = await services.GetRequiredService<ConfigApplier>().RenewAsync(node, setup.JwtSecret, define);
         if (result == SecretRenewal.UsesPreviousSecret) _usersOfPreviousSecrets.Enqueue(node);
         return result == SecretRenewal.Renewed;
     }
@@ -324,13 +336,17 @@ internal sealed class ConfigReloader(
                 await services.GetRequiredService<ConfigApplier>().RemoveAsync(name);
                 break;
             case ConfigChange.Node(var name, var setup):
-                await services.GetRequiredService<ConfigApplier>().SetAsync(name, setup);
+                await services.GetRequiredService<ConfigApplier>().SetAsync(
+                    name, current => change.HasNewSecret ? WithSecretInUse(setup, current) : setup);
                 break;
             case ConfigChange.Group(var previous, var current):
-                await ApplyGroupAsync(previous, current);
+                await ApplyGroupAsync(previous, change.HasNewSecret ? current! with { KeepsNodeSecrets = true } : current);
                 break;
         }
     }
+
+    private static NodeSetup WithSecretInUse(NodeSetup setup, NodeSetup? current) =>
+        current is { JwtSecret: { } used } && current.Url == setup.Url ? setup with { JwtSecret = used } : setup;
 
     private async Task ApplyGroupAsync(NodeGroup? previous, NodeGroup? current)
     {

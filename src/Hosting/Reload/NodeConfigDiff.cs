@@ -48,8 +48,11 @@ internal sealed class NodeConfigDiff
             NodeSetup? previous = _running.Nodes.GetValueOrDefault(name);
             NodeSetup? current = Nodes.GetValueOrDefault(name);
             if (AreEqual(previous, current)) continue;
-            bool isSecretOnly = HasOtherSecret(previous, current);
-            yield return (name, new ConfigChange.Node(name, current) { AppliesAfterClientRestart = isSecretOnly });
+            yield return (name, new ConfigChange.Node(name, current)
+            {
+                HasNewSecret = HasNewSecret(previous, current),
+                AppliesAfterClientRestart = HasOtherSecret(previous, current),
+            });
         }
 
         foreach (string name in _running.NodeGroups.Concat(Groups).Select(static g => g.Name).Distinct())
@@ -58,8 +61,11 @@ internal sealed class NodeConfigDiff
             NodeGroup? current = Array.Find(Groups, g => g.Name == name);
             bool hasSamePods = previous?.HasPodNames == current?.HasPodNames && previous?.Canary == current?.Canary;
             if (hasSamePods && AreEqual(previous?.Setup, current?.Setup)) continue;
-            bool isSecretOnly = hasSamePods && HasOtherSecret(previous?.Setup, current?.Setup);
-            yield return (name, new ConfigChange.Group(previous, current) { AppliesAfterClientRestart = isSecretOnly });
+            yield return (name, new ConfigChange.Group(previous, current)
+            {
+                HasNewSecret = HasNewSecret(previous?.Setup, current?.Setup),
+                AppliesAfterClientRestart = hasSamePods && HasOtherSecret(previous?.Setup, current?.Setup),
+            });
         }
     }
 
@@ -116,6 +122,9 @@ internal sealed class NodeConfigDiff
 
     private static bool AreEqual(NodeSetup? previous, NodeSetup? current) => previous == current
         || (HasOtherSecret(previous, current) && previous!.JwtSecret.AsSpan().SequenceEqual(current!.JwtSecret));
+
+    private static bool HasNewSecret(NodeSetup? previous, NodeSetup? current) =>
+        previous is { JwtSecret: { } used } && current is { JwtSecret: { } secret } && !used.AsSpan().SequenceEqual(secret);
 
     /// <summary>True if both have a secret and nothing but the secret differs.</summary>
     private static bool HasOtherSecret(NodeSetup? previous, NodeSetup? current) =>

@@ -18,6 +18,9 @@ public sealed record NodeGroup(string Name, NodeSetup Setup)
     /// <summary>The pods that have their own driver, or null.</summary>
     public NodeCanary? Canary { get; init; }
 
+    /// <summary>True if existing nodes keep their JWT secret, because their clients may not have read the new one.</summary>
+    public bool KeepsNodeSecrets { get; init; }
+
     /// <summary>True if OpSync may write to at least one of the group's clients.</summary>
     public bool MayDrive => !Setup.IsReadOnly || (Canary is { } canary && !NodeSetup.IsReadOnlyDriver(canary.Driver));
 

@@ -442,6 +442,27 @@ public sealed class WholeServiceTests
         Assert.Empty(world.Instances[0].Warnings);
     }
 
+    [Theory]
+    [InlineData(false, 30)]
+    [InlineData(false, 50)]
+    [InlineData(true, 30)]
+    [InlineData(true, 50)]
+    public void Edit_with_or_after_an_overwritten_secret_keeps_the_secret_in_use(bool isDiscovered, int editAt)
+    {
+        ReplicaPlan replica = isDiscovered ? DrivenPod : Driven;
+        ServiceEvent[] events = [new(30, RotateSecret, 150, 0), new(editAt, ObserveService, 6)];
+        ServiceWorld world = new(Short([replica, replica], events) with { Seconds = 230 });
+        (bool IsAtTip, string Warnings) beforeRestart = default;
+        world.Scheduler.AfterAnyway(
+            TimeSpan.FromSeconds(130),
+            () => beforeRestart = (world.Replicas[0].IsAtTip, string.Join(' ', world.Instances[0].Warnings.Select(w => w.Code))));
+
+        Assert.Empty(world.Run());
+        Assert.Equal((true, "secretInMemory"), beforeRestart);
+        Assert.Empty(world.Instances[0].Warnings);
+        Assert.All(world.Replicas, static r => Assert.True(r.IsAtTip));
+    }
+
     [Fact]
     public void Maintenance_that_overruns_opens_an_incident()
     {

@@ -139,7 +139,8 @@ internal sealed class DnsNodeDiscovery(
             NodeSetup setup = group.SetupAt(node, address);
             if (current?.JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret) == true) _hadGroupSecret[node] = true;
             bool isRetry = _membership.IsDone(node) || _hadGroupSecret.ContainsKey(node);
-            return isRetry && current?.Url == setup.Url ? setup with { JwtSecret = current.JwtSecret } : setup;
+            bool keepsSecret = isRetry || group.KeepsNodeSecrets;
+            return keepsSecret && current?.Url == setup.Url ? setup with { JwtSecret = current.JwtSecret } : setup;
         }
     }
 
