@@ -38,6 +38,20 @@ public sealed class ServiceDataSourcesTests
         Assert.Equal(expected, ServiceDataSources.Check("chain", nodes, [endpoint], [Peer with { PeerId = endpoint }]).Level);
     }
 
+    [Theory]
+    [InlineData("http://r1:8551", null, "rpc:r1:8545", Severity.Notice)]
+    [InlineData("http://[fd00::1]:8551", null, "rpc:[fd00::1]~1f0c2a9b", Severity.Notice)]
+    [InlineData("http://r1:8551", "rpc:r1:9545", "rpc:r1:8545", null)]
+    [InlineData("http://r1:8551", null, "rpc:r10:8545", null)]
+    public void Endpoint_on_the_host_of_a_replica_without_rpc_is_undetermined(
+        string engine, string? rpcId, string endpoint, Severity? expected)
+    {
+        NodeReport[] nodes = [Driven with { Address = engine, RpcId = rpcId }];
+
+        Assert.Equal(expected, ServiceDataSources.Check("chain", nodes, [endpoint], []).Level);
+        Assert.Null(ServiceDataSources.Check("chain", nodes, [endpoint, "rpc:provider"], []).Level);
+    }
+
     [Fact]
     public void Sole_driver_fails_only_if_every_peer_is_ruled_out()
     {

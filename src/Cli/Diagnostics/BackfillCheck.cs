@@ -17,11 +17,22 @@ internal static class BackfillCheck
 
     /// <summary>Fails only if a missed block is certain to stall a node.</summary>
     /// <param name="clients">The chain's execution clients.</param>
-    public static CheckResult Evaluate(string chain, IReadOnlyList<DataSource> sources, IEnumerable<FleetClient> clients)
+    public static CheckResult Evaluate(string chain, IReadOnlyList<DataSource> sources, IReadOnlyList<FleetClient> clients)
     {
         CheckResult check = new(AboutOf(chain), null, "") { Subjects = [AboutOf(chain)] };
-        if (sources.FirstOrDefault(static s => s is { Serves: true, IsDriven: false }) is { } independent)
-            return check with { Text = independent.Text };
+        DataSource[] outside = [.. sources.Where(static s => s is { Serves: true, IsDriven: false })];
+        if (Array.Find(outside, s => !clients.Any(s.MayBe)) is { } independent) return check with { Text = independent.Text };
+        if (outside is [var endpoint, ..])
+        {
+            string name = clients.First(endpoint.MayBe).Name;
+            return check with
+            {
+                Level = Severity.Notice,
+                Text = $"{endpoint.Text} But it is on the host of node {name}, so it may be that client, which has no block "
+                    + "that OpSync missed.",
+                Advice = $"Set nodes[].rpc of {name}, so that doctor can tell whether they are the same client.",
+            };
+        }
 
         string text = sources.FirstOrDefault(static s => s.Serves == true) is { } fleet
             ? $"{fleet.Text} But while OpSync drives every client, none of them has a block that OpSync missed, for example "
@@ -43,12 +54,20 @@ internal static class BackfillCheck
 /// <param name="Client">The fleet's client that responds at its address, or null.</param>
 internal sealed record DataSource(bool? Serves, string Text, FleetClient? Client = null)
 {
+    /// <summary>The host of an RPC endpoint; otherwise null.</summary>
+    public string? Host { get; init; }
+
     /// <summary>True for a client that may receive its blocks only from OpSync.</summary>
     public bool IsDriven => Client is { IsDriven: true };
+
+    /// <summary>True if this may be the RPC port of a client that depends on OpSync. One host can also run two clients.</summary>
+    public bool MayBe(FleetClient client) =>
+        Client is null && Host is not null && client.DependsOnOpSync && Host == client.HostWithoutRpc;
 }
 
 /// <summary>An execution client of the fleet.</summary>
-internal sealed record FleetClient(string Name, string? Driver, NodeSyncMode SyncMode)
+/// <param name="HostWithoutRpc">The host of its Engine API if it has no <c>rpc</c> URL; otherwise null.</param>
+internal sealed record FleetClient(string Name, string? Driver, NodeSyncMode SyncMode, string? HostWithoutRpc)
 {
     public bool IsDriven => !NodeSetup.IsReadOnlyDriver(Driver);
 

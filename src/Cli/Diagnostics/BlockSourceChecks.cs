@@ -94,7 +94,8 @@ internal sealed class BlockSourceChecks(
     private CheckResult Evaluate(Attempt[] attempts)
     {
         FleetClient[] clients = [.. _clients.Select(ToClient)];
-        List<DataSource> sources = [.. attempts.Select(static a => new DataSource(a.Serves, a.Text, a.Source.Client))];
+        List<DataSource> sources =
+            [.. attempts.Select(static a => new DataSource(a.Serves, a.Text, a.Source.Client) { Host = a.Source.Host })];
         if (HasUncheckedPeers) sources.Add(new DataSource(Serves: null, UncheckedPeersText));
 
         // Only some clients were queried, and a group's canary has another driver than the group.
@@ -113,7 +114,7 @@ internal sealed class BlockSourceChecks(
     }
 
     private static FleetClient ToClient((string Name, NodeSetup Setup) node) =>
-        new(node.Name, node.Setup.Driver, node.Setup.SyncMode);
+        new(node.Name, node.Setup.Driver, node.Setup.SyncMode, node.Setup.Rpc is null ? new Uri(node.Setup.Url).IdnHost : null);
 
     /// <summary>Returns a result if no data source has the next block of the client that is furthest behind.</summary>
     private async Task<CheckResult?> CheckLowestClientAsync(BlockSource[] sources, ulong tip)
@@ -149,7 +150,10 @@ internal sealed class BlockSourceChecks(
                 .Where(c => c.Setup.Rpc is { } rpc && new Uri(rpc) == endpoint.Url && IsSameHead(HeadOf(c.Setup), head))
                 .Select(ToClient).FirstOrDefault();
             yield return new BlockSource(
-                $"endpoint {endpoint.Address}", client, head, n => probe.FetchAsync(endpoint.Url, null, n, cancellationToken));
+                $"endpoint {endpoint.Address}", client, head, n => probe.FetchAsync(endpoint.Url, null, n, cancellationToken))
+            {
+                Host = endpoint.Url.IdnHost,
+            };
         }
 
         foreach (NamedPeer peer in chain.Peers)
@@ -182,6 +186,9 @@ internal sealed class BlockSourceChecks(
     /// <param name="Fetch">Fetches a block by number. Returns the reason for a failure, or null.</param>
     private sealed record BlockSource(string Name, FleetClient? Client, ulong? Head, Func<ulong, Task<string?>> Fetch)
     {
+        /// <inheritdoc cref="DataSource.Host"/>
+        public string? Host { get; init; }
+
         public bool IsDriven => Client is { IsDriven: true };
 
         public async Task<Attempt> TryAsync(ulong number) => new(this, number, await Fetch(number));

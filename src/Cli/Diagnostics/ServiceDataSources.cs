@@ -33,7 +33,7 @@ internal static class ServiceDataSources
             .. usable.Select(id => Serving(id, nodes)),
             .. peers.Where(p => !usable.Contains(p.PeerId)).Select(p => ToSource(p, nodes)),
         ];
-        return BackfillCheck.Evaluate(chain, sources, nodes.Select(ToClient));
+        return BackfillCheck.Evaluate(chain, sources, [.. nodes.Select(ToClient)]);
     }
 
     private static DataSource ToSource(PeerReport peer, IReadOnlyList<NodeReport> nodes)
@@ -49,10 +49,17 @@ internal static class ServiceDataSources
 
     private static DataSource Serving(string id, IReadOnlyList<NodeReport> nodes) => FindClient(id, nodes) is { } client
         ? new DataSource(Serves: true, $"Node {client.Name} serves blocks.", client)
-        : new DataSource(Serves: true, $"The peer or endpoint {id} serves blocks.");
+        : new DataSource(Serves: true, $"The peer or endpoint {id} serves blocks.") { Host = HostOfEndpoint(id) };
 
     private static FleetClient? FindClient(string id, IReadOnlyList<NodeReport> nodes) =>
         nodes.Where(n => n.RpcId == id || NodeSourceKey.Of(n.Name).Value == id).Select(ToClient).FirstOrDefault();
 
-    private static FleetClient ToClient(NodeReport node) => new(node.Name, node.Driver, node.SyncMode);
+    private static FleetClient ToClient(NodeReport node) =>
+        new(node.Name, node.Driver, node.SyncMode, node.RpcId is null ? HostOf(node.Address) : null);
+
+    /// <summary>Returns the host in an ID such as <c>rpc:node.example:8545~1f0c2a9b</c>, or null for a peer's ID.</summary>
+    private static string? HostOfEndpoint(string id) =>
+        EndpointKey.Is(id) ? HostOf($"http://{id.Split(':', 2)[1].Split('~')[0]}") : null;
+
+    private static string? HostOf(string url) => Uri.TryCreate(url, UriKind.Absolute, out Uri? parsed) ? parsed.IdnHost : null;
 }

@@ -50,14 +50,17 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
     [InlineData(false, false, "warning")]
     [InlineData(true, true, "warning")]
     [InlineData(true, false, "ok")]
+    [InlineData(true, false, "notice")]   // the endpoint is on the host of a replica without rpc
     public async Task Sole_driver_needs_an_endpoint_outside_the_fleet_both_offline_and_in_the_running_service(
         bool hasEndpoint, bool isReplica, string level)
     {
         await using LiveChain chain = await LiveChain.StartAsync(_temp.Path);
         await using ScriptedEngine replica = chain.CreateReplica(head: 20);
+        await using ScriptedEngine replicaRpc = replica.OpenRpcPort();
         await InitAsync(chain.SourceUrl, isReplica ? chain.Client.Url : replica.Url);
         Edit(static json => json["nodes"]![0]!["driver"] = "opsync");
         if (isReplica) Edit(json => json["nodes"]![0]!["rpc"] = $"{chain.Rpc.Url}");
+        if (level == "ok") Edit(json => json["nodes"]![0]!["rpc"] = $"{replicaRpc.Url}");
         if (hasEndpoint) Edit(json => json["chains"]![0]!["endpoints"] = $"{chain.Rpc.Url}");
 
         Assert.Equal(level, (string?)(await DoctorAsync("backfill"))["level"]);
@@ -70,7 +73,7 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
             text => !hasEndpoint || JsonNode.Parse(text)!["usablePeers"]!.AsArray().Count > 0);
         await TestTime.UntilAsync(
             async () => (await Opsync.RunAsync("doctor", "--json", "--gateway", service.Address)).Json,
-            json => (bool?)json["ok"] == (level == "ok") && json["trials"]!.AsArray().Any(IsExpected),
+            json => (bool?)json["ok"] == (level != "warning") && json["trials"]!.AsArray().Any(IsExpected),
             static json => json.ToJsonString());
 
         bool IsExpected(JsonNode? check) =>
