@@ -45,6 +45,37 @@ public sealed class SyncStageTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Polls_without_stages_do_not_hide_that_the_same_blocks_are_repeated(bool wasUnavailable)
+    {
+        for (int i = 0; i < 4; i++) RunFromZero(360, wasUnavailable);
+
+        Assert.False(_stages.IsAdvancing(Now));
+    }
+
+    [Theory]
+    [InlineData(10, true)]
+    [InlineData(900, false)]
+    public void Sync_after_the_tip_or_a_long_time_without_stages_is_a_new_one(int seconds, bool isAtTip)
+    {
+        for (int i = 0; i < 4; i++) RunFromZero(900, wasUnavailable: true);
+        _seconds += seconds;
+        _stages.OnPolled(null, wasUnavailable: false, Now, isAtTip);
+        RunFromZero(600, wasUnavailable: true);
+
+        Assert.True(_stages.IsAdvancing(Now));
+    }
+
+    [Fact]
+    public void Restarts_that_are_hours_apart_each_begin_a_new_sync()
+    {
+        for (int i = 0; i < 3; i++) RunFromZero(7_200, wasUnavailable: true);
+
+        Assert.True(_stages.IsAdvancing(Now));
+    }
+
+    [Theory]
     [InlineData(1, true)]
     [InlineData(0, false)]
     public void Observed_client_is_advancing_only_once_its_stages_have_risen(int executed, bool isAdvancing)
@@ -63,6 +94,14 @@ public sealed class SyncStageTests
         $$"""
         "0x1",[{"name":"Headers","block":"0xffffff"},{"name":"Execution","block":"0x{{executed:x}}"}]
         """;
+
+    /// <summary>The first poll finds no stages, as with op-geth after a restart.</summary>
+    private void RunFromZero(int seconds, bool wasUnavailable)
+    {
+        int startedAt = _seconds;
+        _stages.OnPolled(null, wasUnavailable, Now);
+        Run(seconds, now => now - startedAt);
+    }
 
     private void Run(int seconds, Func<int, int> executedAt)
     {

@@ -24,15 +24,18 @@ public sealed class NodeDerivationRulesTests
 
     private readonly HealthMonitorDocument _document = new();
     private ProgressTracker _progress;
+    private NodeDerivationRules _rules;
     private IncidentTracker _tracker;
     private NodeReport _node =
         new() { Name = "n", ChainId = Chain.ChainId, Address = "http://n", State = NodeState.Standby, LagSeconds = 1 };
     private int _batchInterval = Minute;
+    private int? _nodeStep;   // null if the node's heads advance by whole batches
     private int _now;
 
     public NodeDerivationRulesTests()
     {
         _progress = new ProgressTracker(_document);
+        _rules = new NodeDerivationRules(_progress);
         _tracker = new IncidentTracker(_document);
     }
 
@@ -42,6 +45,7 @@ public sealed class NodeDerivationRulesTests
         Run(20 * Minute, static _ => (0, 0));
         _now += Hour;
         _progress = new ProgressTracker(_document);
+        _rules = new NodeDerivationRules(_progress);
         _tracker = new IncidentTracker(_document);
 
         Run((3 * Minute) - 10, static _ => (0, 0));
@@ -78,6 +82,7 @@ public sealed class NodeDerivationRulesTests
             incident.Text);
 
         _progress = new ProgressTracker(_document);
+        _rules = new NodeDerivationRules(_progress);
         _tracker = new IncidentTracker(_document);
         Run(Hour, static _ => (0, 0));
         Assert.Null(Assert.Single(_document.Incidents).Ended);
@@ -98,6 +103,33 @@ public sealed class NodeDerivationRulesTests
     {
         Run(3 * Hour, static now => (now / 2, now / 2));
         Assert.Null(Assert.Single(_document.Incidents).Ended);
+    }
+
+    /// <summary>The op-node is far behind from the batch of minute 32, and applies its next batch 250 s later.</summary>
+    [Fact]
+    public void Batch_that_a_slow_op_node_applies_during_the_first_measurement_does_not_delay_the_warning()
+    {
+        _batchInterval = 4 * Minute;
+        Run(22 * Minute, static now => (Math.Min(now, 16 * Minute), now));
+        Run(20 * Minute, static now => (now < (32 * Minute) + 250 ? 16 * Minute : 20 * Minute, now));
+
+        Assert.Single(_document.Incidents);
+    }
+
+    [Fact]
+    public void Op_node_that_starts_late_and_needs_20_minutes_for_each_rare_batch_opens_nothing()
+    {
+        const int interval = 5 * Hour;
+        _batchInterval = interval;
+        _nodeStep = 2;
+        Run(11 * Hour, static now =>
+        {
+            int batchAt = now - (now % interval);
+            int derived = Math.Min(batchAt, batchAt - interval + (15 * Math.Max(0, now - batchAt - (3 * Minute))));
+            return (derived, derived);
+        });
+
+        Assert.Empty(_document.Incidents);
     }
 
     [Theory]
@@ -144,19 +176,19 @@ public sealed class NodeDerivationRulesTests
             ChainSnapshot snapshot = new(Chain)
             {
                 Heads = HeadsReport.Of(Chain.ChainId, 1, FollowState.Live) with { Unsafe = tip, Safe = own, Finalized = own },
-                Nodes = [_node with { Safe = BatchAt(safe), Finalized = BatchAt(finalized) }],
+                Nodes = [_node with { Safe = BatchAt(safe, _nodeStep), Finalized = BatchAt(finalized, _nodeStep) }],
             };
             _progress.BeginEvaluation(now - Start);
-            _tracker.Update(new NodeDerivationRules(_progress).Evaluate(snapshot, now - Start), now, now - Start);
+            _tracker.Update(_rules.Evaluate(snapshot, now - Start), now, now - Start);
             _progress.CompleteEvaluation();
             Assert.Empty(_tracker.Pending);
         }
     }
 
     /// <summary>Returns the last block of the latest batch at a time.</summary>
-    private BlockId BatchAt(int seconds)
+    private BlockId BatchAt(int seconds, int? interval = null)
     {
-        long blocks = (seconds - (seconds % _batchInterval)) / 2;
+        long blocks = (seconds - (seconds % (interval ?? _batchInterval))) / 2;
         return new BlockId((ulong)((long)ChainProfile.Small.Height + blocks), default);
     }
 }

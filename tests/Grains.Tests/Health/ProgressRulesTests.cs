@@ -43,7 +43,10 @@ public sealed class ProgressRulesTests
     [InlineData(false, 1.0, 2 * Minute, false)]
     [InlineData(false, 1.1, 5 * Hour, false)]
     [InlineData(true, 0.5, Minute, true)]
+    [InlineData(true, 0.5, 3 * Minute, true)]
     [InlineData(true, 1.0, Minute, false)]
+    [InlineData(true, 1.0, 10 * Minute, false)]
+    [InlineData(true, 1.1, Hour, false)]
     [InlineData(true, 1.5, 2 * Minute, false)]
     public void Source_that_is_3_hours_behind_has_one_warning_only_if_it_is_slower_than_the_chain(
         bool hidesDerivation, double speed, int batchInterval, bool warns)
@@ -56,6 +59,44 @@ public sealed class ProgressRulesTests
         Assert.All(_document.Incidents, static i => Assert.Null(i.Ended));
 
         ChainSnapshot Snapshot() => WithSource((int)(speed * _now) - (3 * Hour), batchInterval, hidesDerivation);
+    }
+
+    /// <summary>In each round of four batches, they get further apart, and each waits a minute longer for inclusion.</summary>
+    [Theory]
+    [InlineData(Minute)]
+    [InlineData(20 * Minute)]
+    public void Irregular_batches_open_nothing(int inclusionDelay)
+    {
+        int derived = -inclusionDelay;
+        for (int batch = 0; batch < 20; batch++)
+        {
+            Run((6 + (10 * (batch % 4))) * Minute, () => WithPosition(_now, derived, hidesDerivation: true));
+            derived = _now - inclusionDelay - (batch % 4 * Minute);
+        }
+
+        Assert.Empty(_document.Incidents);
+    }
+
+    [Fact]
+    public void Warning_about_slow_steps_resolves_when_a_step_gains()
+    {
+        Run(Hour, () => WithSource((_now / 2) - Hour, 3 * Minute, hidesDerivation: true));
+        Assert.Equal(["sourceLate"], Open);
+
+        Run(Deadline, () => WithSource((2 * (_now - Hour)) - (Hour / 2), 3 * Minute, hidesDerivation: true));
+        Assert.Empty(Open);
+    }
+
+    [Fact]
+    public void Outage_of_a_source_that_catches_up_in_steps_opens_nothing()
+    {
+        Run(Hour, () => At(2 * _now));
+        Run(Hour, () => At(2 * Hour));
+        Run(Hour, () => At(2 * (_now - Hour)));
+
+        Assert.Empty(_document.Incidents);
+
+        ChainSnapshot At(int derived) => WithSource(derived - (24 * Hour), 20 * Minute, hidesDerivation: true);
     }
 
     /// <summary>The source is 5 minutes behind L1 about 3 minutes after it has slowed down.</summary>

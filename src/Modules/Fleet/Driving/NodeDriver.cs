@@ -155,7 +155,7 @@ internal abstract class NodeDriver(Instant now)
     private void RecordPoll(NodeHeads heads, HeadRelation relation, Instant now)
     {
         IsUnauthorized = false;
-        Stages.OnPolled(heads.Progress, _isUnavailable, now);
+        Stages.OnPolled(heads.Progress, _isUnavailable, now, isAtTip: Status.State == NodeState.AtTip);
         _unconfirmed = relation == HeadRelation.Canonical ? null : heads.Unsafe;
         if (_isUnavailable)
         {

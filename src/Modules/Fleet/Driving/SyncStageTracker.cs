@@ -13,35 +13,52 @@ internal sealed partial class SyncStageTracker
     /// <summary>A stage can work for minutes without reporting. The warning is due within 10 minutes.</summary>
     private static readonly TimeSpan ProgressLifetime = TimeSpan.FromMinutes(9);
 
-    private ulong[]? _highs;   // null while the client reports no stages
+    /// <summary>The highs outlast polls without stages for this long. Kubernetes delays a restart by up to 5 minutes.</summary>
+    private static readonly TimeSpan AbsenceMax = TimeSpan.FromMinutes(15);
+
+    /// <summary>Interruptions of the stages that are this far apart are no crash loop.</summary>
+    private static readonly TimeSpan LoopPeriodMax = TimeSpan.FromHours(1);
+
+    private ulong[]? _highs;   // null outside a sync
     private Instant _raisedAt;
+    private Instant _reportedAt;
+    private Instant? _absentAt;
+    private bool _isReported;   // by the last poll
     private bool _hasStartedOver;
 
-    /// <summary>False while the stages are as first seen. op-reth lists them after every start, even if it is idle.</summary>
+    /// <summary>False while the stages are as they appeared. op-reth lists them after every start, even if it is idle.</summary>
     public bool HasRisen { get; private set; }
 
-    /// <summary>True if the client reports sync stages, and they have appeared or reached a new high recently.</summary>
-    public bool IsAdvancing(Instant now) => _highs is not null && now - _raisedAt < ProgressLifetime;
+    /// <summary>True if the client reports sync stages, and they have first appeared or reached a new high recently.</summary>
+    public bool IsAdvancing(Instant now) => _isReported && now - _raisedAt < ProgressLifetime;
 
     /// <param name="stages">The <see cref="NodeHeads.Progress"/> of a poll.</param>
     /// <param name="wasUnavailable">True if the client was unreachable since the previous poll.</param>
-    public void OnPolled(string? stages, bool wasUnavailable, Instant now)
+    /// <param name="isAtTip">True if the client is known to be at the tip.</param>
+    public void OnPolled(string? stages, bool wasUnavailable, Instant now, bool isAtTip = false)
     {
-        ulong[]? counters = stages is null ? null : [.. Counter().Matches(stages).Take(CountersMax).Select(Parse)];
-        if (counters is null || _highs is null)
+        bool wasReported = _isReported;
+        _isReported = stages is not null;
+        if (stages is null)
         {
-            _highs = counters;
-            _raisedAt = now;
-            _hasStartedOver = false;
+            // op-geth reports no stages just after a restart, and eth_syncing can fail.
+            if (isAtTip || now - _reportedAt >= AbsenceMax) _highs = null;
+            if (_absentAt is not { } last || now - last >= LoopPeriodMax) _hasStartedOver = false;
+            _absentAt = now;
             HasRisen = false;
             return;
         }
 
+        ulong[] counters = [.. Counter().Matches(stages).Take(CountersMax).Select(Parse)];
+        _reportedAt = now;
+
         // A client that returns with lower stages may have a new database. If that happens again, it is in a crash loop.
-        if (wasUnavailable && !_hasStartedOver && counters.Zip(_highs).Any(static c => c.First < c.Second))
+        bool mayStartOver = (wasUnavailable || !wasReported) && !_hasStartedOver;
+        if (_highs is null || (mayStartOver && counters.Zip(_highs).Any(static c => c.First < c.Second)))
         {
-            _hasStartedOver = true;
+            _hasStartedOver = _highs is not null;
             _highs = counters;
+            _raisedAt = now;
         }
 
         if (_highs.Length < counters.Length) Array.Resize(ref _highs, counters.Length);
@@ -50,7 +67,7 @@ internal sealed partial class SyncStageTracker
             if (counters[i] <= _highs[i]) continue;
             _highs[i] = counters[i];
             _raisedAt = now;
-            HasRisen = true;
+            HasRisen = wasReported;
         }
     }
 

@@ -16,13 +16,20 @@ internal sealed class NodeDerivationRules(ProgressTracker progress)
     /// <summary>Minimum lag in chain time. op-node polls L1 finality once per epoch, so two nodes can differ by one.</summary>
     public static readonly TimeSpan LagMin = TimeSpan.FromMinutes(15);
 
+    /// <summary>Each head's height, and the tip's timestamp when that head last moved or was level with OpSync's.</summary>
+    private readonly Dictionary<ProgressKey, (ulong Height, DateTimeOffset ReachedAt)> _heads = [];
+
     /// <param name="clock">Monotonic time.</param>
     public IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, TimeSpan clock)
     {
         if (snapshot.Heads is not { Unsafe.Id.Number: var tip } heads) return [];
         ChainSpec chain = snapshot.Spec;
         List<HealthFinding> findings = [];
-        foreach (NodeReport node in snapshot.Nodes.Where(DerivesItself))
+        NodeReport[] nodes = [.. snapshot.Nodes.Where(DerivesItself)];
+        HashSet<string> names = [.. nodes.Select(static n => n.Name)];
+        foreach (ProgressKey gone in _heads.Keys.Where(k => k.ChainId == chain.ChainId && !names.Contains(k.Subject)).ToArray())
+            _heads.Remove(gone);
+        foreach (NodeReport node in nodes)
         {
             HealthFinding? safe = Check(chain, tip, node, "safe", node.Safe, heads.Safe?.Id, clock);
             HealthFinding? finalized = Check(chain, tip, node, "finalized", node.Finalized, heads.Finalized?.Id, clock);
@@ -45,6 +52,10 @@ internal sealed class NodeDerivationRules(ProgressTracker progress)
     {
         if (reported is not { } block || own is not { } target) return null;
         ProgressKey key = new(chain.ChainId, node.Name, head);
+
+        // The wait for a rare batch is not the op-node's delay.
+        if (!_heads.TryGetValue(key, out var last) || last.Height != block.Number || block.Number >= target.Number)
+            _heads[key] = last = (block.Number, chain.TimeOf(tip));
         DateTimeOffset blockTime = chain.TimeOf(Math.Min(block.Number, target.Number));
         if (chain.TimeOf(target.Number) - blockTime < LagMin)
         {
@@ -53,7 +64,7 @@ internal sealed class NodeDerivationRules(ProgressTracker progress)
         }
 
         // OpSync's own head waits for the next batch, so the tip shows the chain's speed.
-        bool isDue = progress.IsLosingGround(key, blockTime, chain.TimeOf(tip), clock);
+        bool isDue = progress.IsLosingGround(key, blockTime, chain.TimeOf(tip), clock, last.ReachedAt);
         string text = string.Create(
             CultureInfo.InvariantCulture,
             $"The op-node receives new blocks, but leaves the {head} head at block {block.Number:N0}, "

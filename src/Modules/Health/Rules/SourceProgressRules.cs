@@ -19,8 +19,8 @@ internal sealed class SourceProgressRules(ProgressTracker progress)
     /// </summary>
     private static readonly TimeSpan BatchGapMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>The safe head of each source that hides its L1 position, and when it was last seen to change.</summary>
-    private readonly Dictionary<(ulong Chain, int Source), (ulong Height, TimeSpan? MovedAt)> _safeHeads = [];
+    /// <summary>The safe head of each source that hides its L1 position.</summary>
+    private readonly Dictionary<(ulong Chain, int Source), SafeHeadStepTracker> _safeHeads = [];
 
     /// <summary>The highest derived block of each other source, and the source's L1 head when that was first seen.</summary>
     private readonly Dictionary<(ulong Chain, int Source), (DateTimeOffset Time, DateTimeOffset ReachedAt)> _derived = [];
@@ -77,30 +77,30 @@ internal sealed class SourceProgressRules(ProgressTracker progress)
         return readsSlowly ? new SlowSource(text, IsCertain: derivesSlowly) : null;
     }
 
-    /// <summary>An old safe head is normal between rare batches, so it counts only while it keeps moving.</summary>
+    /// <summary>An old safe head is normal between rare batches, so only its movement can show that it is slow.</summary>
     private SlowSource? CheckSafeHead(Observation seen)
     {
         if (seen.Position.Safe is not { Id.Number: var height }) return null;
         var source = (seen.Chain.ChainId, seen.Index);
-        TimeSpan? movedAt = null;
-        if (_safeHeads.TryGetValue(source, out var last)) movedAt = last.Height == height ? last.MovedAt : seen.Clock;
-        _safeHeads[source] = (height, movedAt);
-        if (movedAt is null) return null;
+        if (!_safeHeads.TryGetValue(source, out SafeHeadStepTracker? steps))
+            _safeHeads[source] = steps = new SafeHeadStepTracker(NodeDerivationRules.LagMin);
+        DateTimeOffset tipTime = seen.Chain.TimeOf(seen.Tip);
+        steps.Observe(height, seen.DerivedTime, tipTime, seen.Clock);
+        if (steps.MovedAt is not { } movedAt) return null;
 
         ProgressKey key = seen.KeyOf("batches");
-        DateTimeOffset tipTime = seen.Chain.TimeOf(seen.Tip);
         TimeSpan lag = tipTime - seen.DerivedTime;
-        if (lag < NodeDerivationRules.LagMin || seen.Clock - movedAt >= BatchGapMax)
-        {
-            progress.End(key);
-            return null;
-        }
+        bool isFarBehind = lag >= NodeDerivationRules.LagMin;
+        bool isMeasured = isFarBehind && seen.Clock - movedAt < BatchGapMax;
+        if (!isMeasured) progress.End(key);
+        bool movesSlowly = isMeasured && progress.IsLosingGround(key, seen.DerivedTime, tipTime, seen.Clock);
+        if (!movesSlowly && !(isFarBehind && steps.IsLosingGround)) return null;
 
         string text = string.Create(
             CultureInfo.InvariantCulture,
             $"{seen.Host}: The source's safe head is {lag.TotalMinutes:N0} minutes behind the tip, and advances more slowly "
                 + $"than the chain. Either the source is too slow, or the batcher has a backlog.");
-        return progress.IsLosingGround(key, seen.DerivedTime, tipTime, seen.Clock) ? new SlowSource(text, IsCertain: true) : null;
+        return new SlowSource(text, IsCertain: true);
     }
 
     private static DateTimeOffset ToTime(ulong unixSeconds) =>

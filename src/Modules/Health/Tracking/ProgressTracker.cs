@@ -80,8 +80,12 @@ internal sealed class ProgressTracker(HealthMonitorDocument document)
         _recoveries.Remove(key);
     }
 
+    /// <summary>True if a subject's advance is progress, compared with the chain's advance in the same time.</summary>
+    public static bool KeepsUp(TimeSpan advance, TimeSpan? chainAdvance) =>
+        advance > TimeSpan.Zero && advance >= chainAdvance * KeepUpShare;
+
     private static bool KeepsUp(ProgressMark mark, DateTimeOffset position, DateTimeOffset chainTime) =>
-        position > mark.Position && position - mark.Position >= (chainTime - mark.ChainTime) * KeepUpShare;
+        KeepsUp(position - mark.Position, chainTime - mark.ChainTime);
 
     /// <summary>A period in which the position has not fallen, and the lag has stayed below its initial value.</summary>
     private readonly record struct Recovery(TimeSpan InitialLag, DateTimeOffset Position, TimeSpan Since)
