@@ -67,6 +67,18 @@ public sealed class ForkchoiceGateTests
         Assert.Equal(4, _violations.Count);
     }
 
+    /// <summary>Nethermind rejects crossed tags. They appear crossed if a poll reads only the finalized one.</summary>
+    [Fact]
+    public void Nethermind_is_not_sent_an_outdated_safe_block_below_its_finalized_one()
+    {
+        NodeHeads client = new(_chain.At(100), null, _chain.At(80), Client: ClientName.Nethermind) { AreTagsKnown = false };
+        _heads.OnHeads(new NodeStepResult.HeadsReported(client, HeadRelation.Canonical), blocks: null);
+
+        NodeStep.UpdateForkchoice? update = _gate.Build(new(_chain.At(110)), FollowingAt(110), new NodeSyncTarget(Target.Top));
+
+        Assert.Equal((At(80), At(80)), update!.Tags);
+    }
+
     [Fact]
     public void Update_with_an_inconsistent_head_is_not_built()
     {
