@@ -43,7 +43,6 @@ internal sealed class PeerGrain(
 {
     private const string BatchSenderKey = "opsync.peer.batch-sender";
     private const string BatchSequenceKey = "opsync.peer.batch-sequence";
-    private const string UpdateSequenceKey = "opsync.peer.update-sequence";
     private const int AddressesMax = 8;
     private const int ChainsMax = 128;
 
@@ -61,7 +60,6 @@ internal sealed class PeerGrain(
 
     private readonly long _start = time.GetTimestamp();
     private readonly PeerConnection _connection = new();
-    private readonly UpdateSequence _updates = new(time);
     private readonly PenaltyEvidenceFinder _evidence = new(stores, log);
     private PeerPolicyOptions _options = null!;   // set on activation, once the state is loaded
     private PeerPolicy _policy = null!;
@@ -109,7 +107,7 @@ internal sealed class PeerGrain(
     {
         // Deleting a peer's state resets its epoch, and the silo would ignore an epoch below one that it has seen.
         Document.Epoch = Math.Max(Document.Epoch, links.GetEpoch(Key));
-        _publisher = new PeerStatusPublisher(GrainFactory, _updates, time);
+        _publisher = new PeerStatusPublisher(GrainFactory, time);
         _dispatcher = new PeerDispatcher(Key, links, sender, Epoch);
         _options = CurrentOptions;
         _policy = new PeerPolicy(_options with { Configured = IsStatic }, Document.Policy, time.GetUtcNow(), Now);
@@ -131,14 +129,12 @@ internal sealed class PeerGrain(
     {
         dehydrationContext.TryAddValue(BatchSenderKey, _lastBatch.Sender);
         dehydrationContext.TryAddValue(BatchSequenceKey, _lastBatch.Sequence);
-        dehydrationContext.TryAddValue(UpdateSequenceKey, _updates.Last);
     }
 
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
         rehydrationContext.TryGetValue(BatchSenderKey, out _lastBatch.Sender);
         rehydrationContext.TryGetValue(BatchSequenceKey, out _lastBatch.Sequence);
-        if (rehydrationContext.TryGetValue(UpdateSequenceKey, out long lastUpdate)) _updates.Last = lastUpdate;
     }
 
     public async Task<PeerReport> Configure(PeerSetup setup)

@@ -6,13 +6,19 @@ namespace OpSync.Grains.Peers;
 
 /// <summary>Sends a peer's availability to its chains, and its ban to the cluster.</summary>
 /// <remarks>Updates are one-way and may be lost, so they are repeated.</remarks>
-internal sealed class PeerStatusPublisher(IGrainFactory grains, UpdateSequence sequence, TimeProvider time)
+internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider time)
 {
     /// <summary>Interval for resending an unchanged status.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
     /// <summary>Number of "not banned" updates sent to the cluster after a ban ends and after activation.</summary>
     private const int UnbanUpdateCount = 3;
+
+    /// <summary>
+    /// Sequence number of the last update. Starts at the wall-clock time, above the numbers of previous activations, whose
+    /// updates may still arrive.
+    /// </summary>
+    private long _sequence = time.GetUtcNow().ToUnixTimeMilliseconds();
 
     private long _sentAt = time.GetTimestamp();
     private int _unbanUpdatesLeft = UnbanUpdateCount;
@@ -42,7 +48,7 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, UpdateSequence s
         _gossipOnlyLastSent = gossipOnly;
         _usableLastSent = usableFor;
         _sentAt = time.GetTimestamp();
-        sequence.Next();
+        _sequence++;
         PublishBan(peer, document, snapshot);
         foreach (ulong chain in chains)
         {
@@ -54,7 +60,7 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, UpdateSequence s
                     BannedUntil: snapshot.BannedUntil,
                     Headers: link.HeaderChains?.Contains(chain) == true,
                     Problem: status.DescribeProblem(chain),
-                    Sequence: sequence.Last,
+                    Sequence: _sequence,
                     Site: link.Site,
                     IsOperators: document.Configured || snapshot.Protected,
                     Pardons: snapshot.Pardons,
@@ -75,6 +81,6 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, UpdateSequence s
         else _unbanUpdatesLeft--;
         DateTimeOffset? until = snapshot.BannedUntil == DateTimeOffset.MaxValue ? null : snapshot.BannedUntil;
         _ = grains.GetCluster().ReportPeerBan(
-            new PeerBanUpdate(peer.Value, isBanned, until, [.. document.BlockedAddresses], snapshot.Blocked, sequence.Last));
+            new PeerBanUpdate(peer.Value, isBanned, until, [.. document.BlockedAddresses], snapshot.Blocked, _sequence));
     }
 }

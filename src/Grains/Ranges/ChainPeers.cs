@@ -19,6 +19,12 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     private const long ReorderWindowMs = 30_000;
 
     /// <summary>
+    /// Time for which an update supersedes those with a lower sequence number. A peer's numbers start at the wall-clock time of
+    /// its activation, so they stay lower after it has moved to a silo whose clock is behind.
+    /// </summary>
+    private static readonly TimeSpan UpdateLifetime = TimeSpan.FromSeconds(5);
+
+    /// <summary>
     /// A peer grain sends an update every 10 seconds. After this long without one, its silo may have died. An unavailable peer
     /// gets no requests, so nothing else would reactivate its grain.
     /// </summary>
@@ -31,7 +37,7 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     private readonly Dictionary<string, AvailablePeer> _lastResort = [];
     private readonly SortedDictionary<string, PeerProblem> _problems = new(StringComparer.Ordinal);   // by peer id
     private readonly SortedSet<string> _gossipOnly = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, long> _lastSequence = [];
+    private readonly Dictionary<string, (long Sequence, long At)> _lastUpdates = [];
     private readonly Dictionary<string, long> _receivedAt = [];   // by peer id: time of the last update or activation
     private readonly long _since = time.GetTimestamp();
 
@@ -70,9 +76,10 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     /// <summary>Applies a peer's update, unless it arrived out of order.</summary>
     public (bool IsDocumentChanged, bool IsContextChanged) Apply(PeerAvailabilityUpdate update)
     {
-        long last = _lastSequence.GetValueOrDefault(update.PeerId);
-        if (update.Sequence != 0 && update.Sequence < last && last - update.Sequence < ReorderWindowMs) return default;
-        _lastSequence[update.PeerId] = update.Sequence;
+        (long last, long lastAt) = _lastUpdates.GetValueOrDefault(update.PeerId);
+        bool isLower = update.Sequence != 0 && update.Sequence < last && last - update.Sequence < ReorderWindowMs;
+        if (isLower && time.GetElapsedTime(lastAt) < UpdateLifetime) return default;
+        _lastUpdates[update.PeerId] = (update.Sequence, time.GetTimestamp());
 
         bool wasKnown = Touch(update.PeerId);
         bool wasBanned = document.BannedPeers.Remove(update.PeerId);
@@ -109,7 +116,7 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     {
         document.Peers.Remove(peerId);
         document.BannedPeers.Remove(peerId);
-        _lastSequence.Remove(peerId);
+        _lastUpdates.Remove(peerId);
         _receivedAt.Remove(peerId);
         return _usable.Remove(peerId) | _lastResort.Remove(peerId) | _unconfirmed.Remove(peerId)
             | _problems.Remove(peerId) | _gossipOnly.Remove(peerId);

@@ -153,7 +153,7 @@ public sealed class RangeSync
                 OnPromoteAnswered(completed);
                 break;
             case RangeEvent.Acknowledged acknowledged:
-                foreach (StoreAck ack in acknowledged.Items) _received.OnAck(in ack);
+                OnAcknowledged(acknowledged);
                 break;
             case RangeEvent.RunStored stored:
                 _linker.AddRun(stored.Run);
@@ -199,6 +199,11 @@ public sealed class RangeSync
         _requests.SetPeers(changed.Peers);
         _requests.Stalls.PeerProblems = changed.PeerProblems;
         _faults.Anchor.Awaited = changed.Awaited ?? [];
+    }
+
+    private void OnAcknowledged(RangeEvent.Acknowledged acknowledged)
+    {
+        foreach (StoreAck ack in acknowledged.Items) _received.OnAck(in ack);
     }
 
     private void OnPromoteAnswered(RangeEvent.PromoteAnswered completed)

@@ -1,8 +1,10 @@
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
+using OpSync.Grains.Peers;
 using OpSync.Grains.Ranges;
 using OpSync.Modules.Health.Rules;
 using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
@@ -22,6 +24,21 @@ public sealed class ChainPeersTests
         string text = _peers.DescribeProblems(TestChain.Id, network: null);
         Assert.Contains("chains[].endpoints", text, StringComparison.Ordinal);
         Assert.DoesNotContain("rollup.json", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Updates_from_a_silo_whose_clock_is_behind_are_dropped_only_for_seconds()
+    {
+        FakeTime time = new();
+        ChainPeers peers = new(new ChainDocument(), time);
+        peers.Apply(new PeerAvailabilityUpdate("moved", Usable: false, 1, Sequence: 1_000_000));
+
+        peers.Apply(new PeerAvailabilityUpdate("moved", Usable: true, 1, Sequence: 993_000));
+        Assert.Empty(peers.Available);
+
+        time.Advance(PeerStatusPublisher.Interval);
+        peers.Apply(new PeerAvailabilityUpdate("moved", Usable: true, 1, Sequence: 993_001));
+        Assert.Single(peers.Available);
     }
 
     [Theory]

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging.Testing;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Ranges;
 using OpSync.Grains.Ranges;
 using OpSync.SiloKit;
 using OpSync.TestKit;
