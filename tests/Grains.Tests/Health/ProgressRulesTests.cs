@@ -88,6 +88,17 @@ public sealed class ProgressRulesTests
     }
 
     [Fact]
+    public void Warning_about_slow_steps_resolves_when_the_source_catches_up_without_a_rest_after_an_outage()
+    {
+        Run(Hour, () => WithSource((_now / 2) - Hour, 3 * Minute, hidesDerivation: true));
+        Run(3 * Hour, () => WithSource(-Hour / 2, 3 * Minute, hidesDerivation: true));
+        Assert.Equal(["sourceLate"], Open);
+
+        Run(Deadline, () => WithSource((4 * (_now - (4 * Hour))) - (Hour / 2), 3 * Minute, hidesDerivation: true));
+        Assert.DoesNotContain("sourceLate", Open);
+    }
+
+    [Fact]
     public void Outage_of_a_source_that_catches_up_in_steps_opens_nothing()
     {
         Run(Hour, () => At(2 * _now));

@@ -17,7 +17,11 @@ internal sealed class SafeHeadStepTracker(TimeSpan lagMin)
     /// <summary>A step ends once the head has not moved for this long, because a batch may be applied in parts.</summary>
     private static readonly TimeSpan RestTime = TimeSpan.FromMinutes(1);
 
+    /// <summary>A head that moves for this long without a rest has no steps, so its speed decides instead.</summary>
+    private static readonly TimeSpan StepTimeMax = TimeSpan.FromMinutes(5);
+
     private ulong? _height;
+    private TimeSpan? _movingSince;
     private Step _ended;    // the last step that has ended, or the first observation
     private Step _latest;   // at the last move
     private (int Steps, TimeSpan Time) _loss;
@@ -39,12 +43,15 @@ internal sealed class SafeHeadStepTracker(TimeSpan lagMin)
             if (_height is null) _ended = _latest;
             else MovedAt = clock;
             _height = height;
+            _movingSince ??= MovedAt;
+            if (clock - _movingSince >= StepTimeMax) _ended = _latest;
             if (!HasLostGround()) _loss = default;
         }
         else if (clock - MovedAt >= RestTime)
         {
             if (HasLostGround()) _loss = (_loss.Steps + 1, _loss.Time + _latest.Lag - _ended.Lag);
             _ended = _latest;
+            _movingSince = null;
         }
     }
 
