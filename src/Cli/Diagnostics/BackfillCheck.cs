@@ -30,7 +30,7 @@ internal static class BackfillCheck
                 Level = Severity.Notice,
                 Text = $"{endpoint.Text} But it is on the host of node {name}, so it may be that client, which has no block "
                     + "that OpSync missed.",
-                Advice = $"Set nodes[].rpc of {name}, so that doctor can tell whether they are the same client.",
+                Advice = $"Make sure that nodes[].rpc of {name} is set, so that doctor can tell whether they are one client.",
             };
         }
 

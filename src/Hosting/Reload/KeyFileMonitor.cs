@@ -53,7 +53,10 @@ internal sealed class KeyFileMonitor(Func<string?> check, TimeProvider time)
         }
         catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException)
         {
-            return $"The silo will fail at its next start unless you restore the key directory {directory}. {e.Message}";
+            // Without its file, a silo that has cluster.secret can derive an identity.
+            string alternative = config.ClusterSecret is null ? "" : ", or get another peer ID,";
+            return $"The silo will fail at its next start{alternative} unless you restore the key directory {directory}. "
+                + e.Message;
         }
     }
 }
