@@ -1,6 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Payloads;
+using OpSync.Gateway.Problems;
 using OpSync.Hosting.Stores;
 using Xunit;
 
@@ -34,7 +35,8 @@ public sealed class StandbyAwarePayloadReaderTests
 
         Assert.Same(OfDatabase, Assert.Single(page.Blocks));
         Assert.Empty((await Create(null, isStandby: false).ReadAsync(1, linked, isPooled: false, Token)).Blocks);
-        await Assert.ThrowsAsync<IOException>(() => Create(null, isStandby: true).ReadAsync(1, linked, isPooled: false, Token));
+        await Assert.ThrowsAsync<OutageException>(
+            () => Create(null, isStandby: true).ReadAsync(1, linked, isPooled: false, Token));
     }
 
     [Fact]

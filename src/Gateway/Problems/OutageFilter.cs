@@ -16,7 +16,7 @@ internal sealed class OutageFilter(Outages outages) : IOutgoingGrainCallFilter
         return outages.Current is { IsConfirmed: true } outage && !ProbeScope.Value
             && (outage.What == UnavailableComponent.Silos
                 || context.InterfaceName.Contains(nameof(IBlockReaderGrain), StringComparison.Ordinal))
-            ? Task.FromException(new OutageException(outage))
+            ? Task.FromException(new OutageException(outage.Text))
             : context.Invoke();
     }
 }

@@ -20,8 +20,12 @@ internal sealed class Outages(TimeProvider time)
     /// <summary>Throws while no silo responds, so that a response does not consist only of last known values.</summary>
     public void ThrowIfNoSiloResponds()
     {
-        if (_current is { What: UnavailableComponent.Silos, IsConfirmed: true } outage) throw new OutageException(outage);
+        if (_current is { What: UnavailableComponent.Silos, IsConfirmed: true } outage)
+            throw new OutageException(outage.Text);
     }
+
+    /// <summary>Returns the explanation for a caller whose request has failed temporarily; null if no outage is known.</summary>
+    public string? Explain(Exception failure) => _current?.Text ?? (failure as OutageException)?.Message;
 
     public void OnReadCompleted() => Interlocked.Increment(ref _completedReads);
 
@@ -68,5 +72,5 @@ internal sealed record Outage(UnavailableComponent What, DateTimeOffset Since, b
     };
 }
 
-/// <summary>A grain call was rejected without being sent because of an outage.</summary>
-internal sealed class OutageException(Outage outage) : IOException(outage.Text);
+/// <summary>A call has failed because of a known outage. The message is safe to show to any caller.</summary>
+internal sealed class OutageException(string text) : IOException(text);

@@ -35,7 +35,7 @@ internal sealed class ProblemMiddleware(
             string cause = e.GetBaseException() is InvalidOperationException
                 ? "A silo cannot serve this request. See the OpSync log for details."
                 : "The service did not respond in time.";
-            await FailAsync(context, StatusCodes.Status503ServiceUnavailable, "unavailable", outages.Current?.Text ?? cause);
+            await FailAsync(context, StatusCodes.Status503ServiceUnavailable, "unavailable", outages.Explain(e) ?? cause);
             return;
         }
         catch (Exception e)

@@ -55,7 +55,7 @@ internal sealed class ChainStream(
         {
             if (e is not OutageException) Log.Unavailable(log, context.Request.Path, e);
             await records.SendErrorAsync(
-                StreamProblems.Unavailable(outages.Current?.Text ?? "The service did not respond in time. Resume the stream."));
+                StreamProblems.Unavailable(outages.Explain(e) ?? "The service did not respond in time. Resume the stream."));
         }
         finally
         {

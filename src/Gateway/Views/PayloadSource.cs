@@ -26,7 +26,7 @@ internal sealed class PayloadSource(IPayloadReader reader, Outages outages, Time
     /// <remarks>The token removes a read from the store's queue. A statement that was sent runs to its end unobserved.</remarks>
     private async Task<T> RunAsync<T>(Func<CancellationToken, Task<T>> read, CancellationToken cancellationToken)
     {
-        if (outages.Current is { IsConfirmed: true } outage) throw new OutageException(outage);
+        if (outages.Current is { IsConfirmed: true } outage) throw new OutageException(outage.Text);
         using CancellationTokenSource timeout = new(ReadTimeout, time);
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         Task<T> reading = read(stop.Token);

@@ -1,6 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Payloads;
+using OpSync.Gateway.Problems;
 
 namespace OpSync.Hosting.Stores;
 
@@ -23,7 +24,9 @@ internal sealed class StandbyAwarePayloadReader(IPayloadReader database, IPayloa
         // A silo of 0.6.0 would ignore the descendant.
         return query.Descendant is null
             ? await silos.ReadAsync(chainId, query, isPooled, cancellationToken)
-            : throw new IOException($"The gateway reaches only a standby of PostgreSQL, which lacks block {query.First}.");
+            : throw new OutageException(
+                "This gateway reaches only a standby server of PostgreSQL, which may be behind. Try again later, or connect the "
+                    + "gateway to the primary.");
     }
 
     public async Task<ServedBlock?> GetByHashAsync(ulong chainId, Hash32 hash, CancellationToken cancellationToken)
