@@ -9,7 +9,8 @@ namespace OpSync.Hosting.Cluster;
 /// <summary>Applies <see cref="TcpLiveness"/> to the connections between a cluster's members.</summary>
 /// <remarks>
 /// Orleans closes a connection only when its silo is declared dead. If a firewall drops one between two healthy members, their
-/// calls would time out until the kernel gives up, which takes 15 minutes on Linux.
+/// calls would time out until the kernel gives up, which takes 15 minutes on Linux. Silos vote against each other
+/// sooner than this timeout ends. A shorter one would lose the calls in flight during every brief interruption of the network.
 /// </remarks>
 internal static class MemberConnections
 {
