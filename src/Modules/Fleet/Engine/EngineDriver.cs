@@ -92,6 +92,8 @@ internal sealed class EngineDriver : NodeDriver
     /// <remarks>Only another owner may have seen that driver. A client at the tip has time for a poll.</remarks>
     private bool MayHaveOutdatedTags => _failover.MayHaveOtherDriver || (Ownership.IsShared && _lag <= 1);
 
+    private bool MayHaveAnyOtherDriver => _failover.MayHaveOtherDriver || Ownership.IsShared;
+
     /// <inheritdoc cref="DriverFailover.OnOpNodeAtTip"/>
     public void OnOpNodeAtTip(Instant now) => _failover.OnOpNodeAtTip(now);
 
@@ -408,7 +410,7 @@ internal sealed class EngineDriver : NodeDriver
         UnavailableInfo = search.Result is AncestorSearchResult.Pruned pruned
             ? $"The client's blocks at and below height {pruned.Height}."
             : null;
-        if (_locator.FindObstacle(search, _target, Status, _failover.MayHaveOtherDriver || Ownership.IsShared) is { } obstacle)
+        if (_locator.FindObstacle(search, _target, Status, MayHaveAnyOtherDriver) is { } obstacle)
         {
             StartOver(obstacle, now);
             return;
@@ -510,6 +512,9 @@ internal sealed class EngineDriver : NodeDriver
 
             // The update repeats the client's own tags.
             if (_heads.Traits.ZeroHash == ZeroHashEffect.Stored && MayHaveOutdatedTags) _polls.Require();
+
+            // The update lowers a safe head of the old branch, which another driver may have replaced during a slow call.
+            if (IsReorging && MayHaveAnyOtherDriver && _polls.HasElapsed(TagAgeMax, now)) _polls.Require();
         }
 
         bool isCatchingUp = blocks.OnPushed(pushed) && (Status.State != NodeState.AtTip || IsFarBehind);
