@@ -107,6 +107,41 @@ public sealed class CombinedFaultTests
         });
     }
 
+    [Fact]
+    public void Slow_client_with_its_own_op_node_has_its_incident_during_a_store_outage()
+    {
+        ServiceEvent[] events = [new(23, SlowClient, 277, 0, Size: 638), new(179, StoreOutage, 121, Size: 848)];
+
+        Run(new ServicePlan([new ReplicaPlan(NodeSetup.Observe, Client: ClientKind.Geth)], events)
+        {
+            Timing = ChainTiming.Devnet(2_000),
+            Seconds = 320,
+        });
+    }
+
+    [Fact]
+    public void Takeover_during_a_slow_reorg_keeps_the_safe_head_that_the_other_instance_has_sent()
+    {
+        ReplicaPlan[] replicas =
+        [
+            new(Driver: null, HasRpc: false, ClientKind.Geth) { Origin = ReplicaOrigin.Dns },
+            Driven with { HasRpc = false, Origin = ReplicaOrigin.Command },
+            new(NodeSetup.Observe, Client: ClientKind.Geth) { HasOnlyRpc = true },
+        ];
+        ServiceEvent[] events = [new(114, SourceSlow, 1_060, Size: 2) { Source = 0 }, new(424, L1Reorg, 0, Size: 934)];
+
+        Run(Pair(replicas[0], events) with
+        {
+            Replicas = replicas,
+            HasSidecars = true,
+            ListsSource = true,
+            HasTwoNetworks = true,
+            Timing = ChainTiming.Mainnet,
+            Seconds = 460,
+            Seed = 990071,
+        });
+    }
+
     private static ServicePlan Pair(ReplicaPlan client, ServiceEvent[] events) => new([client], events)
     {
         Deployment = Deployment.Pair,

@@ -34,5 +34,14 @@ internal sealed record ChainSnapshot(ChainSpec Spec)
 
     public bool IsLate => Heads is not { State: FollowState.Live or FollowState.Off };
 
+    /// <summary>True if the chain's lateness can explain that of a node.</summary>
+    /// <remarks>A node that has another driver needs nothing from OpSync's store, and gossip still shows its lag.</remarks>
+    public bool IsLateFor(NodeReport node)
+    {
+        if (node is not { State: NodeState.Standby, Head.Number: var head, Missing: ulong missing }) return IsLate;
+        double? tipLateSeconds = node.LateSeconds - (Spec.TimeOf(head + missing) - Spec.TimeOf(head)).TotalSeconds;
+        return IsLate && tipLateSeconds is not <= NodeLagRules.LateSecondsMin;
+    }
+
     public HealthFinding Attribute(HealthFinding finding) => finding with { ChainId = Spec.ChainId };
 }

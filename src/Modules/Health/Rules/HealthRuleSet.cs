@@ -64,7 +64,7 @@ internal sealed class HealthRuleSet(HealthMonitorDocument document, IHeadSourceP
         i => SourceProgress.Evaluate(chain, i.Clock),
         i => _headAges.Evaluate(chain, i.Clock).Select(chain.Attribute),
         i => chain.Nodes
-            .Select(n => CatchUp.CheckNode(chain, n, NodeHealthRules.Evaluate(n, chain.IsLate, chain.Ranges), i))
+            .Select(n => CatchUp.CheckNode(chain, n, NodeHealthRules.Evaluate(n, chain.IsLateFor(n), chain.Ranges), i))
             .OfType<HealthFinding>(),
         i => chain.Nodes.SelectMany(
             n => NodeStabilityRules.Evaluate(n, chain.Nodes, i.Now, i.OtherInstance is not null, i.Restart?.PlannedRestarts)),
