@@ -167,6 +167,7 @@ internal sealed class WarningOracle(ServiceWorld world)
         bool isAlias = replica is not null && warning.Node == world.Operator[replica].AliasName;
         if (recent.Any(e => causes.Contains(e.Kind))) return true;
         if (isAlias && warning.Code == "nodeRefusing") return world.Operator[replica!].AliasSecret != replica!.Secret;
+        if (warning.Code == "nodeRefusing") return replica is not null && AwaitsNewSecret(instance, replica);
         if (!canFollowStop) return false;
 
         ServiceEvent[] stops =
@@ -177,6 +178,11 @@ internal sealed class WarningOracle(ServiceWorld world)
         return world.Coverage.Exempts("G10", Exemption.ListedTwice, isAlias && stops is not [])
             || world.Coverage.Exempts("G10", Exemption.UnannouncedWork, stops.Any(stop => IsUnannounced(stop, instance)));
     }
+
+    /// <summary>A rotation lasts until the command with the new secret is acknowledged, which a store outage delays.</summary>
+    private bool AwaitsNewSecret(Instance instance, Replica replica) => replica.Plan.Origin == ReplicaOrigin.Command
+        && replica.Events.Any(e => e.Kind == RotateSecret && e.At <= world.Now)
+        && world.Control.FindDefinition(instance, replica) is null;
 
     /// <summary>A planned stop is an outage to an instance that cannot learn of its drain or its new pod.</summary>
     private bool IsUnannounced(ServiceEvent work, Instance instance) =>
