@@ -90,7 +90,7 @@ public sealed class ActionTests(Browser browser, Scenes scenes) : IClassFixture<
     }
 
     [Fact]
-    public async Task One_click_answers_only_one_of_two_questions()
+    public async Task One_click_confirms_only_one_of_two_actions()
     {
         await using Tab tab = await OpenAsync("gaps", static _ => (500, new JsonObject()));
         await tab.Page.EvaluateAsync(

@@ -31,15 +31,15 @@ function onSubmit(form, send) {
   });
 }
 
-let lastQuestion = Promise.resolve();
+let lastConfirmation = Promise.resolve();
 
-/** Asks for confirmation. Resolves to true if the user agrees. Questions take turns, so that one click answers only one. */
+/** Asks for confirmation. Resolves to true if the user agrees. Dialogs open in sequence, so one click confirms only one. */
 export function ask(title, what, yes) {
-  lastQuestion = lastQuestion.then(() => showQuestion(title, what, yes));
-  return lastQuestion;
+  lastConfirmation = lastConfirmation.then(() => showConfirmation(title, what, yes));
+  return lastConfirmation;
 }
 
-function showQuestion(title, what, yes) {
+function showConfirmation(title, what, yes) {
   const box = byId('ask-dialog');
   text(byId('ask-title'), title);
   text(byId('ask-text'), what);

@@ -6,7 +6,7 @@ namespace OpSync.Modules.Fleet.Driving;
 /// <summary>The calls that <see cref="NodeStepExecutor"/> makes to one node.</summary>
 internal interface INodeCalls
 {
-    /// <summary>True once the step has run for so long that another silo may have taken over the node.</summary>
+    /// <summary>True once the step has run long enough that another silo may have taken over the node.</summary>
     bool NeedsOwnershipCheck => false;
 
     /// <summary>Returns the node's heads. Returns neither heads nor an error if it has none until it receives a block.</summary>
