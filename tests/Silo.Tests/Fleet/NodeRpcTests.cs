@@ -43,9 +43,9 @@ public sealed class NodeRpcTests
 
     [Theory]
     [InlineData(0, true, 5)]
-    [InlineData(0, false, 10)]
+    [InlineData(0, false, 8)]
     [InlineData(2, true, 20)]
-    [InlineData(2, false, 40)]
+    [InlineData(2, false, 32)]
     [InlineData(100, false, 1_800)]
     public async Task Write_without_a_response_ends_at_its_effect_or_its_timeout_and_is_not_resent(
         int retries, bool hasEffect, int seconds)

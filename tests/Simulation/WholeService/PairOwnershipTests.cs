@@ -1,5 +1,6 @@
 using OpSync.Contracts.Nodes;
 using OpSync.GrainSimulationKit.WholeService;
+using OpSync.SimulationKit.Fleet;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
 namespace OpSync.Simulation.WholeService;
@@ -62,6 +63,17 @@ public sealed class PairOwnershipTests
             Plan(Driven, new ServiceEvent(40, SlowUpload, 200) { Instance = 1 }, new ServiceEvent(70, SlowClient, 20)));
 
         Assert.Equal(world.Chains[0].Tip, world.Replicas[0].Model.Head);
+    }
+
+    /// <summary>op-reth's queries do not show the payload, so only the call's timeout ends the stall.</summary>
+    [Fact]
+    public void Owner_retries_a_payload_within_the_takeover_time_while_the_other_instance_only_observes()
+    {
+        ServicePlan plan = Plan(
+            Driven with { Client = ClientKind.Reth }, new ServiceEvent(40, ObserveService, 100) { Instance = 1 },
+            new ServiceEvent(70, LostResponse, 15));
+
+        Assert.InRange(Run(plan).Drivers.LongestStall.TotalSeconds, 5, 10);
     }
 
     [Fact]

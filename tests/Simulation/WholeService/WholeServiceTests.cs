@@ -367,7 +367,7 @@ public sealed class WholeServiceTests
     }
 
     [Theory]
-    [InlineData(nameof(ClientKind.Reth), 0, 13)]   // its queries do not show the payload
+    [InlineData(nameof(ClientKind.Reth), 0, 11)]   // its queries do not show the payload
     [InlineData(nameof(ClientKind.Geth), 0, 8)]
     [InlineData(nameof(ClientKind.Reth), 1, 8)]    // a forkchoice update
     public void Lost_response_stalls_a_client_for_seconds(string client, int size, int stallMax)

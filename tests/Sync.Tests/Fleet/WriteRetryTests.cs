@@ -23,7 +23,7 @@ public sealed class WriteRetryTests
         _world.Top = 402;
         _world.RunUntilTip();
 
-        Assert.Equal([10, 20, 40, 80, 10], _timeouts);
+        Assert.Equal([8, 16, 32, 64, 8], _timeouts);
     }
 
     [Fact]
@@ -38,7 +38,8 @@ public sealed class WriteRetryTests
         Assert.Equal(NodeState.Unreachable, _world.Driver.Status.State);
         Assert.False(PendingCallStatus.IsStuck(_world.Steps[^1], TimeSpan.Zero));
         _world.RunUntil(() => _timeouts.Count == 7);
-        Assert.True(PendingCallStatus.IsStuck(_world.Steps[^1], TimeSpan.Zero));
+        TimeSpan earlierCalls = TimeSpan.FromSeconds(_timeouts.SkipLast(1).Sum());
+        Assert.True(PendingCallStatus.IsStuck(_world.Steps[^1], TimeSpan.FromMinutes(10) - earlierCalls));
     }
 
     [Fact]
@@ -65,7 +66,7 @@ public sealed class WriteRetryTests
         _world.Reorganise(361);
         _world.RunUntilTip();
 
-        Assert.Equal(TimeSpan.FromSeconds(30), _world.Choices.First().Attempt.Timeout);
+        Assert.Equal(TimeSpan.FromSeconds(28), _world.Choices.First().Attempt.Timeout);
     }
 
     [Theory]

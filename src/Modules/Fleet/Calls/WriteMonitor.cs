@@ -28,9 +28,10 @@ internal sealed class WriteMonitor(WriteAttempt attempt, TimeProvider time, Func
         {
             if (missedProbes == 0)
             {
-                await call.WaitAsync(ProbeInterval, time, CancellationToken.None)
+                TimeSpan interval = NextInterval(waited);
+                await call.WaitAsync(interval, time, CancellationToken.None)
                     .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
-                waited = TimeSpan.FromTicks(Math.Max((waited + ProbeInterval).Ticks, time.GetElapsedTime(began).Ticks));
+                waited = TimeSpan.FromTicks(Math.Max((waited + interval).Ticks, time.GetElapsedTime(began).Ticks));
             }
 
             if (call.IsCompleted) return null;
@@ -44,6 +45,10 @@ internal sealed class WriteMonitor(WriteAttempt attempt, TimeProvider time, Func
 
         return call.IsCompleted ? null : new NodeRpcResponse(NodeStatusCode.Timeout);
     }
+
+    /// <summary>Shortens the last interval, so that the call ends at its timeout.</summary>
+    private TimeSpan NextInterval(TimeSpan waited) =>
+        TimeSpan.FromTicks(Math.Clamp((attempt.Timeout - waited).Ticks, 0, ProbeInterval.Ticks));
 
     private async Task<bool> IsOverdueAsync(TimeSpan waited) =>
         waited >= attempt.Timeout || (waited >= attempt.EffectDelay && HasTakenEffect is not null && await HasTakenEffect());
