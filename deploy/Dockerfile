@@ -2,8 +2,8 @@
 #   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t opsync:0.7.0 .
 # The targets standalone (default), silo and gateway differ only in their default command and health check, so any of them can
 # run any role.
-ARG SDK=mcr.microsoft.com/dotnet/sdk:10.0-noble
-ARG RUNTIME=mcr.microsoft.com/dotnet/aspnet:10.0-noble
+ARG SDK=mcr.microsoft.com/dotnet/sdk:11.0-resolute
+ARG RUNTIME=mcr.microsoft.com/dotnet/aspnet:11.0-resolute
 
 # Project files only, so that the restore layer stays cached when only code changes.
 FROM ${SDK} AS projects

@@ -21,7 +21,7 @@ jobs:
       options: --privileged --init
       volumes: [/tmp]
     steps:
-      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git jq libicu76 procps
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git jq libatomic1 libicu76 procps
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0   # the upgrade test builds the previous release from its commit
@@ -30,6 +30,9 @@ jobs:
         id: dotnet
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       # .ci/run installs Kubernetes, Helm and actionlint with it.
       - uses: mamba-org/setup-micromamba@v2
         with:

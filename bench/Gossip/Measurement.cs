@@ -114,7 +114,7 @@ internal static class Measurement
             string? call = plain is null ? null : PlainRun.WriteCall(block);
             await WaitUntilAsync(due);
             clients?.Sent(block);
-            if (plain is not null) await plain.WriteLineAsync(call);
+            if (plain is not null) await plain.WriteLineAsync(call, CancellationToken.None);
             else await peer.PublishAsync(BlockTopic.Name(chain.Spec.ChainId, block.Facts.Version), message);
 
             // Building the next block immediately would take a core from the delivery of this one.

@@ -29,7 +29,7 @@ public static class DemoPeer
         await using DataDirectory store = DataDirectory.OpenReader(dataDir, ChainIdentity.Of(chain));
         await using ServeNode node = await ServeAsync(
             chain, new DemoStore(store.Blocks, role, chain), role != DemoRole.OpNode, gossip: null, cancellationToken);
-        await Console.Out.WriteLineAsync(node.Addresses[0].ToString());
+        await Console.Out.WriteLineAsync(node.Addresses[0].ToString(), CancellationToken.None);
         await Console.Out.FlushAsync(CancellationToken.None);
 
         // Reading the console blocks its thread, and cannot be canceled.

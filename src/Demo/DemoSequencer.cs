@@ -69,7 +69,7 @@ public static class DemoSequencer
             chain.Spec, served, inBulk: true, new AcceptAllGossipHandler(chain.Spec), cancellationToken);
         foreach (PayloadVersion version in BlockTopic.Versions)
             node.Gossip!.Subscribe(BlockTopic.Name(chain.Spec.ChainId, version));
-        await Console.Out.WriteLineAsync($"{node.Addresses[0]} {sequencer.Address}");
+        await Console.Out.WriteLineAsync($"{node.Addresses[0]} {sequencer.Address}", CancellationToken.None);
         await Console.Out.FlushAsync(CancellationToken.None);
 
         // Reading the console blocks its thread.
@@ -90,7 +90,7 @@ public static class DemoSequencer
                 if (sinceSubscribed > GossipedFirst && sinceSubscribed <= GossipedFirst + withhold) continue;
                 await node.Gossip!.PublishAsync(topic, sequencer.ToMessage(block), ended.Token);
                 if (withhold > 0 && sinceSubscribed == GossipedFirst + withhold + 1)
-                    await Console.Out.WriteLineAsync(facts.Number.ToString(CultureInfo.InvariantCulture));
+                    await Console.Out.WriteLineAsync(facts.Number.ToString(CultureInfo.InvariantCulture), CancellationToken.None);
             }
         }
         catch (OperationCanceledException)

@@ -56,7 +56,10 @@ internal static class ExportCommand
                     : WriteAsync(stream, location.Chain, store.Blocks, range, ct),
                 cancellationToken);
             if (!NewFile.IsStdout(target))
-                await Console.Out.WriteLineAsync($"{Plural.Of(to - from + 1, "block")} written to {target}");
+            {
+                await Console.Out.WriteLineAsync(
+                    $"{Plural.Of(to - from + 1, "block")} written to {target}", CancellationToken.None);
+            }
             return ExitCode.Done;
         });
         return command;

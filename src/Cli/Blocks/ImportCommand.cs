@@ -44,7 +44,8 @@ internal static class ImportCommand
             TrustRank rank = await RankAsync(store.Blocks, top, trusted, cancellationToken);
             ulong last = trusted?.Number ?? top.Number;
             (long inserted, long conflicts) = await StoreAsync(blocks.Read(), store.Blocks, rank, last, cancellationToken);
-            await Console.Out.WriteLineAsync($"{inserted} new blocks stored up to height {last}, trust {rank}");
+            await Console.Out.WriteLineAsync(
+                $"{inserted} new blocks stored up to height {last}, trust {rank}", CancellationToken.None);
             if (top.Number > last)
                 Terminal.WriteError($"Blocks {last + 1}..{top.Number} were skipped: an anchor cannot verify blocks above it.");
             if (reader.IsTruncated) Terminal.WriteError($"The file is truncated: its last complete block is {top.Id}.");

@@ -78,8 +78,9 @@ internal static class ServeCommand
                 TimeProvider.System, logs.CreateLogger("serve"), cancellationToken);
             await using (node)
             {
-                foreach (Multiaddr address in node.Addresses) await Console.Out.WriteLineAsync(address.ToString());
-                if (node.Enode is { } enode) await Console.Out.WriteLineAsync(enode);
+                foreach (Multiaddr address in node.Addresses)
+                    await Console.Out.WriteLineAsync(address.ToString(), CancellationToken.None);
+                if (node.Enode is { } enode) await Console.Out.WriteLineAsync(enode, CancellationToken.None);
                 await Console.Out.FlushAsync(CancellationToken.None);
                 await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -113,7 +114,7 @@ internal static class ServeCommand
         using StderrLoggerProvider logs = new(isVerbose ? LogLevel.Information : LogLevel.Error);
         await using ChainFileNode node = await ChainFileNode.StartAsync(
             genesis.Chain, blocks, identity, listen, TimeProvider.System, logs.CreateLogger("serve"), cancellationToken);
-        await Console.Out.WriteLineAsync($"{node.Enode}\n{node.Record}");
+        await Console.Out.WriteLineAsync($"{node.Enode}\n{node.Record}", CancellationToken.None);
         await Console.Out.FlushAsync(CancellationToken.None);
         await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

@@ -38,7 +38,7 @@ internal static class ChainsCommand
             bool isConfirmed = parsed.GetValue(yes);
             if (database is null) await DeleteInDirectoryAsync(directory, chainId, isConfirmed, cancellationToken);
             else await DeleteInDatabaseAsync(ValueParser.Database(database), chainId, isConfirmed, cancellationToken);
-            await Console.Out.WriteLineAsync($"Deleted the data of chain {chainId}.");
+            await Console.Out.WriteLineAsync($"Deleted the data of chain {chainId}.", CancellationToken.None);
             return ExitCode.Done;
         });
         return new Command("chains", "Manage the stored data of whole chains.") { delete };

@@ -63,7 +63,7 @@ internal static class ConfigCommand
             if (config is null || values.Problems.Count > 0) return ExitCode.Usage;
             if (strict is not null && parsed.GetValue(strict) && values.Warnings.Count > 0)
                 throw new UsageException("The configuration has warnings, which --strict treats as errors.");
-            foreach (string line in print(parsed, values, config)) await Console.Out.WriteLineAsync(line);
+            foreach (string line in print(parsed, values, config)) await Console.Out.WriteLineAsync(line, CancellationToken.None);
             return ExitCode.Done;
         });
         return command;

@@ -26,7 +26,7 @@ internal static class DemoParts
             (BlockId tip, long bytes) = await DemoChain.WriteAsync(
                 parsed.GetValue(rollup)!, parsed.GetValue(dataDir)!, parsed.GetValue(blocks), parsed.GetValue(profile),
                 cancellationToken);
-            await Console.Out.WriteLineAsync($"{tip} {bytes}");
+            await Console.Out.WriteLineAsync($"{tip} {bytes}", CancellationToken.None);
             return ExitCode.Done;
         });
         return command;

@@ -39,9 +39,11 @@ internal static class FleetDemo
             if (!keepRunning) return ExitCode.Done;
 
             Terminal.WriteError("\nThe demo runs until Ctrl+C. In another terminal, stream its blocks up to the tip:");
-            await Console.Error.WriteLineAsync($"curl -N '{url}v1/chains/demo/stream?from=1&format=header'");   // not wrapped
+            await Console.Error.WriteLineAsync(
+                $"curl -N '{url}v1/chains/demo/stream?from=1&format=header'", CancellationToken.None);   // not wrapped
             Terminal.WriteError($"Try 'opsync status --watch --gateway {url}', or open the dashboard:");
-            await Console.Out.WriteLineAsync(admin is not null && Terminal.MayShowSecrets ? admin.SignInLink : url.ToString());
+            await Console.Out.WriteLineAsync(
+                admin is not null && Terminal.MayShowSecrets ? admin.SignInLink : url.ToString(), CancellationToken.None);
             await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return ExitCode.Done;
         }
@@ -107,9 +109,9 @@ internal static class FleetDemo
             bool isReached = condition(status);
             if (isReached || Stopwatch.GetElapsedTime(started) > StepTimeout)
             {
-                await Console.Out.WriteLineAsync();
+                await Console.Out.WriteLineAsync(CancellationToken.None);
                 foreach (string line in StatusView.Draw(status, status.Nodes ?? [], StatusLayout.OfConsole()))
-                    await Console.Out.WriteLineAsync(line);
+                    await Console.Out.WriteLineAsync(line, CancellationToken.None);
                 if (!isReached) Terminal.WriteError("Timed out waiting for the replicas. Run the demo with --verbose for logs.");
                 return isReached;
             }

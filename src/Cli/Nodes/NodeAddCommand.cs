@@ -84,7 +84,7 @@ internal static class NodeAddCommand
             if (isRunning) added = await AwaitFirstResponseAsync(client, added, cancellationToken);
             WarnIfStillObserved(added, edit);
             if (isRunning && edit.Driver == NodeSetup.SoleDriver) await ShowGossipNoticeAsync(client, added, cancellationToken);
-            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(added));
+            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(added), CancellationToken.None);
             else NodesCommand.Print([added]);
         });
     }

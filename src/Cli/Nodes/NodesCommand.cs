@@ -84,7 +84,8 @@ internal static class NodesCommand
             NodeReport node = await nodes.SendAsync(client, HttpMethod.Post, path, null, isJson, cancellationToken);
             if (fleet.Any(n => n.ChainId == node.ChainId && n.Name != node.Name && n.Serving == ServingStatus.Serving)) return;
             await Console.Error.WriteLineAsync(Terminal.Clean(
-                $"Warning: no other node of chain {node.ChainId} is serving. To undo, run 'opsync nodes undrain {node.Name}'."));
+                $"Warning: no other node of chain {node.ChainId} is serving. To undo, run 'opsync nodes undrain {node.Name}'."),
+                CancellationToken.None);
         });
     }
 
@@ -119,7 +120,7 @@ internal static class NodesCommand
                 throw new UsageException($"--all requires {needed.Name} TIME, because a fleet-wide pause must expire.");
             PageJson<NodeReport> page = await client.SendAsync<PageJson<NodeReport>>(
                 HttpMethod.Post, "/v1/fleet" + suffix, null, cancellationToken);
-            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(page));
+            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(page), CancellationToken.None);
             else Print(page.Items);
             return command.Name == "pause" ? CheckConfirmation(page.Items) : ExitCode.Done;
         });
@@ -143,7 +144,7 @@ internal static class NodesCommand
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             NodeReport node = await client.GetAsync<NodeReport>(PathOf(parsed.GetValue(id)!), cancellationToken);
-            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(node));
+            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(node), CancellationToken.None);
             else await NodeDetails.PrintAsync(client, node, cancellationToken);
         });
     }

@@ -75,7 +75,7 @@ internal static class RollingRestartCommand
             throw new UsageException(errors[0].ErrorMessage!);
         RollingRestartPlan plan = await RollingRestartPlan.LoadAsync(client, post, chain, cancellationToken);
         if (plan.Report.Refusal is { } refusal) throw new CommandFailedException(refusal);
-        if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(plan.Report));
+        if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(plan.Report), CancellationToken.None);
         else plan.Print();
         PrintExcluded(plan, post);
         if (post.Script is { } fingerprint)
@@ -108,7 +108,7 @@ internal static class RollingRestartCommand
 
         using RollingRestartRunner runner = new(client, script, chain);
         RollingRestartReport last = await runner.RunAsync(post, cancellationToken);
-        if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(last));
+        if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(last), CancellationToken.None);
         if (!last.IsOver) return ExitCode.Incomplete;
         if (last.Nodes.Any(static n => n.Stage != RollingRestartStage.Done))
         {

@@ -30,7 +30,7 @@ internal static class Prompt
     /// <summary>Prompts and returns the trimmed answer, or null at the end of input.</summary>
     public static async Task<string?> AskAsync(string question, CancellationToken cancellationToken)
     {
-        await Screen!.WriteAsync($"{question} ");
+        await Screen!.WriteAsync($"{question} ", CancellationToken.None);
         return (await Task.Run(Console.ReadLine, cancellationToken).WaitAsync(cancellationToken))?.Trim();
     }
 

@@ -170,7 +170,7 @@ internal sealed class RemoteCommands<T>(
         GatewayClient client, HttpMethod method, string suffix, object? body, bool isJson, CancellationToken cancellationToken)
     {
         T one = await client.SendAsync<T>(method, path + suffix, body, cancellationToken);
-        if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(one));
+        if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(one), CancellationToken.None);
         else print([one]);
         return one;
     }
@@ -200,7 +200,8 @@ internal sealed class RemoteCommands<T>(
             string others = Others is { } o && parsed.GetValue(o.Flag) ? o.Filter : "";
             IReadOnlyList<T> all = await AllAsync(
                 client, hasChains ? parsed.GetValue(_chain) : null, cancellationToken, others);
-            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(new PageJson<T>([.. all], null)));
+            if (isJson)
+                await Console.Out.WriteLineAsync(GatewayClient.ToJson(new PageJson<T>([.. all], null)), CancellationToken.None);
             else if (all.Count > 0 || Terminal.Width is null) print(all);
             else Terminal.WriteError($"No {resourceName}s found.");
         });

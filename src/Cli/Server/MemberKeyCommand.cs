@@ -15,7 +15,7 @@ internal static class MemberKeyCommand
         create.SetAction(async (parsed, cancellationToken) =>
         {
             await PostgresMemberKey.ReplaceAsync(database.Read(parsed), cancellationToken);
-            await Console.Out.WriteLineAsync("Stored a new member key. Start the silos and gateways.");
+            await Console.Out.WriteLineAsync("Stored a new member key. Start the silos and gateways.", CancellationToken.None);
             return ExitCode.Done;
         });
         return new Command("member-key", "The key with which silos and gateways authenticate each other.") { create };

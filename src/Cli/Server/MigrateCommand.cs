@@ -17,8 +17,10 @@ internal static class MigrateCommand
         {
             PostgresOptions options = database.Read(parsed);
             IReadOnlyList<PostgresMigration> applied = await PostgresDatabase.MigrateAsync(options, cancellationToken);
-            foreach (PostgresMigration migration in applied) await Console.Out.WriteLineAsync($"applied {migration.Name}");
-            if (applied.Count == 0) await Console.Out.WriteLineAsync($"up to date: {PostgresMigration.All[^1].Name}");
+            foreach (PostgresMigration migration in applied)
+                await Console.Out.WriteLineAsync($"applied {migration.Name}", CancellationToken.None);
+            if (applied.Count == 0)
+                await Console.Out.WriteLineAsync($"up to date: {PostgresMigration.All[^1].Name}", CancellationToken.None);
             return ExitCode.Done;
         });
         return command;

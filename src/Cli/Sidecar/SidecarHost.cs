@@ -35,7 +35,7 @@ internal static class SidecarHost
             await ListenAsync("--op-node-listen", settings.OpNodeListen, new OpNodeRpc(view).HandleAsync);
         await using WebApplication? metrics =
             await ListenAsync("--metrics-listen", settings.MetricsListen, new OpNodeMetrics(view).HandleAsync);
-        await Console.Out.WriteLineAsync(own!.Urls.First());
+        await Console.Out.WriteLineAsync(own!.Urls.First(), CancellationToken.None);
 
         List<Task> polls = [PollAsync(probes.PollClientAsync), PollAsync(probes.PollGatewaysAsync)];
         if (opNode is not null || metrics is not null)

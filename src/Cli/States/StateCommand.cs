@@ -76,7 +76,7 @@ internal static class StateCommand
         }
         else if (found.Count == 0)
         {
-            await Console.Out.WriteLineAsync("No state is stored.");
+            await Console.Out.WriteLineAsync("No state is stored.", CancellationToken.None);
         }
         else
         {

@@ -56,14 +56,14 @@ internal static class HealthCommand
             ?? throw new CommandFailedException(
                 $"No service listens on {string.Join(" or ", siloEndpoints.Concat(gatewayEndpoints))}."
                 + (role is null && !probesSilo ? " To check a silo, use --role silo." : ""));
-        await Console.Out.WriteLineAsync(Terminal.Clean(worst.Text));
+        await Console.Out.WriteLineAsync(Terminal.Clean(worst.Text), CancellationToken.None);
 
         // All roles share one configuration, so it does not show whether a gateway should run on the silo's machine.
         if (role is null && responses is [not null, null] && gatewayEndpoints.Count > 0)
         {
             await Console.Error.WriteLineAsync(
                 $"Only a silo responded. No gateway listens on {string.Join(" or ", gatewayEndpoints)}: "
-                    + "to require one, use --role gateway.");
+                    + "to require one, use --role gateway.", CancellationToken.None);
         }
 
         return worst.IsHealthy ? ExitCode.Done : ExitCode.Failed;

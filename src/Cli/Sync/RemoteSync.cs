@@ -59,7 +59,7 @@ internal static class RemoteSync
                 + $"'opsync ranges cancel {range.Id}' cancels your request.");
         }
 
-        if (json) await Console.Out.WriteLineAsync(GatewayClient.ToJson(range));
+        if (json) await Console.Out.WriteLineAsync(GatewayClient.ToJson(range), CancellationToken.None);
         else Terminal.WriteOutput($"{range.Id} {Terminal.Clean(Describe(range))}");
         if (!json && range.Advice is { } advice) Terminal.WriteError(Terminal.Clean(advice));
         return ExitCode.Of(range);

@@ -22,16 +22,16 @@ public sealed record PairSyncMessage
     /// Operator decisions that the receiver has not acknowledged yet. Never included in a response, because they contain node
     /// secrets.
     /// </summary>
-    [Id(1), MaxLength(DecisionsMax)] public PairEntry[] Decisions { get; init; } = [];
+    [Id(1), JsonRequired, MaxLength(DecisionsMax)] public PairEntry[] Decisions { get; init; } = [];
 
     /// <summary>Nodes that the sender is currently restarting.</summary>
-    [Id(2)] public RemoteRestarts Turn { get; init; } = new();
+    [Id(2), JsonRequired] public RemoteRestarts Turn { get; init; } = new();
 
     /// <summary>Keys of the fleet incidents for which that instance has sent alerts.</summary>
-    [Id(3)] public string[] Told { get; init; } = [];
+    [Id(3), JsonRequired] public string[] Told { get; init; } = [];
 
     /// <summary>The sender's human-readable health status.</summary>
-    [Id(4)] public string Verdict { get; init; } = "";
+    [Id(4), JsonRequired] public string Verdict { get; init; } = "";
 
     /// <summary>
     /// Nodes that were resumed during the fleet-wide pause. Only in a response, because version 0.1.0 rejects unknown members in
@@ -94,10 +94,10 @@ public sealed record PairEntry
 public sealed record RemoteRestarts
 {
     /// <summary>Nodes that are out of service for a rolling restart.</summary>
-    [Id(0)] public string[] Out { get; init; } = [];
+    [Id(0), JsonRequired] public string[] Out { get; init; } = [];
 
     /// <summary>The subset that are the only node of their chain, which load balancers keep in rotation.</summary>
-    [Id(1)] public string[] Alone { get; init; } = [];
+    [Id(1), JsonRequired] public string[] Alone { get; init; } = [];
 
     /// <summary>The client that is being restarted because it was stuck; or null.</summary>
     [Id(2)] public string? Stuck { get; init; }

@@ -61,7 +61,7 @@ public sealed record RollingRestartStepPost
     [Id(0), MinLength(1), MaxLength(64)] public required string Command { get; init; }
 
     /// <summary>Exit code of each node's script, or null while it is running.</summary>
-    [Id(1)] public Dictionary<string, int?> Scripts { get; init; } = [];
+    [Id(1), JsonRequired] public Dictionary<string, int?> Scripts { get; init; } = [];
 
     /// <summary>True if the command is exiting, after which no node is treated as out of service.</summary>
     [Id(2)] public bool Ends { get; init; }

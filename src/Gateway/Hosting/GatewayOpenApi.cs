@@ -149,7 +149,8 @@ internal static class GatewayOpenApi
                 continue;
             }
 
-            response.Content = produced.ContentTypes.ToDictionary(static t => t, static _ => new OpenApiMediaType());
+            response.Content = produced.ContentTypes
+                .ToDictionary(static t => t, static IOpenApiMediaType (_) => new OpenApiMediaType());
         }
     }
 }

@@ -38,7 +38,7 @@ internal static class RpcOpenApi
         operation.RequestBody = new OpenApiRequestBody
         {
             Required = true,
-            Content = RpcEndpoint.JsonTypes.ToDictionary(static t => t, _ => OneOrMany(call))
+            Content = RpcEndpoint.JsonTypes.ToDictionary(static t => t, IOpenApiMediaType (_) => OneOrMany(call))
         };
         operation.Responses = new OpenApiResponses
         {
@@ -59,7 +59,7 @@ internal static class RpcOpenApi
         }
     }
 
-    private static Dictionary<string, OpenApiMediaType> Json(OpenApiMediaType type) =>
+    private static Dictionary<string, IOpenApiMediaType> Json(OpenApiMediaType type) =>
         new() { [RpcEndpoint.JsonTypes[0]] = type };
 
     private static OpenApiSchema Version() => new() { Type = JsonSchemaType.String, Enum = [JsonValue.Create("2.0")] };

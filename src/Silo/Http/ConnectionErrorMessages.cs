@@ -20,7 +20,7 @@ public static class ConnectionErrorMessages
         SocketException socket => Describe(socket.SocketErrorCode),
         WebSocketException { InnerException: HttpRequestException opening } => Describe(opening),
         HttpRequestException { InnerException: SocketException socket } => Describe(socket.SocketErrorCode),
-        HttpRequestException { InnerException: CertificateValidationException fault } => fault.Message,
+        HttpRequestException when e.GetBaseException() is CertificateValidationException fault => fault.Message,
         HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
             "the TLS handshake failed: check the URL's scheme and port",
         OperationCanceledException { InnerException: TimeoutException } =>

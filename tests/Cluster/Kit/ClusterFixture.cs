@@ -1,7 +1,9 @@
 using OpSync.TestKit;
 using Xunit;
+using Xunit.Sdk;
+using Xunit.v3;
 
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Parallelization(Mode = ParallelMode.None)]
 [assembly: AssemblyFixture(typeof(OpSync.Cluster.Kit.ClusterFixture))]
 
 namespace OpSync.Cluster.Kit;

@@ -26,7 +26,7 @@ internal sealed class GuidePrograms : IDisposable
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <Nullable>enable</Nullable>
                 <TreatWarningsAsErrors>true</TreatWarningsAsErrors>
@@ -49,8 +49,8 @@ internal sealed class GuidePrograms : IDisposable
         string packages = await JsEnvironment.RequireAsync("typescript", "Cluster");
         await File.WriteAllTextAsync(_temp["follow.mts"], code);
         await RunAsync(
-            packages, "node", "node_modules/typescript/bin/tsc", "--strict", "--skipLibCheck", "--target", "es2022",
-            "--lib", "es2022", "--module", "node16", "--types", "node", _temp["follow.mts"]);
+            packages, "node", "node_modules/typescript/bin/tsc", "--strict", "--skipLibCheck", "--target", "esnext",
+            "--lib", "esnext", "--module", "nodenext", "--types", "node", _temp["follow.mts"]);
         return $"node '{_temp["follow.mjs"]}'";
     }
 

@@ -22,18 +22,21 @@ internal sealed class ReleasedProgram
     public static async Task<ReleasedProgram> GetAsync(string commit)
     {
         Skip.UnlessTool("git");
-        string target = Path.Combine(CacheDirectory(), "opsync", "released", commit);
-        string program = Path.Combine(target, "opsync.dll");
+        string target = Path.Combine(CacheDirectory(), "opsync", "releases", commit);
+        string program = Path.Combine(target, "opsync");
         if (File.Exists(program)) return new ReleasedProgram(program);
         string source = Directory.CreateTempSubdirectory("opsync-released-").FullName;
         string partial = $"{target}.{Environment.ProcessId}";
         try
         {
             await RunAsync("sh", "-c", $"git -C '{RepositoryRoot.Directory}' archive {commit} | tar -x -C '{source}'");
+
+            // A release may target an older .NET. The installed SDK builds it, and it runs on its own copy of that runtime.
+            File.Delete(Path.Combine(source, "global.json"));
             await RunAsync(
-                "dotnet", "build", "-c", "Release", "-p:RunAnalyzers=false", "-p:GenerateDocumentationFile=false",
-                Path.Combine(source, "src", "Cli"),
-                "-o", partial);
+                "dotnet", "build", "-c", "Release", "--self-contained", "--use-current-runtime", "-p:RestoreLockedMode=false",
+                "-p:RunAnalyzers=false", "-p:GenerateDocumentationFile=false", "-p:TreatWarningsAsErrors=false",
+                Path.Combine(source, "src", "Cli"), "-o", partial);
             Directory.Move(partial, target);
         }
         catch (IOException) when (File.Exists(program))
@@ -57,7 +60,7 @@ internal sealed class ReleasedProgram
     public string[] Launcher(string name) =>
     [
         "sh", "-c",
-        $"if [ -e '{name}' ]; then exec \"$@\"; fi; shift {Opsync.Command.Length}; exec dotnet exec '{_program}' \"$@\"", "sh",
+        $"if [ -e '{name}' ]; then exec \"$@\"; fi; shift {Opsync.Command.Length}; exec '{_program}' \"$@\"", "sh",
     ];
 
     /// <summary>Makes the member's next start use the current build.</summary>

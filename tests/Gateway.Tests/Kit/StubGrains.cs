@@ -196,7 +196,7 @@ internal static class StubGrains
             Protected = true,
             Problem = "does not answer",
             Agent = "op-node/v1.19.0",
-            Score = -12.345,
+            Score = -12.344,
             RestingUntil = At,
             BannedUntil = At.AddMinutes(1),
             InFlight = 1,

@@ -32,7 +32,7 @@ ethers.destroy()
 const sizes = []
 const viem = createPublicClient({ transport: http(url + 'rpc', {
   batch: true, retryCount: 0, timeout: 240_000,
-  onFetchRequest: async request => sizes.push((await request.clone().json()).length) }) })
+  onFetchRequest: async request => { sizes.push((await request.clone().json()).length) } }) })
 const calls = Array.from({ length: 1_000 }, (_, i) => '0x' + (i + 1).toString(16))
 const read = await Promise.all(calls.map(height => viem.request({ method: 'eth_getBlockByNumber', params: [height, false] })))
 deepStrictEqual(read.map(block => block?.hash), calls.map((_, i) => blocks[i]?.hash))

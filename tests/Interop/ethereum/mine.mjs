@@ -1,7 +1,6 @@
 // Has anvil mine blocks with transactions of every type that it can make, and prints their numbers.
 import { createTestClient, createWalletClient, createPublicClient, defineChain, http, parseEther } from 'viem'
 import { privateKeyToAccount } from 'viem/accounts'
-import { eip7702Actions } from 'viem/experimental'
 
 const [url, chainId] = [process.argv[2], Number(process.argv[3])]
 const chain = defineChain({ id: chainId, name: 'anvil', nativeCurrency: { name: 'Ether', symbol: 'ETH', decimals: 18 }, rpcUrls: { default: { http: [url] } } })
@@ -10,8 +9,8 @@ const transport = http(url)
 // The first two keys of the mnemonic that anvil documents.
 const account = privateKeyToAccount('0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80')
 const other = privateKeyToAccount('0x59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b78690d')
-const wallet = createWalletClient({ account, chain, transport }).extend(eip7702Actions())
-const second = createWalletClient({ account: other, chain, transport }).extend(eip7702Actions())
+const wallet = createWalletClient({ account, chain, transport })
+const second = createWalletClient({ account: other, chain, transport })
 const node = createPublicClient({ chain, transport })
 const test = createTestClient({ chain, transport, mode: 'anvil' })
 await test.setAutomine(false)

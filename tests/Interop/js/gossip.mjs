@@ -1,13 +1,14 @@
 // Gossipsub as op-node has it: no signatures, ids from the content. Heartbeats are an hour apart, so the tests control events.
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { gossipsub } from '@chainsafe/libp2p-gossipsub'
+import { gossipsub } from '@libp2p/gossipsub'
 
 export const gossip = (isSigned) => gossipsub({
   globalSignaturePolicy: isSigned ? 'StrictSign' : 'StrictNoSign',
   allowPublishToZeroTopicPeers: true,
   fallbackToFloodsub: false,
   heartbeatInterval: 3_600_000,
+  Dlo: 0,   // or it grafts a peer as soon as that subscribes, and the peer's own GRAFT has no visible effect
   msgIdFn: (message) => createHash('sha256').update(message.data).digest().subarray(0, 20)
 })
 

@@ -1,5 +1,4 @@
 // A js-libp2p node that the interop tests drive: one JSON command per line on stdin, one JSON answer per line on stdout.
-import './compat.mjs'
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
@@ -42,11 +41,11 @@ const node = await createLibp2p({
 const commands = {
   // Serves DIR/<number>.bin as the whole answer; a missing file is code 1.
   async serve ({ protocols, dir }) {
-    await node.handle(protocols, async ({ stream }) => {
-      const request = await readAll(stream.source)
+    await node.handle(protocols, async (stream) => {
+      const request = await readAll(stream)
       const number = request.readBigUInt64LE(0)
       const answer = await readFile(`${dir}/${number}.bin`).catch(() => Buffer.from([1]))
-      await stream.sink(chunks(answer, 60_000))
+      await writeAll(stream, chunks(answer, 60_000))
     })
     return {}
   },
@@ -60,8 +59,7 @@ const commands = {
     const stream = await connection.newStream(protocols)
     const request = Buffer.alloc(8)
     request.writeBigUInt64LE(BigInt(number))
-    await stream.sink([request])
-    const answer = await readAll(stream.source)
+    const [answer] = await Promise.all([readAll(stream), writeAll(stream, [request])])
     return { protocol: stream.protocol, length: answer.length, sha256: createHash('sha256').update(answer).digest('hex') }
   },
   async ping ({ peer }) {
@@ -88,6 +86,14 @@ async function readAll (source) {
   const parts = []
   for await (const part of source) parts.push(Buffer.from(part.subarray()))
   return Buffer.concat(parts)
+}
+
+// Closes only the writing side.
+async function writeAll (stream, parts) {
+  for (const part of parts) {
+    if (!stream.send(part)) await stream.onDrain()
+  }
+  await stream.close()
 }
 
 function * chunks (buffer, size) {

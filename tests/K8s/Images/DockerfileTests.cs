@@ -71,7 +71,7 @@ public sealed partial class DockerfileTests
         string platform = sdk[..sdk.IndexOf('.', StringComparison.Ordinal)];
 
         Assert.Equal(["sdk", "aspnet"], bases.Select(b => b.Split('/', ':')[^2]));
-        Assert.All(bases, b => Assert.EndsWith($":{platform}.0-noble", b, StringComparison.Ordinal));
+        Assert.All(bases, b => Assert.EndsWith($":{platform}.0-resolute", b, StringComparison.Ordinal));
     }
 
     [Fact]

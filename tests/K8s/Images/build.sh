@@ -12,9 +12,9 @@ work=$(mktemp -d)
 trap 'umount -R "$work/images/overlay" 2>/dev/null || true; rm -rf "$work"' EXIT
 
 "$here/base.sh" "$work/base"
-# ReadyToRun takes much of the build time, and another CI step covers it.
+# ReadyToRun takes much of the build time, and another CI step covers it. A release may target an older runtime.
 environment=(PATH=/usr/bin DOTNET_NOLOGO=1 DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=7D0
-  NUGET_CERT_REVOCATION_MODE=offline PublishReadyToRun=false)
+  NUGET_CERT_REVOCATION_MODE=offline PublishReadyToRun=false DOTNET_ROLL_FORWARD=Major)
 tar -C "$work/base" -c . | pod import -q "${environment[@]/#/-cENV=}" - base
 # Only the Docker format supports health checks. No later build could reuse the intermediate layers, so they are not stored.
 pod build -q --format docker --layers=false --network host \

@@ -45,7 +45,7 @@ public sealed class SchemaTests
     private static async Task<string[]> FaultsAsync(IEnumerable<Manifest> objects)
     {
         string directory = await JsEnvironment.RequireAsync("schemas", "K8s");
-        using Process process = Process.Start(new ProcessStartInfo("node", ["validate.cjs"])
+        using Process process = Process.Start(new ProcessStartInfo("node", ["validate.mjs"])
         {
             WorkingDirectory = directory,
             RedirectStandardInput = true,

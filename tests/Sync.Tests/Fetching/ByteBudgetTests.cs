@@ -47,7 +47,7 @@ public sealed class ByteBudgetTests
         Assert.True(_budget.TryTake(20 * MiB, urgent: false));
         using CancellationTokenSource cancel = new();
         Task first = _budget.TakeAsync(10 * MiB, urgent: false, priority: 0, cancel.Token).AsTask();
-        Task second = _budget.TakeAsync(MiB, urgent: false, priority: 0, CancellationToken.None).AsTask();
+        Task second = _budget.TakeAsync(MiB, urgent: false, priority: 0, TestContext.Current.CancellationToken).AsTask();
         Assert.False(second.IsCompleted);
         cancel.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
@@ -74,7 +74,7 @@ public sealed class ByteBudgetTests
             {
                 bool urgent = random.Next(8) == 0;
                 long bytes = random.Next((int)(8 * MiB));
-                await _budget.TakeAsync(bytes, urgent, priority: 0, CancellationToken.None);
+                await _budget.TakeAsync(bytes, urgent, priority: 0, TestContext.Current.CancellationToken);
                 Assert.InRange(_budget.Used, 0, _budget.Capacity);
                 await Task.Yield();
                 _budget.Return(bytes, urgent);

@@ -1,6 +1,8 @@
 // Reads a JSON array of Kubernetes objects from stdin and writes a JSON array of what their schemas refuse.
 // The packages' validators let unknown fields pass, as the API server does unless it is asked to be strict. They do read
 // every field that they know, so a field that was never read is one that Kubernetes would drop in silence.
+import { json } from 'node:stream/consumers';
+
 const read = new Map();
 
 function watch(value) {
@@ -26,14 +28,13 @@ function* unread(value, path) {
   }
 }
 
-function modelOf({ apiVersion, kind }) {
+async function modelOf({ apiVersion, kind }) {
   const folder = apiVersion.startsWith('monitoring.coreos.com/') ? '@kubernetes-models/prometheus-operator' : 'kubernetes-models';
-  return require(`${folder}/${apiVersion}`)[kind];
+  return (await import(`${folder}/${apiVersion}`))[kind];
 }
 
-function* check(object) {
+function* check(object, model) {
   const name = `${object.kind} ${object.metadata?.name}`;
-  const model = modelOf(object);
   if (!model) {
     yield `${name}: ${object.apiVersion} has no such kind`;
     return;
@@ -48,5 +49,6 @@ function* check(object) {
   for (const fault of unread(instance, '')) yield `${name}: ${fault}`;
 }
 
-const input = require('node:fs').readFileSync(0, 'utf8');
-process.stdout.write(JSON.stringify(JSON.parse(input).flatMap((object) => [...check(object)])));
+const faults = [];
+for (const object of await json(process.stdin)) faults.push(...check(object, await modelOf(object)));
+process.stdout.write(JSON.stringify(faults));
