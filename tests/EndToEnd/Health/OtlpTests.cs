@@ -43,6 +43,12 @@ public sealed class OtlpTests(SharedChains chains)
         Assert.Equal(["first block durable"], life.Events);
         Assert.Contains(collector.Spans, s => s.Name == "store.commit");
         Assert.Contains(collector.Spans, s => s.Name.StartsWith("POST", StringComparison.Ordinal));
+
+        // A request's path and query can contain a token.
+        Assert.Equal(
+            ["http.request.method", "http.response.status_code", "http.route"],
+            collector.Spans.Where(static s => s.Attributes.ContainsKey("http.route"))
+                .SelectMany(static s => s.Attributes.Keys).Distinct().Order(StringComparer.Ordinal));
     }
 
     [Long]
