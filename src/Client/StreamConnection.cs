@@ -55,7 +55,10 @@ internal sealed class StreamConnection(HttpClient http, Uri url, TimeProvider ti
         OperationCanceledException => OpSyncException.ConnectionFailed("timed out waiting for data", cause: e),
 
         // Retrying does not repair a certificate. A handshake that a restart interrupts fails with an IOException.
-        { InnerException: AuthenticationException tls } => OpSyncException.ConnectionFailed(tls.Message, canRetry: false, e),
+        { InnerException: AuthenticationException tls } =>
+            OpSyncException.ConnectionFailed(tls.GetBaseException().Message, canRetry: false, e),
+        HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
+            OpSyncException.ConnectionFailed(e.GetBaseException().Message, cause: e),
         _ => OpSyncException.ConnectionFailed(e.Message, cause: e),
     };
 

@@ -95,7 +95,7 @@ internal static class PostgresFaults
     private static string Text(NpgsqlException e) => e switch
     {
         PostgresException p => $"{p.MessageText} ({p.SqlState})",
-        { InnerException: { } inner } => $"{e.Message.TrimEnd('.')} ({inner.Message.TrimEnd('.')})",
+        { InnerException: { } inner } => $"{e.Message.TrimEnd('.')} ({inner.GetBaseException().Message.TrimEnd('.')})",
         _ => e.Message.TrimEnd('.'),
     };
 }

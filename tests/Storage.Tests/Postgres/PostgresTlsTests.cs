@@ -49,6 +49,7 @@ public sealed class PostgresTlsTests
             {
                 string outcome = await ConnectAsync(text);
                 Assert.True(outcome.Contains(expected, StringComparison.Ordinal), $"{text}: {outcome}");
+                Assert.DoesNotContain("inner exception", outcome, StringComparison.Ordinal);
             }
         }
     }
