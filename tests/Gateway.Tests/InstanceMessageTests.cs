@@ -16,9 +16,13 @@ public sealed class InstanceMessageTests
         const string rest = """ "run":"x","told":[],"verdict":"" """, turn = """ "turn":{"out":[],"alone":[]} """;
         await PostAsync("""{"run":"x"}""", HttpStatusCode.BadRequest);
         await PostAsync($$"""{ {{rest}}, "decisions":[], "turn":{} }""", HttpStatusCode.BadRequest);
+        await PostAsync($$"""{ {{rest}}, "decisions":null, {{turn}} }""", HttpStatusCode.BadRequest);
+        await PostAsync($$"""{ {{rest}}, "decisions":[], "turn":{"out":null,"alone":[]} }""", HttpStatusCode.BadRequest);
         await PostAsync($$"""{ {{rest}}, "decisions":[null], {{turn}} }""", HttpStatusCode.BadRequest);
         await PostAsync($$"""{ {{rest}}, "decisions":[], {{turn}} }""", HttpStatusCode.Conflict);   // valid, but there is no pair
         await gateway.PostAsync("/v1/fleet/turn/step", """{"command":"x"}""", HttpStatusCode.BadRequest);
+        await gateway.PostAsync("/v1/fleet/turn/step", """{"command":"x","scripts":null}""", HttpStatusCode.BadRequest);
+        await gateway.PostAsync("/v1/fleet/turn", """{"command":null}""", HttpStatusCode.BadRequest);
 
         Task PostAsync(string body, HttpStatusCode expected) => gateway.PostAsync("/v1/fleet/pair", body, expected);
     }

@@ -22,6 +22,18 @@ public sealed class OpenApiTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task Only_the_rpc_route_takes_JSON_RPC_calls()
+    {
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        JsonObject paths = (await gateway.GetAsync("/openapi/v1.json"))["paths"]!.AsObject();
+
+        Assert.Equal(["/rpc/{chain}"], paths.Where(static p => TakesCalls(p.Value!)).Select(static p => p.Key));
+
+        static bool TakesCalls(JsonNode path) =>
+            path["post"]?["requestBody"]?.ToJsonString().Contains("jsonrpc", StringComparison.Ordinal) == true;
+    }
+
+    [Fact]
     public async Task Every_response_with_a_body_lists_its_media_types()
     {
         TestGateway gateway = await SharedTestGateway.GetAsync();

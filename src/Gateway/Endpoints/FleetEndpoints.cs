@@ -85,7 +85,7 @@ internal static class FleetEndpoints
 
     private static async Task<IResult> SyncPairAsync(PairSyncMessage body, IGrainFactory grains, HttpContext context)
     {
-        // The JSON reader sets omitted members to null, regardless of their initializers.
+        // The JSON reader rejects a missing member of these types, but accepts an explicit null.
         if (body is not { Run: not null, Decisions: not null, Told: not null, Verdict: not null }
             || body.Turn is not { Out: not null, Alone: not null }
             || body.Decisions.Any(static d => d is not { Key: not null, Value: not null }))

@@ -92,7 +92,7 @@ internal static class GatewayOpenApi
             AddMediaTypes(operation, metadata);
             BlockOpenApi.Describe(operation, context.Document!);
             RecordOpenApi.Describe(operation, context.Document!);
-            if (metadata.OfType<RpcReadsByPost>().Any()) RpcOpenApi.Describe(operation);
+            if (context.Description.RelativePath == "rpc/{chain}") RpcOpenApi.Describe(operation);
             if (metadata.OfType<IAllowAnonymous>().Any()) return Task.CompletedTask;
             string scope = metadata.OfType<IAuthorizeData>().LastOrDefault()?.Policy ?? Policies.Admin;
             operation.Description = $"{operation.Description} Needs the scope {scope}.".TrimStart();
