@@ -236,8 +236,12 @@ public sealed class YamuxSessionTests
         Assert.Equal([9u, 11u], refused.Where(h => h.Has(YamuxFlags.Rst)).Select(h => h.StreamId));
         Assert.Equal(4, session.InboundCount);
 
-        for (uint id = 101; id <= 121; id += 2)
+        // Ten rejected streams use up the burst. A write after the eleventh would race with the end of the session.
+        for (uint id = 101; id <= 115; id += 2)
             await peer.DataAsync(id, [1], YamuxFlags.Syn);
+        await peer.SyncAsync();
+        Assert.False(session.IsClosing);
+        await peer.DataAsync(117, [1], YamuxFlags.Syn);
         await peer.RestAsync();
         Assert.Equal(YamuxEnd.FrameFlood, await session.Completion);
     }
