@@ -127,21 +127,31 @@ public sealed class ChainStreamTests
         await using TestGateway gateway = await TestGateway.OpenAsync(time: time, grains: inner => StubProxy.Over(
             inner, (method, _) => method.ReturnType == typeof(IHeadGrain) ? heads : null));
 
-        Task<Stream> response = gateway.Client.GetStreamAsync($"{Route}?from=5", Token);
+        Task<(StreamReader Lines, JsonNode Record)> reading = ReadUntilReasonAsync();
         await TestTime.UntilAsync(
             () =>
             {
                 time.Advance(TimeSpan.FromSeconds(2));
-                return Task.FromResult(response.IsCompleted);
+                return Task.FromResult(reading.IsCompleted);
             },
-            static hasStarted => hasStarted);
+            static hasReason => hasReason);
         report.SetException(new TimeoutException());
 
-        using StreamReader lines = new(await response);
-        JsonNode[] records = Parse(await lines.ReadToEndAsync(Token));
-        Assert.Equal(("progress", 5), (TypeOf(records[0]), (int)records[0]["next"]!));
-        Assert.Equal("A silo or the database has not responded yet.", (string?)records[0]["waitsFor"]);
-        Assert.Equal("unavailable", (string?)records[^1]["problem"]!["code"]);
+        using StreamReader lines = (await reading).Lines;
+        Assert.Equal("A silo or the database has not responded yet.", (string?)(await reading).Record["waitsFor"]);
+        Assert.Equal("unavailable", (string?)Parse(await lines.ReadToEndAsync(Token))[^1]["problem"]!["code"]);
+
+        // The first record has no reason if the clock advanced before the stream began to wait.
+        async Task<(StreamReader, JsonNode)> ReadUntilReasonAsync()
+        {
+            StreamReader reader = new(await gateway.Client.GetStreamAsync($"{Route}?from=5", Token));
+            while (true)
+            {
+                JsonNode record = JsonNode.Parse((await reader.ReadLineAsync(Token))!)!;
+                Assert.Equal(("progress", 5), (TypeOf(record), (int)record["next"]!));
+                if (record["waitsFor"] is not null) return (reader, record);
+            }
+        }
     }
 
     [Fact]
