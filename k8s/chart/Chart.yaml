@@ -2,7 +2,7 @@ apiVersion: v2
 name: opsync
 description: Keeps a fleet of OP Stack nodes at the chain tip, as one instance, an HA pair or a cluster of silos and gateways.
 type: application
-version: 0.7.0
-appVersion: 0.7.0
+version: 0.8.0
+appVersion: 0.8.0
 kubeVersion: ">=1.30.0-0"
 keywords: [optimism, op-stack, op-reth, ethereum]

@@ -10,8 +10,8 @@ components:
   - ../../components/replicas
 # One image serves both roles.
 images:
-  - { name: opsync-silo, newName: opsync, newTag: 0.7.0 }
-  - { name: opsync-gateway, newName: opsync, newTag: 0.7.0 }
+  - { name: opsync-silo, newName: opsync, newTag: 0.8.0 }
+  - { name: opsync-gateway, newName: opsync, newTag: 0.8.0 }
 configMapGenerator:
   # A fixed name lets running pods reload a changed configuration instead of being replaced.
   - name: opsync-config

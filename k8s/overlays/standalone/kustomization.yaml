@@ -13,7 +13,7 @@ resources:
 components:
   - ../../components/replicas
 images:
-  - { name: opsync, newName: registry.example/opsync, newTag: 0.7.0 }
+  - { name: opsync, newName: registry.example/opsync, newTag: 0.8.0 }
 configMapGenerator:
   # A fixed name lets running pods reload a changed configuration instead of being replaced.
   - name: opsync-config

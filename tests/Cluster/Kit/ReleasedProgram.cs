@@ -8,8 +8,8 @@ namespace OpSync.Cluster.Kit;
 /// <summary>A released version of OpSync, built from the repository's history and cached in the user's cache directory.</summary>
 internal sealed class ReleasedProgram
 {
-    /// <summary>The commit of version 0.6.0.</summary>
-    public const string LastRelease = "3ded59f2";
+    /// <summary>The commit of version 0.7.0.</summary>
+    public const string LastRelease = "7b2cae0f";
 
     /// <summary>The commit of version 0.6.0, the last that creates a schema without a member key.</summary>
     public const string BeforeMemberKey = "3ded59f2";
