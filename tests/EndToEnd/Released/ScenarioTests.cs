@@ -13,6 +13,7 @@ public sealed class ScenarioTests
     [InlineData("ranges")]
     [InlineData("data")]
     [InlineData("nodes")]
+    [InlineData("stream")]
     public async Task Script_written_for_the_last_release_still_works(string scenario)
     {
         Skip.UnlessLinux();

@@ -75,6 +75,7 @@ public sealed class StoredKeysTests
     [InlineData("e7153fa0")]
     [InlineData("c0b8694a")]
     [InlineData("3ded59f2")]
+    [InlineData("7b2cae0f")]
     public void Documents_of_a_release_keep_every_value_when_read_and_written_again(string release)
     {
         string file = RepositoryRoot.Combine("tests", "Vectors", "released", release, "documents.txt");
