@@ -4,5 +4,6 @@ description: Keeps a fleet of OP Stack nodes at the chain tip, as one instance, 
 type: application
 version: 0.8.0
 appVersion: 0.8.0
-kubeVersion: ">=1.30.0-0"
+# On older releases, a StatefulSet ignores minReadySeconds during an update, so a bad update can take all pods.
+kubeVersion: ">=1.34.0-0"
 keywords: [optimism, op-stack, op-reth, ethereum]

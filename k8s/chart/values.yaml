@@ -1,13 +1,13 @@
 image:
   # Required. There is no public image: build and push deploy/Dockerfile.
   repository: ""
-  # Default: the chart's appVersion.
+  # Default: the chart's appVersion, unless repository has a tag or a digest.
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
 # The content of opsync.json: see docs/reference/configuration.md. The chart adds the entries that fleet, tokens, pair and cluster
-# describe, and changes nothing else.
+# describe. If http.hosts is set, it adds the names of its Services and its Ingress.
 config:
   chains: []
   dataDir: /var/lib/opsync
@@ -25,6 +25,10 @@ configFiles: {}
 # an injected container writes, or that the same upgrade creates. Argo CD also runs the Job on the first sync.
 skipConfigCheck: false
 
+# Only for "helm template --show-only templates/task.yaml", which then renders a Job with the members' settings. See
+# docs/reference/upgrading.md. Either upgrade-check, or member-key for the image of 0.7.0.
+task: ""
+
 # The replicas: execution clients that OpSync discovers through their Service. List other nodes in config.nodes.
 fleet:
   # A headless Service with publishNotReadyAddresses, as NAME or NAME.NAMESPACE.svc.
@@ -37,7 +41,7 @@ fleet:
   canary:
     pods: []
     driver: any
-  # The Engine API secret. Not needed in observe mode.
+  # The Engine API secret, mounted as /etc/opsync-secrets/jwt.hex. Not needed in observe mode.
   jwt:
     secretName: ""
     key: jwt.hex
@@ -69,31 +73,71 @@ pair:
 # A cluster of silos and gateways on PostgreSQL, instead of one instance or a pair. A release cannot switch to it or from it.
 cluster:
   enabled: false
-  # Default for each: 2 at first, and then the live number, so that an upgrade does not undo "kubectl scale". Set both with a tool
-  # that only renders the chart, such as Argo CD.
+  # Scale with these values, so that a rollback restores the numbers too. Default for each: the live number, or 2 if there is none.
   # silos: 2
   # gateways: 2
 
-  # A long random string, from which the silos derive their peer IDs and the key for stored secrets. Back it up, and do not change it.
+  # Runs more gateways beside those, at least one, depending on their CPU usage. Requires the metrics API.
+  autoscaler:
+    enabled: false
+    # In total. With three silos, PostgreSQL's default max_connections allows no more.
+    maxGateways: 4
+    targetCpuPercent: 70
+
+  # A random string of at least 32 characters. It authenticates the members, encrypts stored secrets, and determines the silos' peer
+  # IDs. Back it up, and keep it out of the Secrets of the tokens, which more people read.
   secretName: ""
   key: cluster-secret
+  # The secret that was replaced, until "opsync doctor" reports that it can be removed. Set key to use it.
+  previousSecret:
+    # Default: cluster.secretName.
+    secretName: ""
+    key: ""
+  # A Secret with the files opsync-silo-N.key, which determine those silos' peer IDs instead of the cluster's secret.
+  identities:
+    secretName: ""
   postgres:
     # The connection string. Default: cluster.secretName.
     secretName: ""
     key: postgres
-    # Starts one PostgreSQL pod instead. Not for production: it has no standby and no backups.
+    # The CA of the server's certificate, unless that is a public one. Only this key of the Secret is mounted.
+    ca:
+      secretName: ""
+      key: ca.crt
+    # Starts one PostgreSQL pod instead. Not for production: it has no TLS, no standby and no backups.
     trial:
       enabled: false
       image: postgres:17.6-bookworm
       # The key of its password in cluster.secretName.
       passwordKey: postgres-password
   # Your own certificate for mTLS between members: a Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it.
+  # The gateways then do not get the cluster's secret.
   tls:
     secretName: ""
   # "resources" applies to the silos. Give those no CPU limit, because a throttled silo is declared dead.
   gatewayResources:
     requests: { cpu: 250m, memory: 768Mi, ephemeral-storage: 64Mi }
     limits: { memory: 768Mi, ephemeral-storage: 256Mi }
+
+# The Service for the dashboard, the API and the metrics.
+service:
+  # Default: the same as the prefix of the other objects' names.
+  name: ""
+  type: ClusterIP
+  annotations: {}
+
+ingress:
+  enabled: false
+  className: ""
+  annotations: {}
+  hosts: []
+  # As in an Ingress: [{ secretName: ..., hosts: [...] }]. Without TLS, callers send their tokens in clear text.
+  tls: []
+
+# One LoadBalancer for each silo or instance, so that peers outside Kubernetes can dial it. A cluster must set cluster.silos.
+peering:
+  enabled: false
+  annotations: {}
 
 # One volume per instance, or for a cluster's trial database.
 # Use block storage: SQLite is not safe on a network file system. Limit the stored blocks with
@@ -126,9 +170,20 @@ monitoring:
     enabled: false
     labels: { grafana_dashboard: "1" }
 
-# Allows HTTP only from inside the cluster, and denies access to cloud metadata services. In a cluster of silos, only members
-# can reach the Orleans ports and the trial database. Default for "enabled": true for a cluster, otherwise false.
-networkPolicy: {}
+# Denies access to cloud metadata services. In a cluster of silos, only members can reach the Orleans ports and the trial database.
+networkPolicy:
+  # Default: true for a cluster, otherwise false.
+  # enabled: true
+
+  # Who can reach the HTTP port, as the "from" of a NetworkPolicy. Default: any address, because a cloud's load balancer is not a pod.
+  # With config.http.openAdmin, the default is any pod.
+  httpFrom: []
+
+# The instances, the silos and the gateways each get a ServiceAccount without a token or rights.
+serviceAccount:
+  # An existing one to use instead.
+  name: ""
+  annotations: {}
 
 # Default: the release's name, with the prefix "opsync-" unless it starts with "opsync".
 fullnameOverride: ""
@@ -139,8 +194,12 @@ nodeSelector: {}
 tolerations: []
 # Replaces the default, which keeps the instances of a pair on different Kubernetes nodes, and silos too if possible.
 affinity: {}
+# Replaces the default, which spreads each kind of pod over the zones if possible.
+topologySpreadConstraints: []
 
 # Variables for ${NAME} in config, such as an API key from a Secret. OPSYNC_ variables are rejected, because they override config.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+# More objects for the release. An entry is an object, or a string that is rendered as a template.
+extraObjects: []

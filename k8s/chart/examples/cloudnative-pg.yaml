@@ -1,5 +1,5 @@
-# A cluster on a database of the CloudNativePG operator, which creates the Secret opsync-db-app. The Secret opsync then needs only
-# the keys token and cluster-secret. This example has not run with the operator. Create the database in the release's namespace:
+# A cluster on a database of the CloudNativePG operator, which creates the Secrets opsync-db-app and opsync-db-ca. The Secret opsync
+# then needs only the key cluster-secret. This example has not run with the operator. Create the database in the release's namespace:
 #
 #   apiVersion: postgresql.cnpg.io/v1
 #   kind: Cluster
@@ -12,6 +12,9 @@
 cluster:
   enabled: true
   secretName: opsync
-  postgres: { secretName: opsync-db-app, key: uri }
+  postgres:
+    secretName: opsync-db-app
+    key: uri
+    ca: { secretName: opsync-db-ca }
 tokens:
-  operator: { secretName: opsync }
+  operator: { secretName: opsync-operator }

@@ -1,5 +1,5 @@
 # Two silos and two gateways on your PostgreSQL: see docs/guide/cluster.md. Add an image and a chain, as in observe.yaml.
-# The Secret has the keys token, cluster-secret and postgres (a connection string).
+# The Secret opsync has the keys cluster-secret and postgres (a connection string).
 cluster: { enabled: true, secretName: opsync }
 tokens:
-  operator: { secretName: opsync }
+  operator: { secretName: opsync-operator }

@@ -32,6 +32,20 @@
 {{- toJson $node -}}
 {{- end -}}
 
+{{/* The host names by which the chart's own pods, the sidecars and the Ingress call the API, as a JSON array. */}}
+{{- define "opsync.hosts" -}}
+{{- $service := include "opsync.serviceName" . -}}
+{{- $qualified := print $service "." .Release.Namespace -}}
+{{- $hosts := list $service $qualified (print $qualified ".svc") (print $qualified ".svc.cluster.local") -}}
+{{- range $ordinal := until (ternary 2 0 .Values.pair.enabled) -}}
+  {{- $hosts = append $hosts (printf "%s-%d-pair" (include "opsync.fullname" $) $ordinal) -}}
+{{- end -}}
+{{- if (.Values.ingress).enabled -}}
+  {{- $hosts = concat $hosts .Values.ingress.hosts -}}
+{{- end -}}
+{{- toJson $hosts -}}
+{{- end -}}
+
 {{/* opsync.json: config, followed by the entries for the fleet, the tokens, the pair and the cluster. */}}
 {{- define "opsync.config" -}}
 {{- $config := deepCopy .Values.config -}}
@@ -42,6 +56,12 @@
 {{- range $name, $token := include "opsync.tokens" . | fromJson -}}
   {{- $entry := dict "name" $name "tokenFile" (printf "/etc/opsync-secrets/%s.token" $name) "scopes" $token.scopes -}}
   {{- $_ := set $config.http "tokens" (append (default list $config.http.tokens) $entry) -}}
+{{- end -}}
+{{- with $hosts := $config.http.hosts -}}
+  {{- if kindIs "string" $hosts -}}
+    {{- $hosts = nospace $hosts | splitList "," | compact -}}
+  {{- end -}}
+  {{- $_ := set $config.http "hosts" (include "opsync.hosts" $ | fromJsonArray | concat $hosts | uniq) -}}
 {{- end -}}
 {{- if .Values.pair.enabled -}}
   {{- $_ := set $config "pair" (dict "url" "http://${POD_NAME}-pair:8645" "token" "/etc/opsync-secrets/pair.token") -}}

@@ -4,7 +4,12 @@
 {{- default $name .Values.fullnameOverride | trunc (ternary 52 43 (empty (include "opsync.isCluster" .))) | trimSuffix "-" -}}
 {{- end -}}
 
-{{/* Empty unless the release is a cluster. With --reuse-values, the values of an earlier chart have no such section. */}}
+{{/* The Service that serves the API. With --reuse-values, a section that an earlier chart lacked is missing, here and elsewhere. */}}
+{{- define "opsync.serviceName" -}}
+{{- default (include "opsync.fullname" .) (.Values.service).name -}}
+{{- end -}}
+
+{{/* Empty unless the release is a cluster. */}}
 {{- define "opsync.isCluster" -}}
 {{- if (.Values.cluster).enabled }}true{{ end -}}
 {{- end -}}
@@ -56,9 +61,42 @@ securityContext:
 {{- end }}
 {{- end -}}
 
+{{/* The account and the placement of a long-running pod. Takes a list: the root context and the component. */}}
+{{- define "opsync.placement" -}}
+{{- $root := first . -}}
+{{- $suffix := ternary "" (print "-" (last .)) (eq (last .) "standalone") -}}
+serviceAccountName: {{ default (print (include "opsync.fullname" $root) $suffix) ($root.Values.serviceAccount).name | quote }}
+{{- with $root.Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- if $root.Values.topologySpreadConstraints }}
+topologySpreadConstraints: {{ toJson $root.Values.topologySpreadConstraints }}
+{{- else }}
+topologySpreadConstraints:
+  - maxSkew: 1
+    topologyKey: topology.kubernetes.io/zone
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: {{ include "opsync.componentLabels" . | fromYaml | toJson }}
+{{- end }}
+{{- end -}}
+
+{{/* A colon before the last slash belongs to the registry's port. One after it begins a tag, or is part of a digest. */}}
+{{- define "opsync.image" -}}
+{{- with .Values.image -}}
+  {{- if not (contains ":" (base .repository)) -}}
+    {{- print .repository ":" (default $.Chart.AppVersion .tag) -}}
+  {{- else if .tag -}}
+    {{- fail (printf "image.repository '%s' already has a tag or a digest. Remove that, or image.tag." .repository) -}}
+  {{- else -}}
+    {{- .repository -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The fields that all containers share. */}}
 {{- define "opsync.container" -}}
-image: {{ print .Values.image.repository ":" (default .Chart.AppVersion .Values.image.tag) | quote }}
+image: {{ include "opsync.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
@@ -88,8 +126,10 @@ volumeMounts:
   - { name: config, mountPath: /etc/opsync, readOnly: true }
   - { name: secrets, mountPath: /etc/opsync-secrets, readOnly: true }
   - { name: tmp, mountPath: /tmp }
-  {{- if include "opsync.tlsSecret" $root }}
-  - { name: cluster-tls, mountPath: /etc/opsync-tls, readOnly: true }
+  {{- if ne $role "up" }}
+  {{- range $name, $volume := include "opsync.memberSecrets" (list $root $role) | fromYaml }}
+  - { name: {{ $name }}, mountPath: {{ $volume.mountPath }}, readOnly: true }
+  {{- end }}
   {{- end }}
   {{- range $root.Values.extraVolumeMounts }}
   - {{ toJson . }}
@@ -118,9 +158,11 @@ volumeMounts:
       {{- end }}
 - name: tmp
   emptyDir: { sizeLimit: 64Mi }
-{{- with include "opsync.tlsSecret" $root }}
-- name: cluster-tls
-  secret: { secretName: {{ quote . }}, defaultMode: 0440 }
+{{- if ne (index . 1) "up" }}
+{{- range $name, $volume := include "opsync.memberSecrets" (initial .) | fromYaml }}
+- name: {{ $name }}
+  secret: {{ toJson $volume.secret }}
+{{- end }}
 {{- end }}
 {{- range $root.Values.extraVolumes }}
 - {{ toJson . }}
@@ -139,9 +181,20 @@ volumeMounts:
         except: ["fe80::/10", "fd00:ec2::254/128"]
 # Some network plugins do not apply address rules to pods.
 - to: [{ namespaceSelector: {} }]
-# NodeLocal DNSCache, if installed.
-- to: [{ ipBlock: { cidr: 169.254.20.10/32 } }]
-  ports:
+# A name server can have any address, and many have a link-local one.
+- ports:
     - { protocol: UDP, port: 53 }
     - { protocol: TCP, port: 53 }
+{{- end -}}
+
+{{/* The ingress rule of a NetworkPolicy for the HTTP port. */}}
+{{- define "opsync.httpIngress" -}}
+- ports: [{ protocol: TCP, port: http }]
+  {{- if .Values.networkPolicy.httpFrom }}
+  {{- $own := dict "matchLabels" (omit (include "opsync.selectorLabels" . | fromYaml) "app.kubernetes.io/component") }}
+  # The release's own pods are always admitted: the other instance of a pair, commands in a silo's pod, and "helm test".
+  from: {{ append .Values.networkPolicy.httpFrom (dict "podSelector" $own) | toJson }}
+  {{- else if eq (toString .Values.config.http.openAdmin | lower) "true" }}
+  from: [{ namespaceSelector: {} }]
+  {{- end }}
 {{- end -}}

@@ -5,7 +5,9 @@
 {{- include "opsync.validateMode" . -}}
 {{- if include "opsync.isCluster" . -}}
   {{- include "opsync.validateCluster" . -}}
+  {{- include "opsync.validateRunningRelease" . -}}
   {{- include "opsync.validateMemberSettings" . -}}
+  {{- include "opsync.validateRunningSecret" . -}}
 {{- else if or (.Values.cluster).secretName ((.Values.cluster).postgres).secretName ((.Values.cluster).tls).secretName -}}
   {{- fail "The values in cluster have no effect without cluster.enabled. Set it, or remove them." -}}
 {{- end -}}
@@ -21,7 +23,7 @@
 
 {{- define "opsync.validateFleet" -}}
 {{- with .Values.fleet -}}
-  {{- if and (not .service) (or .statefulSet .jwt.secretName .settings (ne .driver "observe")) -}}
+  {{- if and (not .service) (or .statefulSet (and .jwt.secretName (not $.Values.config.nodes)) .settings (ne .driver "observe")) -}}
     {{- fail "The values in fleet have no effect without fleet.service. Set it to the replicas' headless Service." -}}
   {{- end -}}
   {{- range $driver := list .driver (ternary "observe" .canary.driver (empty .canary.pods)) -}}
@@ -86,10 +88,10 @@
   {{- fail "A release is either a pair or a cluster. Remove pair.enabled, because silos replace each other." -}}
 {{- end -}}
 {{- if not .Values.cluster.secretName -}}
-  {{- fail "The silos need a shared secret for their identities and for encryption. Set cluster.secretName." -}}
+  {{- fail "The members need a shared secret for authentication and encryption. Set cluster.secretName." -}}
 {{- end -}}
 {{- $cluster := default dict .Values.config.cluster -}}
-{{- range $name := list "secret" "siloName" "address" "siloPort" "gatewayPort" -}}
+{{- range $name := list "secret" "previousSecret" "siloName" "address" "siloPort" "gatewayPort" -}}
   {{- if hasKey $cluster $name -}}
     {{- fail (printf "cluster.enabled sets config.cluster.%s. Remove it." $name) -}}
   {{- end -}}
@@ -101,7 +103,13 @@
   {{- fail "cluster.enabled sets config.health. Remove it." -}}
 {{- end -}}
 {{- if (.Values.config.p2p).key -}}
-  {{- fail "config.p2p.key would give all silos one identity. Remove it, or use config.p2p.keyDir." -}}
+  {{- fail "config.p2p.key would give all silos one identity. Remove it, or use cluster.identities." -}}
+{{- end -}}
+{{- if and (.Values.config.p2p).keyDir (.Values.cluster.identities).secretName -}}
+  {{- fail "cluster.identities sets config.p2p.keyDir. Remove one of them." -}}
+{{- end -}}
+{{- if and (.Values.cluster.previousSecret).secretName (not .Values.cluster.previousSecret.key) -}}
+  {{- fail "cluster.previousSecret has no key. Set cluster.previousSecret.key." -}}
 {{- end -}}
 {{- if and $cluster.tls .Values.cluster.tls.secretName -}}
   {{- fail "cluster.tls.secretName sets config.cluster.tls. Remove one of them." -}}
@@ -119,8 +127,50 @@
   {{- $old := (get $live "opsync.json" | fromJson).cluster -}}
   {{- $new := (include "opsync.config" . | fromJson).cluster -}}
   {{- if or (ne (empty ($old).tls) (empty ($new).tls)) (ne (empty ($old).fastFailover) (empty ($new).fastFailover)) -}}
-    {{- $scale := printf "kubectl -n %s scale statefulset/%s-silo deployment/%[2]s-gateway --replicas 0" .Release.Namespace $name -}}
-    {{- fail (printf "A running cluster cannot switch TLS or fastFailover. Run '%s', upgrade, and scale up again." $scale) -}}
+    {{- fail (print "A running cluster cannot switch TLS or fastFailover. " (include "opsync.stopAdvice" .)) -}}
   {{- end -}}
 {{- end -}}
+{{- end -}}
+
+{{/* Members with different secrets refuse each other too. Moving the same value to another Secret or key is safe. */}}
+{{- define "opsync.validateRunningSecret" -}}
+{{- $silos := lookup "apps/v1" "StatefulSet" .Release.Namespace (print (include "opsync.fullname" .) "-silo") -}}
+{{- if ($silos.status).replicas -}}
+  {{- $new := lookup "v1" "Secret" .Release.Namespace .Values.cluster.secretName | dig "data" .Values.cluster.key "" -}}
+  {{- range (first $silos.spec.template.spec.containers).env -}}
+    {{- with and (eq .name "OPSYNC_CLUSTER_SECRET") (.valueFrom).secretKeyRef -}}
+      {{- $old := lookup "v1" "Secret" $.Release.Namespace .name | dig "data" .key "" -}}
+      {{- if and $old $new (ne $old $new) -}}
+        {{- fail (print "A running cluster cannot switch to another secret. " (include "opsync.stopAdvice" $)) -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Members before 0.8.0 cannot work with later ones. Their workloads must be deleted, not only scaled to 0: the gateways' selector has
+changed, and Helm cannot set a number that "kubectl scale" has changed.
+*/}}
+{{- define "opsync.validateRunningRelease" -}}
+{{- range $suffix, $kind := dict "-silo" "StatefulSet" "-gateway" "Deployment" -}}
+  {{- with lookup "apps/v1" $kind $.Release.Namespace (print (include "opsync.fullname" $) $suffix) -}}
+    {{- $version := dig "metadata" "labels" "helm.sh/chart" "" . | regexFind `[0-9]+\.[0-9]+\.[0-9]+` -}}
+    {{- if semverCompare "<0.8.0" (default "0.0.0" $version) -}}
+      {{- $problem := printf "The %s %s is from a release before 0.8.0, whose members cannot work with new ones." $kind .metadata.name -}}
+      {{- $check := "First run upgrade-check: see docs/reference/upgrading.md." -}}
+      {{- fail (printf "%s %s %s" $problem $check (include "opsync.stopAdvice" $)) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Names the live numbers, because deleting the workloads loses them. */}}
+{{- define "opsync.stopAdvice" -}}
+{{- $name := include "opsync.fullname" . -}}
+{{- $silos := include "opsync.replicas" (list . .Values.cluster.silos "StatefulSet" (print $name "-silo")) | int | default 2 -}}
+{{- $gateways := include "opsync.replicas" (list . .Values.cluster.gateways "Deployment" (print $name "-gateway")) | int | default 2 -}}
+{{- $workloads := printf "statefulset/%s-silo deployment/%[1]s-gateway deployment/%[1]s-gateway-auto" $name -}}
+Stop the cluster with 'kubectl -n {{ .Release.Namespace }} delete {{ $workloads }} --cascade=foreground --ignore-not-found', which keeps its data.
+{{- printf " Then repeat this command with --set cluster.silos=%d,cluster.gateways=%d." $silos $gateways -}}
 {{- end -}}

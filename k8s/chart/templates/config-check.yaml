@@ -1,5 +1,6 @@
 {{- if not .Values.skipConfigCheck }}
-{{- $name := include "opsync.fullname" . }}
+{{- $name := print (include "opsync.fullname" .) "-check" }}
+{{- $commands := include "opsync.checkCommands" (list . "config" "check") | fromYaml }}
 {{- $labels := dict "app.kubernetes.io/component" "config-check" }}
 # Checks the new configuration with the new image before an upgrade changes anything. The pods do not run this check, because it
 # fails for one invalid chain, while OpSync starts with the others.
@@ -12,43 +13,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
-  backoffLimit: 0
-  activeDeadlineSeconds: 600
-  # Helm keeps a failed hook, even after an uninstall.
-  ttlSecondsAfterFinished: 86400
-  template:
-    metadata:
-      labels: {{ merge (include "opsync.labels" . | fromYaml) $labels | toJson }}
-      # The check needs no network, and a service mesh's proxy would keep the Job from completing.
-      annotations:
-        linkerd.io/inject: disabled
-        sidecar.istio.io/inject: "false"
-    spec:
-      {{- include "opsync.pod" . | nindent 6 }}
-      restartPolicy: Never
-      # A ReadWriteOnce volume in extraVolumes can be mounted only on the Kubernetes node that uses it.
-      affinity:
-        podAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {{ include "opsync.selectorLabels" . | fromYaml | toJson }}
-      containers:
-        {{- range $role := ternary (list "up") (list "silo" "gateway") (empty (include "opsync.isCluster" .)) }}
-        {{- $suffix := ternary "" (print "-" $role) (eq $role "up") }}
-        - name: config-check{{ $suffix }}
-          args: [config, check, --config, /etc/opsync/opsync.json{{ if $suffix }}, --role, {{ $role }}{{ end }}]
-          {{- include "opsync.serviceContainer" (list $ $role (dict "value" (print $name $suffix "-0"))) | nindent 10 }}
-          resources:
-            requests: { cpu: 50m, memory: 100Mi }
-            limits: { memory: 256Mi }
-        {{- end }}
-      volumes:
-        - name: data
-          emptyDir: { sizeLimit: 64Mi }
-        {{- include "opsync.volumes" (list . "up" (print $name "-check")) | nindent 8 }}
+  {{- include "opsync.jobSpec" (dict "root" . "name" $name "component" "config-check" "commands" $commands) | nindent 2 }}
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -13,9 +13,7 @@ spec:
     - ports:
         - { protocol: TCP, port: libp2p }
         - { protocol: UDP, port: discovery }
-    # HTTP only from inside the Kubernetes cluster.
-    - from: [{ namespaceSelector: {} }]
-      ports: [{ protocol: TCP, port: http }]
+    {{- include "opsync.httpIngress" . | nindent 4 }}
   egress:
     {{- include "opsync.egress" . | nindent 4 }}
 {{- end }}

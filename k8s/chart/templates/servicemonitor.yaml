@@ -2,7 +2,7 @@
 {{- if .enabled }}
 {{- $isCluster := include "opsync.isCluster" $ }}
 {{- $job := list (dict "action" "replace" "targetLabel" "job" "replacement" (include "opsync.fullname" $)) }}
-# The label "job" is the Service's name.
+# All targets get the label "job" that the alert rules select, whatever their Service's name.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -18,7 +18,6 @@ spec:
     {{- end }}
   endpoints:
     {{- if $isCluster }}
-    # The silos get the gateways' job, which the alert rules select.
     - port: health
       path: /metrics
       interval: {{ .interval }}
@@ -27,6 +26,7 @@ spec:
     - port: http
       path: /metrics
       interval: {{ .interval }}
+      relabelings: {{ toJson $job }}
       {{- with (include "opsync.tokens" $ | fromJson).reader }}
       authorization:
         credentials: { name: {{ quote .secretName }}, key: {{ quote .key }} }

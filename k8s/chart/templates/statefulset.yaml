@@ -23,9 +23,7 @@ spec:
     spec:
       {{- include "opsync.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: 30
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ quote . }}
-      {{- end }}
+      {{- include "opsync.placement" (list . "standalone") | nindent 6 }}
       {{- if .Values.affinity }}
       affinity: {{ toJson .Values.affinity }}
       {{- else if .Values.pair.enabled }}

@@ -1,4 +1,5 @@
 # Replicas of OP Mainnet, each with its op-node in a separate pod. The parent directory adds the sidecar.
+# They require Kubernetes 1.34 or later. On older releases, a bad update can take all replicas, because it ignores minReadySeconds.
 # They need the Secrets op-reth-jwt (key jwt.hex) and l1 (keys rpc and beacon, both URLs).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -34,9 +34,7 @@ spec:
   podSelector: {{ $gateways }}
   policyTypes: [Ingress, Egress]
   ingress:
-    # Callers inside the Kubernetes cluster, including ingress controllers and "helm test".
-    - from: [{ namespaceSelector: {} }]
-      ports: [{ protocol: TCP, port: http }]
+    {{- include "opsync.httpIngress" . | nindent 4 }}
   # The database and the trusted sources can also have any address and port.
   egress:
     {{- include "opsync.egress" . | nindent 4 }}

@@ -17,7 +17,7 @@ spec:
   selector:
     matchLabels: {{ toJson $selector }}
   template:
-    {{- include "opsync.memberPod" (list . "silo") | nindent 4 }}
+    {{- include "opsync.memberPod" (list . "silo" $selector) | nindent 4 }}
       # 5 s of preStop, 10 s to finish in-flight work, and a margin for a slow database.
       terminationGracePeriodSeconds: 45
       containers:

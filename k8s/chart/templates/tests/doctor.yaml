@@ -14,7 +14,7 @@ spec:
   restartPolicy: Never
   containers:
     - name: doctor
-      args: [doctor, --gateway, "http://{{ include "opsync.fullname" . }}:8645"]
+      args: [doctor, --gateway, "http://{{ include "opsync.serviceName" . }}:8645"]
       {{- include "opsync.container" . | nindent 6 }}
       env:
         - name: OPSYNC_TOKEN
