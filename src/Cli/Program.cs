@@ -56,7 +56,6 @@ public static class Program
             TokenCommand.Create(),
             ConfigCommand.Create(),
             MigrateCommand.Create(),
-            MemberKeyCommand.Create(),
             UpgradeCheckCommand.Create(),
             BackupCommands.Backup(),
             BackupCommands.Restore(),

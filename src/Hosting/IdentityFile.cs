@@ -1,6 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
-using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Identity;
 using OpSync.Storage;
 
@@ -29,37 +26,6 @@ internal static class IdentityFile
     /// <summary>Writes a key durably to a new file that only its owner may read. The key decrypts the stored secrets.</summary>
     /// <exception cref="IOException">The file exists, or could not be written.</exception>
     public static void Save(string path, PeerIdentity identity) => AtomicFile.CreatePrivate(path, identity.ExportKeyFile());
-
-    /// <summary>
-    /// Derives the keys that encrypt stored secrets. Silos of a cluster derive the same keys if they share a key directory or a
-    /// cluster secret.
-    /// </summary>
-    public static IReadOnlyList<byte[]> SecretKeys(Role role, string? keyDir, string? clusterSecret, PeerIdentity? own)
-    {
-        const string purpose = "opsync stored secrets";
-        if (role == Role.Up) return [own!.DeriveKey(purpose)];
-        List<byte[]> keys = [];
-        if (clusterSecret is { } text)
-        {
-            byte[] secret = Encoding.UTF8.GetBytes(text);
-            byte[] use = Encoding.UTF8.GetBytes(purpose);
-            keys.Add(HKDF.DeriveKey(HashAlgorithmName.SHA256, secret, 32, info: use));
-        }
-
-        if (keyDir is null) return keys;
-        foreach (string path in Directory.GetFiles(keyDir, "opsync-silo-*.key"))
-        {
-            using PeerIdentity one = Load(path);
-            keys.Add(one.DeriveKey(purpose));
-        }
-
-        return keys;
-    }
-
-    /// <summary>Returns the keys that encrypt the stored secrets of a configured process.</summary>
-    /// <param name="own">Needed only outside a cluster.</param>
-    public static IReadOnlyList<byte[]> SecretKeys(ServiceConfig config, PeerIdentity? own) => SecretKeys(
-        config.Role, config.HasKeyDir ? Path.GetDirectoryName(config.KeyFile) : null, config.ClusterSecret?.Reveal(), own);
 
     private static string Explain(string path, KeyFileFault fault) => fault switch
     {

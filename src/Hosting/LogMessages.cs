@@ -37,6 +37,14 @@ internal static partial class LogMessages
             + "set XDG_STATE_HOME to a writable directory")]
     public static partial void AdminTokenFailed(ILogger logger, string reason);
 
+    [LoggerMessage(7040, LogLevel.Warning,
+        "Rejected a connection from {Address} to a cluster port: the TLS handshake failed. If that is a silo or gateway, stop "
+            + "it, and start it with this version of OpSync and the same cluster.secret or cluster.tls")]
+    public static partial void MemberRejected(ILogger logger, string? address);
+
+    [LoggerMessage(7041, LogLevel.Information, "Re-encrypted the stored settings of {Count} nodes with cluster.secret")]
+    public static partial void Reencrypted(ILogger logger, int count);
+
     [LoggerMessage(7020, LogLevel.Information, "Shutting down: received a stop signal")]
     public static partial void Stopping(ILogger logger);
 

@@ -64,17 +64,16 @@ internal static class ServerHost
         await PortCheck.CheckAsync(config, cancellationToken);
         await using DatabaseWaiter waiter = new(config, console.WriteNotice);
         config = await waiter.RetryAsync(() => LastValidChains.RestoreAsync(config, cancellationToken), cancellationToken);
-        config = await waiter.RetryAsync(() => MemberAuthentication.ResolveAsync(config, cancellationToken), cancellationToken);
         await using ServerStores? stores = await waiter.RetryAsync(() => OpenAsync(config, cancellationToken), cancellationToken);
         using FileStream? identityLock = config.Role == Role.Silo && config.OwnsKeyFile ? LockIdentity(config) : null;
         using PeerIdentity? identity = stores is null ? null : LoadIdentity(config);
         await using WebApplication app = Build(config, console, stores, identity, waiter, cancellationToken);
         app.Services.GetService<SiloPorts>()?.Check();
-        if (config is { Role: Role.Silo, UsesMemberKey: true, MemberKey: null })
+        if (config.Role == Role.Silo)
         {
-            LogMessages.Warning(
-                app.Services.GetRequiredService<ILogger<ServiceConfig>>(),
-                $"{MemberAuthentication.Missing} {MemberAuthentication.MissingAdvice}");
+            int nodes = await waiter.RetryAsync(
+                () => MemberAdmission.PrepareSiloAsync(config, stores!.Database!, cancellationToken), cancellationToken);
+            if (nodes > 0) LogMessages.Reencrypted(app.Services.GetRequiredService<ILogger<ServiceConfig>>(), nodes);
         }
 
         stores?.LogWarningsTo(app.Services.GetRequiredService<ILogger<ServiceConfig>>());
@@ -114,13 +113,10 @@ internal static class ServerHost
     /// <returns>Null for a gateway.</returns>
     private static async Task<ServerStores?> OpenAsync(ServiceConfig config, CancellationToken cancellationToken)
     {
-        if (config.Silo.Cluster is { } cluster)
-        {
-            string? self = config.Role == Role.Silo ? cluster.SiloName : null;
-            await PostgresMembers.CheckAsync(config.Postgres!, cluster.ClusterId, self, cancellationToken);
-        }
-
-        return config.Role == Role.Gateway ? null : await ServerStores.OpenAsync(config, cancellationToken);
+        if (config.Role != Role.Up) await MemberAdmission.CheckAsync(config, cancellationToken);
+        if (config.Role != Role.Gateway) return await ServerStores.OpenAsync(config, cancellationToken);
+        await MemberAdmission.RequireSchemaAsync(config, cancellationToken);
+        return null;
     }
 
     private static async Task<string> LostAsync(ServerStores? stores, CancellationToken cancellationToken)
@@ -182,13 +178,10 @@ internal static class ServerHost
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
         if (config.Silo.Cluster is not null) MemberConnections.CloseWhenDead(builder.Services);
-        if (config.UsesMemberKey)
-        {
-            // Before Orleans, whose start blocks in a gateway until a silo runs.
-            builder.Services.AddHostedService(
-                s => new MemberKeyMonitor(config, stores?.Database, s.GetRequiredService<TimeProvider>()));
-        }
+        if (config.Role == Role.Silo) RejectedMemberLog.AddTo(builder.Services);
 
+        // Before Orleans, whose start blocks in a gateway until it has connected to a silo.
+        if (config.Role == Role.Gateway) builder.Services.AddHostedService<SiloCompatibilityMonitor>();
         if (stores is not null)
         {
             builder.AddOpSyncSilo(config.Silo with
@@ -197,7 +190,7 @@ internal static class ServerHost
                 State = stores.State,
                 Database = stores.Database,
                 Identity = identity!,
-                SecretKeys = IdentityFile.SecretKeys(config, identity),
+                SecretKeys = [EncryptionKeys.Of(config, identity).Current],
             });
         }
 

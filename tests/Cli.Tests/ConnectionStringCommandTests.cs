@@ -46,9 +46,10 @@ public sealed class ConnectionStringCommandTests : IDisposable
 
         (await CheckAsync($"sslmode=require&sslrootcert={right.Authority}")).ExpectExit(0);
         Opsync.Result refused = (await CheckAsync($"sslmode=require&sslrootcert={wrong.Authority}")).ExpectExit(1);
-        Assert.Contains("TLS handshake", refused.Error, StringComparison.Ordinal);
+        Assert.Contains("TLS handshake", refused.Output, StringComparison.Ordinal);
 
         Task<Opsync.Result> CheckAsync(string query) =>
-            Opsync.RunAsync("upgrade-check", "--postgres", $"postgresql://postgres:p@127.0.0.1:{server.Port}/postgres?{query}");
+            Opsync.RunAsync(
+                "upgrade-check", "--json", "--postgres", $"postgresql://postgres:p@127.0.0.1:{server.Port}/postgres?{query}");
     }
 }

@@ -131,7 +131,7 @@ public sealed partial class DocumentationExampleTests
         {
             SettingValues values = new();
             values.AddText("postgres", "Host=db;Database=opsync", "test");
-            values.AddText("cluster.secret", "secret-of-a-test-cluster", "test");
+            values.AddText("cluster.secret", ClusterSecrets.First, "test");
             values.AddText("chains[0].network", "op-mainnet", "test");
             values.AddText("chains[0].endpoints", "http://10.0.0.7:8545", "test");
             values.AddText("nodes[0].engine", "http://10.0.0.8:8551", "test");
@@ -147,7 +147,11 @@ public sealed partial class DocumentationExampleTests
         JsonObject config = JsonNode.Parse(json.StartsWith('{') ? json : $"{{{json}}}")!.AsObject();
         config["chains"] ??= JsonNode.Parse("""[{ "network": "op-mainnet", "source": "http://10.0.0.7:9545" }]""");
         bool isCluster = config.ContainsKey("cluster");
-        if (isCluster) config["postgres"] = "Host=db;Database=opsync";
+        if (isCluster)
+        {
+            config["postgres"] = "Host=db;Database=opsync";
+            config["cluster"]!["secret"] ??= ClusterSecrets.First;
+        }
 
         using TempDirectory temp = new();
         using Certificates certificates = new(temp["certs"]);

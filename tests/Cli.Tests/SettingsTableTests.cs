@@ -89,6 +89,7 @@ public sealed class SettingsTableTests
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("cluster.siloName", "silo", "test");
+        values.AddText("cluster.secret", ClusterSecrets.First, "test");
         if (path is not null)
         {
             values.AddText("postgres", "Host=db;Database=opsync", "test");
@@ -108,6 +109,7 @@ public sealed class SettingsTableTests
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("postgres", "Host=db;Database=opsync", "test");
         values.AddText("cluster.siloName", "my-opsync-silo-12", "test");
+        values.AddText("cluster.secret", ClusterSecrets.First, "test");
         values.AddText("p2p.keyDir", "/keys", "test");
 
         ServiceConfig config = new ServiceConfigParser(values, Role.Silo).Parse()!;

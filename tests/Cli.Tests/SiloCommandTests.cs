@@ -69,6 +69,18 @@ public sealed class SiloCommandTests : IDisposable
         (await Opsync.RunAsync("key", "show", "--config", Config, "silo-1")).ExpectExit(2);
     }
 
+    [Fact]
+    public async Task Key_export_writes_the_derived_key_and_overwrites_no_file()
+    {
+        string[] export = ["key", "export", "silo-0", "--config", Config];
+        Opsync.Result printed = (await Opsync.RunAsync(export)).ExpectExit(0);
+        (await Opsync.RunAsync([.. export, "--out", _temp["identity.key"]])).ExpectExit(0);
+
+        Assert.Equal(printed.Output, await File.ReadAllTextAsync(_temp["identity.key"], TestContext.Current.CancellationToken));
+        Assert.Equal([DerivedId("silo-0")], await ShowAsync());
+        (await Opsync.RunAsync([.. export, "--out", _temp["identity.key"]])).ExpectExit(2);
+    }
+
     private static string DerivedId(string name)
     {
         using PeerIdentity identity = DerivedIdentity.Create(ClusterSecret, name);

@@ -38,7 +38,7 @@ public sealed class JoinTests(ClusterFixture fixture) : IDisposable
         string line = await RefusalAsync(role, connection);
 
         Assert.Contains("silo-of-before (contract 0", line, StringComparison.Ordinal);
-        Assert.Contains("Stop all silos and gateways, run 'opsync migrate'", line, StringComparison.Ordinal);
+        Assert.Contains("Stop all silos and gateways", line, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -96,6 +96,9 @@ public sealed class JoinTests(ClusterFixture fixture) : IDisposable
             ? ["--data-dir", _temp["data"], "--cluster-address", "127.0.0.1", "--health-listen", $"127.0.0.1:{FreePort.Find()}"]
             : ["--http-listen", $"127.0.0.1:{FreePort.Find()}"];
         return await Opsync.RunApartAsync(
-            [role, "--rollup", _temp["rollup.json"], "--postgres", connection, "--log-level", "error", .. own, .. more]);
+            [
+                role, "--rollup", _temp["rollup.json"], "--postgres", connection, "--cluster-secret", ClusterSecrets.First,
+                "--log-level", "error", .. own, .. more,
+            ]);
     }
 }

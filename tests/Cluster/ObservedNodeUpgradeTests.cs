@@ -10,7 +10,7 @@ namespace OpSync.Cluster;
 /// The last release never drives an observed node. The client lags and has no other driver, and OpSync has its JWT secret.
 /// </summary>
 [Long]
-public sealed class ObservedNodeUpgradeTests(ClusterFixture fixture) : IAsyncLifetime
+public sealed class ObservedNodeUpgradeTests : IAsyncLifetime
 {
     private readonly TempDirectory _temp = new();
     private readonly HttpClient _http = new() { Timeout = TestTime.Max };
@@ -48,7 +48,7 @@ public sealed class ObservedNodeUpgradeTests(ClusterFixture fixture) : IAsyncLif
         await using Member current = new([.. Instance("first", first, second), "--observe"]);
         await using Member partner = new(Instance("second", second, first), _release);
         await Task.WhenAll(current.StartAsync(), partner.StartAsync());
-        await AddAsync(first, driver: "opsync");
+        await AddAsync(first);
         await AssertOnlyMonitoredAsync(second);
 
         await current.KillAsync();
@@ -65,33 +65,12 @@ public sealed class ObservedNodeUpgradeTests(ClusterFixture fixture) : IAsyncLif
             ["up", .. Common, "--data-dir", _temp[name], "--http-listen", own, "--pair-url", $"http://{other}"];
     }
 
-    [Fact]
-    public async Task Observed_node_is_not_driven_by_a_silo_of_the_last_release()
-    {
-        string[] cluster = [.. Common, "--postgres", await fixture.Postgres.CreateDatabaseAsync()];
-        string address = FreeAddress();
-        await using Member silo = new(
-            [
-                "silo", .. cluster, "--data-dir", _temp["silo"], "--cluster-address", "127.0.0.1",
-                "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
-                "--health-listen", FreeAddress(), "--cluster-secret", "secret-of-a-test-cluster",
-            ],
-            _release);
-        await using Member gateway = new(["gateway", .. cluster, "--http-listen", address]);
-        await silo.StartAsync();
-        await gateway.StartAsync();
-
-        await AddAsync(address, driver: "observe");
-
-        await AssertOnlyMonitoredAsync(address);
-    }
-
     private static string FreeAddress() => $"127.0.0.1:{FreePort.Find()}";
 
-    private async Task AddAsync(string address, string driver)
+    private async Task AddAsync(string address)
     {
         string jwtSecret = Convert.ToHexStringLower(_client.JwtSecret);
-        var node = new { name = "n", chain = $"{_chain.Spec.ChainId}", engine = _client.Url, jwtSecret, driver };
+        var node = new { name = "n", chain = $"{_chain.Spec.ChainId}", engine = _client.Url, jwtSecret, driver = "opsync" };
         await TestTime.UntilAsync(
             async () =>
             {

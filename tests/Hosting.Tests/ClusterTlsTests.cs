@@ -40,6 +40,7 @@ public sealed class ClusterTlsTests : IDisposable
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("postgres", "Host=db", "test");
+        values.AddText("cluster.secret", ClusterSecrets.First, "test");
         values.AddText("cluster.address", "10.0.0.1", "test");
         values.AddText("cluster.tls.certificate", _temp[certificate], "test");
         values.AddText("cluster.tls.key", _temp[key], "test");

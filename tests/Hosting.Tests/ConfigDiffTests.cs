@@ -176,7 +176,7 @@ public sealed class ConfigDiffTests : IDisposable
     [Fact]
     public void Gateway_keeps_reloading_after_a_duplicate_node_entry()
     {
-        const string database = """, "postgres": "Host=db.invalid" """;
+        const string database = $$""", "postgres": "Host=db.invalid", "cluster": { "secret": "{{ClusterSecrets.First}}" } """;
         SettingValues values = Values(Config(nodes: $"{Node1}, {Node1}", more: database));
         ConfigSource source = new(values, Role.Gateway);
         ServiceConfig running = new ServiceConfigParser(values, Role.Gateway).Parse()!;
@@ -387,10 +387,10 @@ public sealed class ConfigDiffTests : IDisposable
         started.ClusterTls.Update(Assert.IsType<ConfigChange.Certificate>(Assert.Single(Find(source, started).Steps)).Current);
         Assert.Equal(certificates.Current.SerialNumber, started.ClusterTls.Certificate.SerialNumber);
 
-        Write("opsync.json", Config(more: database));
+        Write("opsync.json", Config(more: database + $$""", "cluster": { "secret": "{{ClusterSecrets.First}}" } """));
         ConfigDiff off = Find(source, started);
         Assert.Empty(off.Steps);
-        Assert.Equal(TlsFiles.AllSettings.Select(static s => s.Path).Order(), off.Restart.Order());
+        Assert.Equal(TlsFiles.AllSettings.Select(static s => s.Path).Append("cluster.secret").Order(), off.Restart.Order());
     }
 
     [Fact]

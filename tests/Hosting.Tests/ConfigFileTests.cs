@@ -91,46 +91,11 @@ public sealed class ConfigFileTests : IDisposable
         Assert.Contains("UNSET is not set", Assert.Single(values.Problems).Text, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(""" "engine": "http://a:8551", "jwtSecret": "not-created-yet.hex" """, true)]
-    [InlineData(""" "engine": "http://a:8551", "jwtSecret": "not-created-yet.hex", "eachAddress": true """, true)]
-    [InlineData(""" "opNode": "http://user:hunter-7-of-9@a:9545" """, true)]
-    [InlineData(""" "driver": "observe", "rpc": "https://a/key" """, true)]
-    [InlineData(""" "opNode": "http://a:9545" """, false)]
-    public void Node_with_a_secret_requires_a_key_only_on_a_silo(string node, bool hasSecret)
-    {
-        Assert.Equal(hasSecret ? ["cluster.secret"] : [], FindErrors(Role.Silo, ""));
-        Assert.Equal(hasSecret ? ["cluster.secret"] : [], FindErrors(Role.Silo, """ "cluster": { "secret": "" }, """));
-        Assert.Empty(FindErrors(Role.Silo, """ "cluster": { "secret": "a long random text" }, """));
-        Assert.Empty(FindErrors(Role.Silo, """ "cluster": { "siloName": "silo-0" }, "p2p": { "keyDir": "keys" }, """));
-        Assert.Empty(FindErrors(Role.Gateway, ""));
-        Assert.Empty(FindErrors(Role.Up, ""));
-
-        string[] FindErrors(Role role, string key)
-        {
-            string text = $$"""{ "postgres": "Host=db", {{key}} "nodes": [ { {{node}} } ], {{Chain}} }""";
-            Parse(text, out SettingValues values, role);
-            return [.. values.Problems.Select(static p => p.Path)];
-        }
-    }
-
-    /// <summary>Silos and gateways share one file, but a gateway need not be given the secret.</summary>
-    [Theory]
-    [InlineData(nameof(Role.Silo), false)]
-    [InlineData(nameof(Role.Gateway), true)]
-    public void Unset_variable_for_the_cluster_secret_stops_only_a_silo(string role, bool isValid)
-    {
-        ServiceConfig? config = Parse(
-            $$"""{ "postgres": "Host=db", "cluster": { "secret": "${UNSET}" }, {{Chain}} }""", out _, Enum.Parse<Role>(role));
-
-        Assert.Equal(isValid, config is not null);
-    }
-
     [Fact]
     public void Silo_without_the_file_of_its_source_headers_is_rejected()
     {
-        const string json = """
-            { "postgres": "Host=db",
+        const string json = $$"""
+            { "postgres": "Host=db", "cluster": { "secret": "{{ClusterSecrets.First}}" },
               "chains": [ { "network": "op-mainnet", "source": "http://127.0.0.1:1", "sourceHeaders": "missing" } ] }
             """;
 

@@ -48,6 +48,7 @@ public sealed class ConfigReloaderTests
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("postgres", "Host=db;Database=opsync", "test");
+        values.AddText("cluster.secret", ClusterSecrets.First, "test");
         ConfigSource source = new(values, Role.Gateway);
         ServiceConfig config = new ServiceConfigParser(values, Role.Gateway).Parse()! with
         {
@@ -82,7 +83,7 @@ public sealed class ConfigReloaderTests
         FakeTime time = new();
         Channel<ConfigReloadStatus> reports = Channel.CreateBounded<ConfigReloadStatus>(256);
         await using ServiceProvider services = new ServiceCollection().AddLogging().AddSingleton<TimeProvider>(time)
-            .AddSingleton(config.Silo with { Identity = identity, SecretKeys = IdentityFile.SecretKeys(config, identity) })
+            .AddSingleton(config.Silo with { Identity = identity })
             .AddSingleton((IGrainFactory)RecordingMonitor.Make(typeof(IGrainFactory), reports)).BuildServiceProvider();
         using ConfigReloader reloader = ActivatorUtilities.CreateInstance<ConfigReloader>(services, config);
         await reloader.StartAsync(Token);
@@ -100,22 +101,19 @@ public sealed class ConfigReloaderTests
     }
 
     [Fact]
-    public void Key_directory_may_be_rotated_while_one_key_in_use_remains_and_all_files_load()
+    public void Keys_of_the_key_directory_may_be_replaced_while_all_files_load()
     {
         using TempDirectory temp = new();
         Replace(0);
         Replace(1);
         ServiceConfig config = ParseSilo("p2p.keyDir", temp.Path);
-        IReadOnlyList<byte[]> running = IdentityFile.SecretKeys(config, own: null);
-
-        Replace(1);
-        Assert.Null(KeyFileMonitor.CheckDirectory(config, running));
 
         Replace(0);
-        Assert.Contains("any of the keys in use", KeyFileMonitor.CheckDirectory(config, running), StringComparison.Ordinal);
+        Replace(1);
+        Assert.Null(KeyFileMonitor.CheckDirectory(config));
 
         File.WriteAllText(temp["opsync-silo-0.key"], "truncated");
-        Assert.Contains("opsync-silo-0.key", KeyFileMonitor.CheckDirectory(config, running), StringComparison.Ordinal);
+        Assert.Contains("opsync-silo-0.key", KeyFileMonitor.CheckDirectory(config), StringComparison.Ordinal);
 
         void Replace(int ordinal)
         {
@@ -125,20 +123,24 @@ public sealed class ConfigReloaderTests
     }
 
     [Fact]
-    public async Task Changed_cluster_secret_is_reported_until_it_is_restored()
+    public async Task Changed_cluster_secret_is_reported_until_it_is_restored_or_kept_as_the_previous_one()
     {
-        ServiceConfig config = ParseSilo("cluster.secret", "a long random text");
+        ServiceConfig config = ParseSilo("cluster.secret", ClusterSecrets.First);
         Channel<ConfigReloadStatus> reports = Channel.CreateBounded<ConfigReloadStatus>(16);
         await using ServiceProvider services = new ServiceCollection().AddLogging().AddSingleton<TimeProvider>(new FakeTime())
             .AddSingleton((IGrainFactory)RecordingMonitor.Make(typeof(IGrainFactory), reports)).BuildServiceProvider();
         using ConfigReloader reloader = ActivatorUtilities.CreateInstance<ConfigReloader>(services, config);
 
-        Assert.StartsWith("cluster.secret has changed", await ReloadAsync("another long random text"), StringComparison.Ordinal);
-        Assert.Null(await ReloadAsync("a long random text"));
-
-        async Task<string?> ReloadAsync(string secret)
+        ServiceConfig changed = ParseSilo("cluster.secret", ClusterSecrets.Second);
+        foreach (ServiceConfig repaired in (ServiceConfig[])[config, changed with { PreviousSecret = config.ClusterSecret }])
         {
-            reloader.QueueSteps(ParseSilo("cluster.secret", secret));
+            Assert.StartsWith("cluster.secret has changed", await ReloadAsync(changed), StringComparison.Ordinal);
+            Assert.Null(await ReloadAsync(repaired));
+        }
+
+        async Task<string?> ReloadAsync(ServiceConfig wanted)
+        {
+            reloader.QueueSteps(wanted);
             await reloader.ReportStatusAsync(Token);
             Assert.True(reports.Reader.TryRead(out ConfigReloadStatus? report));
             return report.SecretsInMemory;
@@ -150,6 +152,7 @@ public sealed class ConfigReloaderTests
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("postgres", "Host=db;Database=opsync", "test");
+        values.AddText("cluster.secret", ClusterSecrets.First, "test");
         values.AddText("cluster.siloName", "opsync-silo-1", "test");
         values.AddText(setting, value, "test");
         ConfigSource source = new(values, Role.Silo);

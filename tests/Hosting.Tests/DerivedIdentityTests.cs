@@ -15,7 +15,7 @@ public sealed class DerivedIdentityTests : IDisposable
     [Fact]
     public void Silo_without_a_key_derives_a_fixed_identity_and_writes_no_file()
     {
-        File.WriteAllText(_temp["expected"], "faea8b1cea1ef19be083aceb2bcde814eddb412a568156193f357395d7f9a458");
+        File.WriteAllText(_temp["expected"], "76859e7640ff685f44624a6b8ed0503762b6c98acf161c7c7a33612506c8e858");
         using PeerIdentity expected = IdentityFile.Load(_temp["expected"]);
 
         Assert.Equal(expected.Id, IdOf("opsync-silo-0"));
@@ -52,7 +52,7 @@ public sealed class DerivedIdentityTests : IDisposable
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("postgres", "Host=db;Database=opsync", "test");
         values.AddText("dataDir", _temp.Path, "test");
-        values.AddText("cluster.secret", "a long random text", "test");
+        values.AddText("cluster.secret", ClusterSecrets.First, "test");
         if (name is not null) values.AddText("cluster.siloName", name, "test");
         if (hasKeyDir) values.AddText("p2p.keyDir", _temp.Path, "test");
         using PeerIdentity identity = ServerHost.LoadIdentity(new ServiceConfigParser(values, Role.Silo).Parse()!);

@@ -54,6 +54,7 @@ public sealed class StartupConfigServiceTests
         values.AddText("dataDir", temp.Path, "test");
         values.AddText("postgres", "Host=127.0.0.1", "test");
         values.AddText("cluster.address", "127.0.0.1", "test");
+        values.AddText("cluster.secret", ClusterSecrets.First, "test");
         values.AddText("chains[0].rollup", DevnetBlocks.Rollup, "test");
         for (int i = 0; i < 3; i++) values.AddText($"nodes[{i}].opNode", $"http://127.0.0.1:{9_001 + i}", "test");
         ServiceConfig config = new ServiceConfigParser(values, Role.Silo).Parse()!;

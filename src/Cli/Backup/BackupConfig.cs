@@ -123,7 +123,8 @@ internal sealed class BackupConfig
     /// URLs and token hashes.
     /// </summary>
     private static bool MayBeSecret(string setting, string value) =>
-        setting is "postgres" or "cluster.secret" || setting.StartsWith("alerts.", StringComparison.Ordinal)
+        setting is "postgres" or "cluster.secret" or "cluster.previousSecret"
+        || setting.StartsWith("alerts.", StringComparison.Ordinal)
         || (setting == "http.tokens[].hash"
             ? value.Length != 64 || !value.All(char.IsAsciiHexDigit) : Secret.MaskKeys(value) != value)
         || value.Split(',').Any(item => Uri.TryCreate(item.Trim(), UriKind.Absolute, out Uri? url)

@@ -44,7 +44,7 @@ internal sealed class ConfigCheckRunner(ServiceConfig serviceConfig, TimeProvide
             {
                 IEnumerable<CheckResult> ofDatabase = await deadline.RunManyAsync(
                     DatabaseChecks.About,
-                    async () => await DatabaseChecks.RunAsync(postgres, serviceConfig.UsesMemberKey, cancellationToken));
+                    async () => await DatabaseChecks.RunAsync(postgres, serviceConfig, cancellationToken));
                 checks.AddRange(ofDatabase.Select(static c => c with { IsProven = true }));
             }
 

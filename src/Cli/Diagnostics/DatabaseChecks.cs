@@ -1,4 +1,4 @@
-using OpSync.Hosting.Cluster;
+using OpSync.Hosting.Configuration;
 using OpSync.Storage.Postgres;
 
 namespace OpSync.Cli.Diagnostics;
@@ -8,9 +8,8 @@ internal static class DatabaseChecks
 {
     public const string About = "PostgreSQL";
 
-    /// <param name="usesMemberKey">True for a silo without <c>cluster.tls</c>.</param>
     public static async Task<IReadOnlyList<CheckResult>> RunAsync(
-        PostgresOptions options, bool usesMemberKey, CancellationToken cancellationToken)
+        PostgresOptions options, ServiceConfig config, CancellationToken cancellationToken)
     {
         try
         {
@@ -21,30 +20,14 @@ internal static class DatabaseChecks
 
             // A critical finding can mean that the tables are unreadable.
             if (checks.Exists(static c => c.Level == Severity.Critical)) return checks;
-            checks.AddRange(await StoredSecretsCheck.RunAsync(options, Severity.Warning, cancellationToken));
-            if (usesMemberKey) checks.AddRange(await CheckMemberKeyAsync(options, cancellationToken));
+            checks.AddRange(await StoredSecretsCheck.FindUnencryptedAsync(options, Severity.Warning, cancellationToken));
+            if (config.PreviousSecret is not null)
+                checks.AddRange(await StoredSecretsCheck.CheckKeysAsync(options, config, cancellationToken));
             return checks;
         }
         catch (IOException e)
         {
             return [new CheckResult(About, Severity.Critical, e.Message)];
-        }
-    }
-
-    /// <summary>Reports a schema whose member key is missing or invalid.</summary>
-    /// <exception cref="IOException">The database cannot be read.</exception>
-    public static async Task<CheckResult[]> CheckMemberKeyAsync(PostgresOptions options, CancellationToken cancellationToken)
-    {
-        const string about = "member key";
-        try
-        {
-            return await PostgresMemberKey.ReadAsync(options, cancellationToken) is (true, null)
-                ? [new CheckResult(about, Severity.Notice, MemberAuthentication.Missing, MemberAuthentication.MissingAdvice)]
-                : [];
-        }
-        catch (DatabaseRefusedException e)
-        {
-            return [new CheckResult(about, Severity.Critical, e.Message)];
         }
     }
 }

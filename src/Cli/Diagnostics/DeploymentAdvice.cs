@@ -70,13 +70,6 @@ internal static class DeploymentAdvice
                 "Some nodes are named after their position in the list, so removing one moves pauses and drains to others.",
                 "Set nodes[].name for each node.");
         }
-
-        if (config is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
-        {
-            yield return new CheckResult(
-                "stored secrets", Severity.Notice, "The silo has no encryption key, so it refuses nodes with secrets.",
-                "Set the same cluster.secret on all silos.");
-        }
     }
 
     private static bool HasUnnamedNodes(ServiceConfig config)

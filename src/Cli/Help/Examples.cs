@@ -39,7 +39,8 @@ internal static class Examples
         ["chains"] = ["opsync chains delete 11155420", "opsync chains delete op-sepolia --yes"],
         ["incidents"] = ["opsync incidents", "opsync incidents --chain op-mainnet"],
         ["alerts"] = ["opsync alerts test", "opsync alerts test --config opsync.json"],
-        ["upgrade-check"] = ["opsync upgrade-check --data-dir /var/lib/opsync"],
+        ["upgrade-check"] =
+            ["opsync upgrade-check --data-dir /var/lib/opsync", "opsync upgrade-check --role silo --config opsync.json"],
         ["health"] = ["opsync health --config opsync.json"],
         ["demo"] = ["opsync demo", "opsync demo --keep-running", "opsync demo --tour"],
         ["stream"] =
@@ -85,10 +86,13 @@ internal static class Examples
             "opsync config check --config opsync.json", "opsync config show --json",
             "opsync config schema > opsync.schema.json",
         ],
-        ["key"] = ["opsync key new --out opsync.key", "opsync key show opsync-silo-0 opsync-silo-1"],
+        ["key"] =
+        [
+            "opsync key new --out opsync.key", "opsync key show opsync-silo-0 opsync-silo-1",
+            "opsync key export opsync-silo-0 --out opsync-silo-0.key",
+        ],
         ["token"] = ["opsync token new --name grafana --scope read"],
         ["migrate"] = ["opsync migrate --postgres 'Host=10.0.0.5;Database=opsync'"],
-        ["member-key"] = ["opsync member-key new --postgres 'Host=10.0.0.5;Database=opsync'"],
         ["completion"] = ["source <(opsync completion bash)"],
     };
 

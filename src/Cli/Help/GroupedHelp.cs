@@ -19,7 +19,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
         ("Backfill and inspect blocks", ["stream", "sync", "ranges", "blocks", "serve"]),
         ("Help", ["help", "version", "completion"]),
         ("Advanced: state sync, export and import", ["state", "export", "import"]),
-        ("Advanced: PostgreSQL cluster", ["silo", "gateway", "migrate", "member-key"]),
+        ("Advanced: PostgreSQL cluster", ["silo", "gateway", "migrate"]),
     ];
 
     /// <summary>Setting groups, by the first segment of the path. Top-level settings come first.</summary>

@@ -30,6 +30,6 @@ internal static class KeyCommand
             Console.Out.WriteLine(identity.Id.ToString());
             return ExitCode.Done;
         });
-        return new Command("key", "Identities of libp2p nodes.") { create, KeyShowCommand.Create() };
+        return new Command("key", "Identities of libp2p nodes.") { create, KeyShowCommand.Create(), KeyExportCommand.Create() };
     }
 }

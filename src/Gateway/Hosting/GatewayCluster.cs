@@ -15,6 +15,6 @@ public sealed record GatewayCluster
     /// <summary>Whether an unresponsive silo is declared dead within seconds. Must be the same across the cluster.</summary>
     public bool FastFailover { get; init; }
 
-    /// <summary>Sets up TLS to the silos. Null: none.</summary>
-    public Action<TlsOptions>? Tls { get; init; }
+    /// <summary>Configures mutual TLS to the silos.</summary>
+    public required Action<TlsOptions> Tls { get; init; }
 }

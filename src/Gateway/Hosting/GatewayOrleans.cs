@@ -46,7 +46,7 @@ internal static class GatewayOrleans
             await Task.Delay(ConnectRetryDelay, stopping).ConfigureAwait(false);
             return true;
         });
-        if (cluster.Tls is { } tls) client.UseTls(tls);
+        client.UseTls(cluster.Tls);
         client.AddOutgoingGrainCallFilter<FailedCallFilter>();
         client.AddActivityPropagation();
         client.AddOutgoingGrainCallFilter<OutageFilter>();

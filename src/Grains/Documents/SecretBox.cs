@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Documents;
@@ -12,8 +13,7 @@ namespace OpSync.Grains.Documents;
 /// <remarks>
 /// <code>{"Keys":[the document's data key, encrypted with each instance key],"Text":the document, encrypted with its data key}
 /// encrypted = nonce, 12 bytes | tag, 16 | AES-256-GCM</code>
-/// This envelope encryption allows the instance keys to be rotated one at a time. The grain's name is authenticated too, so one
-/// document cannot be substituted for another.
+/// The grain's name is authenticated too, so one document cannot be substituted for another.
 /// </remarks>
 /// <param name="keys">32-byte keys shared by all silos; empty if they share none.</param>
 public sealed class SecretBox(IReadOnlyList<byte[]> keys)
@@ -61,6 +61,33 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
         }
 
         return json is not null;
+    }
+
+    /// <summary>
+    /// Encrypts with these keys each version of a stored document that other keys decrypt. Everything else in it is retained.
+    /// </summary>
+    /// <returns>Null if the other keys decrypt no version.</returns>
+    public byte[]? Reencrypt(string name, byte[] stored, SecretBox previous)
+    {
+        if (JsonSerializer.Deserialize(stored, CoreDocumentJson.Default.SealedDocument) is not { } document) return null;
+        JsonNode result = JsonNode.Parse(stored)!;
+        bool isChanged = false;
+        if (document.Text is not null && previous.TryDecrypt(name, stored, out byte[]? json))
+        {
+            JsonNode encrypted = JsonNode.Parse(Encrypt(name, json))!;
+            result[nameof(SealedDocument.Keys)] = encrypted[nameof(SealedDocument.Keys)]!.DeepClone();
+            result[nameof(SealedDocument.Text)] = encrypted[nameof(SealedDocument.Text)]!.DeepClone();
+            isChanged = true;
+        }
+
+        foreach ((int index, byte[] version) in (document.Unread ?? []).Index())
+        {
+            if (Reencrypt(name, version, previous) is not { } next) continue;
+            result[nameof(SealedDocument.Unread)]![index] = Convert.ToBase64String(next);
+            isChanged = true;
+        }
+
+        return isChanged ? Encoding.UTF8.GetBytes(result.ToJsonString()) : null;
     }
 
     private static byte[] Encrypt(byte[] key, string name, byte[] text)

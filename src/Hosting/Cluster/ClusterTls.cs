@@ -27,9 +27,22 @@ internal sealed class ClusterTls
     private const string Ed25519 = "1.3.101.112";
     private const string Ed448 = "1.3.101.113";
 
+    /// <summary>
+    /// The ALPN protocol. A handshake without a common one fails, which separates members of different contracts even if they
+    /// trust each other's certificates. Gateways have no membership row that could do this.
+    /// </summary>
+    private static readonly SslApplicationProtocol Protocol = new($"opsync/{PostgresMembers.Contract}");
+
+    /// <summary>The only public key that is accepted; null to accept what the CA has signed.</summary>
+    private readonly byte[]? _pinnedKey;
+
     private volatile Identity _current;
 
-    private ClusterTls(Identity first) => _current = first;
+    private ClusterTls(Identity first, byte[]? pinnedKey = null)
+    {
+        _current = first;
+        _pinnedKey = pinnedKey;
+    }
 
     /// <summary>The certificate in use.</summary>
     public X509Certificate2 Certificate => _current.Context.TargetCertificate;
@@ -42,11 +55,12 @@ internal sealed class ClusterTls
         return tls is not null;
     }
 
-    /// <summary>Returns credentials that accept only the holders of the same key.</summary>
-    public static ClusterTls From(MemberKey key)
+    /// <summary>Returns credentials that accept only the holders of the same <c>cluster.secret</c>.</summary>
+    public static ClusterTls Derive(string clusterSecret)
     {
-        X509Certificate2 own = key.CreateCertificate();
-        return new ClusterTls(new Identity(SslStreamCertificateContext.Create(own, null, offline: true), CreatePolicy([own])));
+        X509Certificate2 own = DerivedTlsKey.CreateCertificate(clusterSecret);
+        Identity identity = new(SslStreamCertificateContext.Create(own, null, offline: true), CreatePolicy([own]));
+        return new ClusterTls(identity, own.PublicKey.ExportSubjectPublicKeyInfo());
     }
 
     /// <summary>Requires a certificate from both ends of each connection.</summary>
@@ -55,8 +69,7 @@ internal sealed class ClusterTls
         options.LocalCertificate = Certificate;
         options.RemoteCertificateMode = options.ClientCertificateMode = RemoteCertificateMode.RequireCertificate;
         options.SslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13;
-        options.RemoteCertificateValidation = static (_, _, errors) =>
-            (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None;
+        options.RemoteCertificateValidation = (certificate, _, errors) => IsMember(certificate, errors);
         options.OnAuthenticateAsServer = (_, connection) =>
         {
             Identity own = _current;
@@ -65,6 +78,7 @@ internal sealed class ClusterTls
             server.ServerCertificateSelectionCallback = null;
             server.ServerCertificateContext = own.Context;
             server.CertificateChainPolicy = own.Policy.Clone();
+            server.ApplicationProtocols = [Protocol];
         };
         options.OnAuthenticateAsClient = (_, connection) =>
         {
@@ -75,11 +89,17 @@ internal sealed class ClusterTls
             client.LocalCertificateSelectionCallback = null;
             client.ClientCertificateContext = own.Context;
             client.CertificateChainPolicy = own.Policy.Clone();
+            client.ApplicationProtocols = [Protocol];
         };
     }
 
     /// <summary>Uses the renewed credentials for new connections. Open connections are unaffected.</summary>
     public void Update(ClusterTls renewed) => _current = renewed._current;
+
+    /// <summary>The handshake has proved that the other end has the certificate's private key.</summary>
+    private bool IsMember(X509Certificate2 certificate, SslPolicyErrors errors) => _pinnedKey is null
+        ? (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None
+        : certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(_pinnedKey);
 
     private static bool TryRead(
         TlsFiles files, [NotNullWhen(true)] out Identity? identity, [NotNullWhen(false)] out ConfigProblem? fault)

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using OpSync.Hosting.Cluster;
 using OpSync.Silo.Hosting;
+using OpSync.Storage.Postgres;
 
 namespace OpSync.Hosting.Configuration;
 
@@ -11,12 +12,20 @@ internal sealed class ClusterConfigParser(SettingValues values)
     /// <summary>Width of the name columns in the cluster's tables.</summary>
     private const int NameLengthMax = 150;
 
+    /// <summary>Public keys are derived from the secret, so anyone can test a guess offline.</summary>
+    private const int SecretLengthMin = 32;
+
+    private const string SecretAdvice = "Create one with 'openssl rand -hex 32', and give it to all silos and gateways.";
+
+    /// <summary>Null if it is invalid, and for a gateway with <c>cluster.tls</c>.</summary>
+    private string? _secret;
+
     /// <summary>The credentials of <c>cluster.tls</c>, or null if it is not set.</summary>
     public ClusterTls? Tls { get; private set; }
 
     public string Service => Name(Settings.ClusterService, values.Get(Settings.ClusterService));
 
-    public SiloCluster Cluster()
+    public SiloCluster Cluster(Role role)
     {
         string siloName = Name(Settings.ClusterSiloName, values.Get(Settings.ClusterSiloName) ?? Environment.MachineName);
         int siloPort = values.Get(Settings.ClusterSiloPort);
@@ -25,6 +34,10 @@ internal sealed class ClusterConfigParser(SettingValues values)
             values.AddError(Settings.ClusterGatewayPort, $"{gatewayPort} is already used by cluster.siloPort.");
         IPAddress? address = Address();
         Tls = ReadTls();
+        if (NeedsSecret(role)) _secret = ReadSecret();
+
+        // Without either, an error is recorded, and these settings are never used.
+        ClusterTls? tls = Tls ?? (_secret is null ? null : ClusterTls.Derive(_secret));
         return new SiloCluster
         {
             ClusterId = Name(Settings.ClusterId, values.Get(Settings.ClusterId)),
@@ -34,8 +47,25 @@ internal sealed class ClusterConfigParser(SettingValues values)
             SiloPort = siloPort,
             GatewayPort = gatewayPort,
             FastFailover = values.Get(Settings.ClusterFastFailover),
-            Tls = Tls is { } tls ? tls.Configure : null,
+            Tls = options => tls!.Configure(options),
         };
+    }
+
+    /// <summary>Returns the settings that all members must share, for the result of <see cref="Cluster"/>.</summary>
+    public MemberSettings SharedSettings(Role role, SiloCluster cluster) => new(
+        HasCertificates: Tls is not null, role == Role.Silo ? cluster.FastFailover : null,
+        _secret is null ? null : DerivedTlsKey.Fingerprint(_secret));
+
+    /// <summary>Members share one file, but a role need not be given the variable of a secret that it does not use.</summary>
+    public void IgnoreUnusedSecrets(Role role)
+    {
+        if (role != Role.Silo) Ignore(Settings.ClusterPreviousSecret);
+        if (!NeedsSecret(role)) Ignore(Settings.ClusterSecret);
+
+        void Ignore(Setting setting)
+        {
+            if (values.IsUnresolved(setting)) values.Problems.RemoveAll(p => p.Path == setting.Path);
+        }
     }
 
     /// <summary>
@@ -64,6 +94,20 @@ internal sealed class ClusterConfigParser(SettingValues values)
         values.Get(Settings.HealthListen, static t => SettingValues.TryEndPoint(t, out IPEndPoint? endpoint)
             ? endpoint : throw new UsageException($"'{t}' is not ADDRESS:PORT, for example 127.0.0.1:8646 or 0.0.0.0:8646."))
         ?? IPEndPoint.Parse(Settings.HealthListen.Default!);
+
+    private bool NeedsSecret(Role role) => role == Role.Silo || (role == Role.Gateway && !TlsFiles.AllSettings.Any(values.Has));
+
+    private string? ReadSecret()
+    {
+        string? secret = values.Get(Settings.ClusterSecret);
+        if (secret is { Length: >= SecretLengthMin }) return secret;
+        string problem = string.IsNullOrEmpty(secret)
+            ? $"is required in a cluster. {SecretAdvice}"
+            : $"must have at least {SecretLengthMin} characters, not {secret.Length}. {SecretAdvice} If the cluster has run with "
+                + "the short one, move that to cluster.previousSecret, and keep the peer IDs with 'opsync key export'.";
+        values.AddError(Settings.ClusterSecret, problem);
+        return null;
+    }
 
     private ClusterTls? ReadTls()
     {

@@ -15,9 +15,6 @@ internal sealed class NodeConfigParser(SettingValues values)
     /// <inheritdoc cref="ServiceConfigParser.HasSkippedChains"/>
     public bool HasSkippedChains { get; init; }
 
-    /// <summary>True if an entry has a secret, or names a secret file that may not exist yet.</summary>
-    public bool HasSecrets { get; private set; }
-
     /// <summary>Names of the entries whose chain was not loaded.</summary>
     public IReadOnlyList<string> Skipped => _skipped;
 
@@ -45,7 +42,6 @@ internal sealed class NodeConfigParser(SettingValues values)
             }
             else if (Read(index, chains) is { } node)
             {
-                HasSecrets |= values.Has(Settings.NodeJwtSecret[index]) || node.GetSecrets().Any();
                 NodeGroup? group = ReadGroup(index, name, node);
                 if (nodes.ContainsKey(name) || _groups.Exists(g => g.Has(name))
                     || (group is not null && nodes.Keys.Any(group.Has)))

@@ -77,14 +77,11 @@ internal sealed record ServiceConfig
     /// <summary>The credentials of <c>cluster.tls</c>, or null if it is not set.</summary>
     public required ClusterTls? ClusterTls { get; init; }
 
-    /// <summary>True for a silo or gateway that uses the member key, if its database has one.</summary>
-    public bool UsesMemberKey => Role != Role.Up && ClusterTls is null;
-
-    /// <summary>The member key in use, which is read at startup. Null if there is none.</summary>
-    public MemberKey? MemberKey { get; init; }
-
-    /// <summary>Secret shared by all silos to encrypt stored secrets, or null.</summary>
+    /// <summary>A silo's <c>cluster.secret</c>. Null for other roles, which store no secrets with it.</summary>
     public Secret? ClusterSecret { get; init; }
+
+    /// <summary>A silo's <c>cluster.previousSecret</c>, or null.</summary>
+    public Secret? PreviousSecret { get; init; }
 
     /// <summary>The secrets in the settings and their files, other than those in well-formed URLs.</summary>
     public IReadOnlyList<Secret> Secrets { get; init; } = [];

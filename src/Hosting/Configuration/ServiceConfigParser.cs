@@ -49,7 +49,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         NodeConfigParser nodeParser = new(values) { HasSkippedChains = HasSkippedChains };
         IReadOnlyDictionary<string, NodeSetup> nodes = role == Role.Gateway
             ? new Dictionary<string, NodeSetup>() : nodeParser.Parse(chains);
-        SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster();
+        SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster(role);
         SiloSettings silo = Silo(chains, cluster) with
         {
             ObservedNodes = [.. nodes.Where(static n => n.Value.Driver == NodeSetup.Observe).Select(static n => n.Key)],
@@ -63,11 +63,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         PostgresOptions? postgres = Postgres();
         if (role == Role.Up && postgres is null) CheckNetworkDisk(dataDir, chains);
 
-        if (role == Role.Silo && nodeParser.HasSecrets) RequireSecretKey();
-
-        // Gateways share the silos' file, but need not be given the secret's variable.
-        if (role != Role.Silo && values.IsUnresolved(Settings.ClusterSecret))
-            values.Problems.RemoveAll(static p => p.Path == Settings.ClusterSecret.Path);
+        _cluster.IgnoreUnusedSecrets(role);
         if (values.Problems.Count > 0) return null;
         return new ServiceConfig
         {
@@ -87,6 +83,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
             Gateway = gateway,
             ClusterTls = _cluster.Tls,
             ClusterSecret = role == Role.Silo ? values.Get(Settings.ClusterSecret, static t => new Secret(t)) : null,
+            PreviousSecret = role == Role.Silo ? values.Get(Settings.ClusterPreviousSecret, static t => new Secret(t)) : null,
             HealthListen = health,
             OtlpEndpoint = otlp,
             Fingerprints = [.. values.Fingerprints(_chainNames, _rollups)],
@@ -96,23 +93,12 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         };
     }
 
-    private void RequireSecretKey()
-    {
-        Setting secret = Settings.ClusterSecret;
-        if (values.Has(secret) || values.IsUnresolved(secret) || values.Has(Settings.P2pKeyDir)) return;
-        values.AddError(
-            secret,
-            "is required to encrypt the nodes' JWT secrets, and URLs with credentials, a path or a query. "
-                + "Set it to the same long random string on all silos, for example from 'openssl rand -hex 32'.");
-    }
-
     private PostgresOptions? WithMemberSettings(PostgresOptions? postgres, SiloCluster? cluster)
     {
         if (postgres is null || cluster is null) return postgres;
-        bool? fastFailover = role == Role.Silo ? cluster.FastFailover : null;
         return postgres with
         {
-            Manner = new MemberSettings(_cluster.Tls is null ? MemberTls.None : MemberTls.Certificates, fastFailover),
+            Manner = _cluster.SharedSettings(role, cluster),
             ConnectionsMax = role == Role.Silo ? PostgresOptions.SiloConnectionsMax : postgres.ConnectionsMax,
         };
     }

@@ -456,13 +456,18 @@ internal static class Settings
         "Declare an unresponsive silo dead after 4 s instead of 7. Must match on all members, so stop the cluster to change it");
     public static readonly Setting<string?> ClusterSecret = Text(
         "cluster.secret",
-        "Long random string, the same for all silos, that encrypts stored secrets and derives missing identities")
+        "Random string of at least 32 characters that authenticates members, encrypts stored secrets and derives identities")
         with
     {
         Secrecy = Secrecy.Value,
     };
+    public static readonly Setting<string?> ClusterPreviousSecret = Text(
+        "cluster.previousSecret", "The cluster.secret before its replacement, with which silos only decrypt stored secrets") with
+    {
+        Secrecy = Secrecy.Value,
+    };
     public static readonly Setting<string?> ClusterTlsCertificate = FilePath(
-        "cluster.tls.certificate", "PEM certificate of a silo or gateway, for mutual TLS in place of the member key") with
+        "cluster.tls.certificate", "PEM certificate of a silo or gateway, for mutual TLS instead of cluster.secret") with
     { IsLive = true };
     public static readonly Setting<string?> ClusterTlsKey = FilePath(
         "cluster.tls.key", "PEM private key of that certificate") with

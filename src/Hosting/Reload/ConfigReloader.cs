@@ -113,9 +113,10 @@ internal sealed class ConfigReloader(
         _running = changes.Plan;
         _warnings = changes.Warnings;
         _withoutSecretFile = changes.WithoutSecretFile;
-        _lostClusterSecret = started.ClusterSecret is { } secret && wanted.ClusterSecret?.Reveal() != secret.Reveal()
-            ? "cluster.secret has changed. After a restart, the silo may have another peer ID, and be unable to decrypt "
-                + "the nodes that a command added. Restore the previous value."
+        _lostClusterSecret = started.ClusterSecret?.Reveal() is { } secret
+            && wanted.ClusterSecret?.Reveal() != secret && wanted.PreviousSecret?.Reveal() != secret
+            ? "cluster.secret has changed. After a restart, the silo may be unable to decrypt the nodes that a command added. "
+                + "Restore the previous value, or set it as cluster.previousSecret."
             : null;
         SetFailedChains(wanted.FailedChains.UnionBy(FindAwaitingRestart(wanted), static f => f.Label));
         foreach (ConfigChange step in changes.Steps)
@@ -158,7 +159,7 @@ internal sealed class ConfigReloader(
                 + "its next restart. Restart them and their op-nodes first, or restore the file.";
 
     private string? CheckKeys(SiloSettings silo) => started.HasKeyDir
-        ? KeyFileMonitor.CheckDirectory(started, silo.SecretKeys)
+        ? KeyFileMonitor.CheckDirectory(started)
         : KeyFileMonitor.CheckFile(started.KeyFile, silo.Identity.Id);
 
     /// <summary>Logs a failure once. The failed step keeps being retried.</summary>

@@ -38,25 +38,20 @@ internal sealed class KeyFileMonitor(Func<string?> check, TimeProvider time)
             + "that a command added. Restore the file from a backup.";
     }
 
-    /// <summary>Reads a cluster's key directory as a start would. Its keys may be rotated one at a time.</summary>
-    /// <param name="running">The keys that encrypt stored secrets since the process started.</param>
-    public static string? CheckDirectory(ServiceConfig config, IReadOnlyList<byte[]> running)
+    /// <summary>Reads a cluster's key directory as a start would. Its keys may be replaced.</summary>
+    public static string? CheckDirectory(ServiceConfig config)
     {
-        string? directory = Path.GetDirectoryName(config.KeyFile);
         try
         {
             IdentityFile.Load(config.KeyFile).Dispose();
-            IReadOnlyList<byte[]> stored = IdentityFile.SecretKeys(config, own: null);
-            if (stored.Any(key => running.Any(used => used.AsSpan().SequenceEqual(key)))) return null;
-            return $"The key directory {directory} no longer has any of the keys in use. After a restart, OpSync may be unable "
-                + "to decrypt the nodes that a command added. Restore at least one key from a backup.";
+            _ = EncryptionKeys.Of(config, own: null);
+            return null;
         }
         catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException)
         {
-            // Without its file, a silo that has cluster.secret can derive an identity.
-            string alternative = config.ClusterSecret is null ? "" : ", or get another peer ID,";
-            return $"The silo will fail at its next start{alternative} unless you restore the key directory {directory}. "
-                + e.Message;
+            // Without its file, a named silo derives an identity.
+            return "The silo will fail at its next start, or get another peer ID, unless you restore the key directory "
+                + $"{Path.GetDirectoryName(config.KeyFile)}. {e.Message}";
         }
     }
 }

@@ -48,6 +48,18 @@ internal static class LastValidChains
         }
     }
 
+    /// <summary>Encrypts with the current key what a previous one decrypts. A cluster with one chain never saves again.</summary>
+    /// <exception cref="IOException">The database is unavailable.</exception>
+    public static async Task ReencryptAsync(
+        PostgresOptions options, PostgresDatabase database, EncryptionKeys keys, CancellationToken cancellationToken)
+    {
+        if (await PostgresStateRows.ReadAsync(options, Key, cancellationToken) is not { } stored) return;
+        ChainEntry[] entries = Decode(stored, new StoredSecrets(keys.Previous));
+        if (!entries.Any(static e => e.HasSecrets)) return;
+        byte[] json = Encode(entries, new StoredSecrets([keys.Current]));
+        await PostgresStateRows.RecodeAsync(database, Key, stored, json, cancellationToken);
+    }
+
     private static async Task<byte[]?> ReadAsync(ServiceConfig config, CancellationToken cancellationToken)
     {
         if (config.Postgres is { } postgres) return await PostgresStateRows.ReadAsync(postgres, Key, cancellationToken);
@@ -59,10 +71,15 @@ internal static class LastValidChains
 
     private static StoredSecrets SecretsOf(ServiceConfig config)
     {
-        if (config.Role == Role.Silo) return new StoredSecrets(IdentityFile.SecretKeys(config, null));
+        if (config.Role == Role.Silo)
+        {
+            EncryptionKeys keys = EncryptionKeys.Of(config, own: null);
+            return new StoredSecrets([keys.Current, .. keys.Previous]);
+        }
+
         if (config.Role != Role.Up || !File.Exists(config.KeyFile)) return new StoredSecrets([]);
         using PeerIdentity identity = IdentityFile.Load(config.KeyFile);
-        return new StoredSecrets(IdentityFile.SecretKeys(config, identity));
+        return new StoredSecrets([EncryptionKeys.Of(config, identity).Current]);
     }
 
     private static byte[] Encode(ChainEntry[] entries, StoredSecrets secrets)

@@ -27,6 +27,6 @@ public sealed record SiloCluster
     /// <summary>True to declare an unresponsive silo dead sooner. Must be the same on all silos of a cluster.</summary>
     public bool FastFailover { get; init; }
 
-    /// <summary>Configures TLS between cluster members; null for no TLS.</summary>
-    public Action<TlsOptions>? Tls { get; init; }
+    /// <summary>Configures mutual TLS between cluster members.</summary>
+    public required Action<TlsOptions> Tls { get; init; }
 }

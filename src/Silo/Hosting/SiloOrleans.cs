@@ -106,7 +106,7 @@ internal static class SiloOrleans
         StaleVoteFilter.AddTo(silo.Services);
         if (cluster.Address is { } address) silo.ConfigureEndpoints(address, cluster.SiloPort, cluster.GatewayPort);
         else silo.ConfigureEndpoints(cluster.SiloPort, cluster.GatewayPort);
-        if (cluster.Tls is { } tls) silo.UseTls(tls);
+        silo.UseTls(cluster.Tls);
         silo.AddActivityPropagation();
         silo.Configure<ClusterMembershipOptions>(
             cluster.FastFailover ? FailureDetection.ConfigureFast : FailureDetection.Configure);

@@ -23,12 +23,9 @@ public enum DatabaseRefusal
     /// <summary>The cluster has live silos with a different contract version.</summary>
     OtherContract = 7,
 
-    /// <summary>The cluster has live silos with different TLS or failover settings.</summary>
+    /// <summary>The cluster has live silos with a different secret, or different TLS or failover settings.</summary>
     SettingsMismatch = 8,
 
     /// <summary>A connection pooler shares the server's sessions among its clients.</summary>
     SharedSessions = 10,
-
-    /// <summary>The stored member key cannot be decoded.</summary>
-    InvalidMemberKey = 11,
 }

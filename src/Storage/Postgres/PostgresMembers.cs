@@ -2,26 +2,25 @@ using Npgsql;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Reads the Orleans membership table for a process that is about to join the cluster.</summary>
+/// <summary>Keeps members that cannot work together out of one cluster, by means of the Orleans membership table.</summary>
 public static class PostgresMembers
 {
-    /// <summary>
-    /// Version of the contract between silos. The stored query 'InsertMembershipKey' writes it for each joining silo, so a
-    /// migration that changes it there must also change it here.
-    /// </summary>
-    public const int Contract = 1;
+    /// <summary>Version of the calls between members. Raising it makes a cluster stop once for its upgrade.</summary>
+    public const int Contract = 2;
 
-    /// <summary>The stored <see cref="MemberSettings"/> of row <c>m</c>. An older schema lacks the column.</summary>
-    private const string Manner = "coalesce(to_jsonb(m) ->> 'manner', '')";
+    /// <summary>The end of the values in migration 9's query 'InsertMembershipKey', up to the contract.</summary>
+    private const string FixedContract = "@IAmAliveTime::timestamptz, 1,";
+
+    /// <summary>Takes the contract from the session's <see cref="MemberSettings"/>. Those of contract 1 do not name it.</summary>
+    private const string SessionContract = "@IAmAliveTime::timestamptz, "
+        + "coalesce(substring(current_setting('opsync.manner', true), '^contract=([0-9]+)')::integer, 1),";
 
     /// <summary>
     /// How long after its last heartbeat a silo is considered alive. Older versions send a heartbeat only every 30 s.
     /// </summary>
     private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(90);
 
-    /// <summary>
-    /// Throws if the cluster has live silos that could not communicate with this process, or would declare it dead.
-    /// </summary>
+    /// <summary>Throws if live silos could not communicate with this process, or would declare it dead.</summary>
     /// <param name="options">The database. It may have an older schema or none, and is not modified.</param>
     /// <param name="clusterId">ID of the cluster.</param>
     /// <param name="self">Name of this silo, whose previous run may have had other settings. Null for a gateway.</param>
@@ -30,69 +29,70 @@ public static class PostgresMembers
     public static async Task CheckAsync(
         PostgresOptions options, string clusterId, string? self, CancellationToken cancellationToken)
     {
-        IReadOnlyList<Member> others = await PostgresDatabase.QueryAsync(
-            options, connection => ReadLiveAsync(connection, clusterId), cancellationToken).ConfigureAwait(false);
-        Refuse(others.Where(static o => o.Contract != Contract), DatabaseRefusal.OtherContract, names =>
-            $"Cluster '{clusterId}' has silos that this version of OpSync (contract {Contract}) cannot work with: "
-            + $"{names}. Stop all silos and gateways, "
-            + "run 'opsync migrate', then start the new ones.");
-        if (options.Manner is not { } own) return;
-        others = [.. others.Where(o => o.Name != self)];
-        foreach (MemberTls theirs in Enum.GetValues<MemberTls>().Where(tls => tls != own.Tls))
-        {
-            Refuse(others.Where(o => o.Settings?.Tls == theirs), DatabaseRefusal.SettingsMismatch, names =>
-                $"Cluster '{clusterId}' has silos that use {Describe(theirs)}: {names}. This process uses {Describe(own.Tls)}. "
-                + Advise(own.Tls, theirs));
-        }
-
-        if (own.IsFast is not { } isFast) return;
-        Refuse(others.Where(o => o.Settings?.IsFast == !isFast), DatabaseRefusal.SettingsMismatch, names =>
-            $"Cluster '{clusterId}' has silos whose cluster.fastFailover is {(isFast ? "off" : "on")}: "
-            + $"{names}. With mixed values, "
-            + "healthy silos would be declared dead. To change it, stop them all first.");
+        List<Member> live = await PostgresDatabase.QueryAsync(options, ReadLiveAsync, cancellationToken).ConfigureAwait(false);
+        Check(live, options.Manner, clusterId, self);
     }
 
-    /// <summary>Returns whether the silo that joined last, in any cluster of the schema, ran without TLS.</summary>
-    /// <returns>False if no silo has joined.</returns>
+    /// <summary>Repeats the check for a running gateway, on an open pool.</summary>
+    /// <exception cref="DatabaseRefusedException">Lists the incompatible silos and explains the fix.</exception>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
-    public static Task<bool> RanWithoutTlsAsync(PostgresOptions options, CancellationToken cancellationToken) =>
-        PostgresDatabase.QueryAsync(
-            options,
+    public static async Task RecheckAsync(
+        PostgresDatabase database, MemberSettings own, string clusterId, CancellationToken cancellationToken)
+    {
+        List<Member> live = await database.RunAsync(database.StateGate, ReadLiveAsync, cancellationToken).ConfigureAwait(false);
+        Check(live, own, clusterId, self: null);
+    }
+
+    /// <summary>Returns whether the membership table exists.</summary>
+    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
+    public static Task<bool> HasSchemaAsync(PostgresOptions options, CancellationToken cancellationToken) =>
+        PostgresDatabase.QueryAsync(options, HasTableAsync, cancellationToken);
+
+    /// <summary>Makes members of other contracts refuse this silo. Call it after the check, and before joining.</summary>
+    /// <remarks>
+    /// This is not a migration, for two reasons. <c>opsync migrate</c> may run beside an older cluster, and an older
+    /// <c>opsync up</c> refuses a schema with a migration that it does not know.
+    /// </remarks>
+    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
+    public static Task PrepareJoinAsync(PostgresDatabase database, CancellationToken cancellationToken) =>
+        database.RunAsync(
+            database.StateGate,
             static async connection =>
             {
-                if (!await HasTableAsync(connection).ConfigureAwait(false)) return false;
-                object? last = await connection.ScalarAsync(
-                    $"SELECT {Manner} FROM orleansmembershiptable m ORDER BY starttime DESC LIMIT 1").ConfigureAwait(false);
-                return last is string stored && MemberSettings.Parse(stored)?.Tls is null or MemberTls.None;
+                await RetiredMemberKey.WriteAsync(connection).ConfigureAwait(false);
+                return await connection.ExecuteAsync(
+                    """
+                    UPDATE orleansquery SET querytext = replace(querytext, $1, $2)
+                    WHERE querykey = 'InsertMembershipKey' AND strpos(querytext, $1) > 0
+                    """,
+                    FixedContract, SessionContract).ConfigureAwait(false);
             },
             cancellationToken);
 
-    /// <summary>Returns whether any cluster of the schema has live silos.</summary>
-    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
-    public static Task<bool> HasLiveSilosAsync(PostgresOptions options, CancellationToken cancellationToken) =>
-        PostgresDatabase.QueryAsync(
-            options, static async c => (await ReadLiveAsync(c, clusterId: null).ConfigureAwait(false)).Count > 0,
-            cancellationToken);
-
-    /// <summary>Throws if any cluster of the schema has live silos.</summary>
-    /// <param name="explain">Returns the message for the names of those silos.</param>
-    internal static async Task RefuseLiveSilosAsync(NpgsqlConnection connection, Func<string, string> explain) =>
-        Refuse(await ReadLiveAsync(connection, clusterId: null).ConfigureAwait(false), DatabaseRefusal.InUse, explain);
-
-    private static string Describe(MemberTls tls) => tls switch
+    private static void Check(List<Member> live, MemberSettings? own, string clusterId, string? self)
     {
-        MemberTls.None => "no TLS",
-        MemberTls.Certificates => "the certificates of cluster.tls",
-        _ => "the database's member key",
-    };
+        // In any cluster of the schema, because they all share the grains' documents.
+        Refuse(live.Where(static o => o.Contract != Contract), DatabaseRefusal.OtherContract, static names =>
+            $"The database is in use by silos that this version of OpSync (contract {Contract}) cannot work with: {names}. "
+            + "Stop all silos and gateways, then start them all with one version.");
+        if (own is null) return;
 
-    private static string Advise(MemberTls own, MemberTls theirs) => (own, theirs) switch
-    {
-        (_, MemberTls.Certificates) => "Set cluster.tls for this process too. To remove it, stop all members first.",
-        (MemberTls.Certificates, _) => "All members need cluster.tls, or none. To turn it on, stop them all first.",
-        (MemberTls.MemberKey, _) => "OpSync 0.6.0 ignores the key. Stop all members, and start them with this version.",
-        _ => $"The database has lost the key, for example in a restore. {PostgresMemberKey.Advice}",
-    };
+        Member[] others = [.. live.Where(o => o.ClusterId == clusterId && o.Name != self)];
+        Refuse(others.Where(o => o.Settings.HasCertificates != own.HasCertificates), DatabaseRefusal.SettingsMismatch, names =>
+            $"Cluster '{clusterId}' has silos {(own.HasCertificates ? "without" : "with")} cluster.tls: {names}. "
+            + "Set cluster.tls for all members, or for none. To change it, stop them all first.");
+        if (own.SecretId is { } secretId)
+        {
+            Refuse(others.Where(o => o.Settings.SecretId != secretId), DatabaseRefusal.SettingsMismatch, names =>
+                $"Cluster '{clusterId}' has silos with another cluster.secret: {names}. Give this process the same secret. "
+                + "To replace the secret, stop all silos and gateways first.");
+        }
+
+        if (own.IsFast is not { } isFast) return;
+        Refuse(others.Where(o => o.Settings.IsFast != isFast), DatabaseRefusal.SettingsMismatch, names =>
+            $"Cluster '{clusterId}' has silos whose cluster.fastFailover is {(isFast ? "off" : "on")}: {names}. "
+            + "With mixed values, healthy silos would be declared dead. To change it, stop them all first.");
+    }
 
     private static void Refuse(IEnumerable<Member> others, DatabaseRefusal reason, Func<string, string> explain)
     {
@@ -108,25 +108,24 @@ public static class PostgresMembers
     private static async Task<bool> HasTableAsync(NpgsqlConnection connection) =>
         await connection.ScalarAsync("SELECT to_regclass('orleansmembershiptable') IS NOT NULL").ConfigureAwait(false) is true;
 
-    /// <param name="clusterId">Null for all clusters.</param>
-    private static async Task<IReadOnlyList<Member>> ReadLiveAsync(NpgsqlConnection connection, string? clusterId)
+    private static async Task<List<Member>> ReadLiveAsync(NpgsqlConnection connection)
     {
         if (!await HasTableAsync(connection).ConfigureAwait(false)) return [];
 
         // Through JSON, since columns are missing in an older schema. 2 to 5 are Joining, Active, ShuttingDown and Stopping.
         return await connection.ListAsync(
-            $"""
-            SELECT siloname, coalesce((to_jsonb(m) ->> 'contract')::integer, 0),
-              greatest(0, extract(epoch FROM now() - iamalivetime))::integer, {Manner}
+            """
+            SELECT deploymentid, siloname, coalesce((to_jsonb(m) ->> 'contract')::integer, 0),
+              greatest(0, extract(epoch FROM now() - iamalivetime))::integer, coalesce(to_jsonb(m) ->> 'manner', '')
             FROM orleansmembershiptable m
-            WHERE deploymentid = coalesce($1, deploymentid) AND status BETWEEN 2 AND 5 AND iamalivetime > now() - $2
+            WHERE status BETWEEN 2 AND 5 AND iamalivetime > now() - $1
             ORDER BY siloname
             """,
-            static r => new Member(r.GetString(0), r.GetInt32(1), r.GetInt32(2), MemberSettings.Parse(r.GetString(3))),
-            (object?)clusterId ?? DBNull.Value, HeartbeatTimeout)
+            static r => new Member(
+                r.GetString(0), r.GetString(1), r.GetInt32(2), r.GetInt32(3), MemberSettings.Parse(r.GetString(4))),
+            HeartbeatTimeout)
             .ConfigureAwait(false);
     }
 
-    /// <param name="Settings">Null for a silo that did not record them.</param>
-    private sealed record Member(string Name, int Contract, int Age, MemberSettings? Settings);
+    private sealed record Member(string ClusterId, string Name, int Contract, int Age, MemberSettings Settings);
 }

@@ -11,7 +11,7 @@ internal static class PostgresSchema
     /// <summary>Timeout for one step, and for waiting on another process's migration.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>Applies what is missing, in one transaction, one process at a time. A new schema gets a member key.</summary>
+    /// <summary>Applies what is missing, in one transaction, one process at a time.</summary>
     /// <returns>The migrations applied.</returns>
     /// <exception cref="DatabaseRefusedException">The schema is newer, or not ours; nothing was changed.</exception>
     public static async Task<IReadOnlyList<PostgresMigration>> MigrateAsync(
@@ -34,7 +34,7 @@ internal static class PostgresSchema
                 migration.Checksum);
             await insert.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
         }
-        if (applied == 0) await PostgresMemberKey.CreateAsync(connection).ConfigureAwait(false);
+        if (applied == 0) await RetiredMemberKey.WriteAsync(connection).ConfigureAwait(false);
         await PostgresFunctions.UpdateAsync(connection).ConfigureAwait(false);
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
         return missing;

@@ -35,10 +35,25 @@ public static class PostgresStateRows
     public static Task WriteAsync(PostgresDatabase database, StateKey key, byte[] payload, CancellationToken cancellationToken) =>
         database.RunAsync(database.StateGate, connection => WriteAsync(connection, key, payload), cancellationToken);
 
-    internal static async Task<bool> HasTableAsync(NpgsqlConnection connection) =>
+    /// <summary>Replaces a payload with another encoding of the same content, unless the row has changed.</summary>
+    /// <remarks>The row keeps its version, so the next write of a grain that has read it does not fail.</remarks>
+    /// <returns>False if the row no longer has the expected payload.</returns>
+    /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
+    public static async Task<bool> RecodeAsync(
+        PostgresDatabase database, StateKey key, byte[] expected, byte[] payload, CancellationToken cancellationToken)
+    {
+        const string sql =
+            "UPDATE opsync_state SET payload = $5 WHERE grain_type = $1 AND grain_key = $2 AND name = $3 AND payload = $4";
+        int changed = await database.RunAsync(
+            database.StateGate, c => c.ExecuteAsync(sql, key.GrainType, key.GrainKey, key.Name, expected, payload),
+            cancellationToken).ConfigureAwait(false);
+        return changed > 0;
+    }
+
+    private static async Task<bool> HasTableAsync(NpgsqlConnection connection) =>
         await connection.ScalarAsync("SELECT to_regclass('opsync_state') IS NOT NULL").ConfigureAwait(false) is true;
 
-    internal static async Task<byte[]?> ReadAsync(NpgsqlConnection connection, StateKey key) =>
+    private static async Task<byte[]?> ReadAsync(NpgsqlConnection connection, StateKey key) =>
         await connection.ScalarAsync(
             "SELECT payload FROM opsync_state WHERE grain_type = $1 AND grain_key = $2 AND name = $3",
             key.GrainType, key.GrainKey, key.Name).ConfigureAwait(false) as byte[];

@@ -132,6 +132,18 @@ internal sealed class FleetDeployment : IAsyncDisposable
         await StartAgainAsync(member);
     }
 
+    /// <summary>Stops all members together, and starts them with the current build.</summary>
+    public async Task RestartAllAsync()
+    {
+        int[] exitCodes = await Task.WhenAll(_members.Select(static member => member.TerminateAsync()));
+        UncleanStops += exitCodes.Count(static code => code != 0);
+        foreach ((int index, Member member) in _members.Index())
+        {
+            _options.Release?.Leave(_temp[$"upgraded-{index}"]);
+            await member.StartAsync(tries: 3);
+        }
+    }
+
     /// <summary>Starts a stopped member with the build that it had.</summary>
     public async Task StartAgainAsync(int member)
     {
@@ -296,7 +308,6 @@ internal sealed class FleetDeployment : IAsyncDisposable
             await StartMemberAsync(
                 [
                     "silo", "--postgres", _connection, "--data-dir", _temp[SiloName(i)],
-                    "--cluster-secret", "secret-of-a-test-cluster",
                     "--cluster-silo-name", SiloName(i), "--cluster-address", address,
                     "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
                     "--health-listen", $"{address}:{FreePort.Find()}", "--p2p-listen", $"/ip4/{address}/tcp/{FreePort.Find()}",

@@ -98,29 +98,18 @@ internal sealed class Deployment : IAsyncDisposable
         }
     }
 
-    /// <summary>Restarts a member with the current build, as in a rolling upgrade.</summary>
-    /// <param name="member">Index of a silo; the index after the last silo selects the gateway.</param>
-    public async Task UpgradeAsync(int member)
+    /// <summary>Stops the members, then starts them with the current build. One member is a step of a rolling upgrade.</summary>
+    /// <param name="members">Indexes of silos; the index after the last silo selects the gateway.</param>
+    public async Task UpgradeAsync(params int[] members)
     {
         if (_database is null) await OpenAsync();
-        Member old = _silos.Concat(_gateways).ElementAt(member);
-        await old.TerminateAsync();   // version 0.2.0 sometimes exceeds its shutdown timeout
-        _release!.Leave(_temp[$"member-{member}"]);
-        await old.StartAsync();
-    }
-
-    /// <summary>Opens the store with the current build, for a test that writes beside the silos.</summary>
-    public async Task<PostgresBlockStore> OpenStoreAsync()
-    {
-        if (_database is null) await OpenAsync();
-        return _store;
-    }
-
-    /// <summary>Returns the number that an SQL query selects.</summary>
-    public async Task<long> SelectAsync(string sql)
-    {
-        await using NpgsqlCommand select = _database.Source.CreateCommand(sql);
-        return (long)(await select.ExecuteScalarAsync(Token))!;
+        Member[] all = [.. _silos, .. _gateways];
+        await Task.WhenAll(members.Select(member => all[member].StopAsync()));
+        foreach (int member in members)
+        {
+            _release!.Leave(_temp[$"member-{member}"]);
+            await all[member].StartAsync();
+        }
     }
 
     /// <summary>Posts a range from the given height to the tip.</summary>
@@ -370,7 +359,7 @@ internal sealed class Deployment : IAsyncDisposable
             if (i == 0) GatewayPort = gatewayPort;
             _silos.Add(new Member(
                 [
-                    "silo", .. cluster, "--data-dir", _temp[$"silo-{i}"], "--cluster-secret", "secret-of-a-test-cluster",
+                    "silo", .. cluster, "--data-dir", _temp[$"silo-{i}"],
                     "--cluster-silo-name", $"silo-{i}", "--cluster-address", address,
                     "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{gatewayPort}",
                     "--health-listen", health,

@@ -33,6 +33,9 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <summary>Arguments that only this member gets, from its next start.</summary>
     public string[] ExtraArguments { get; set; } = [];
 
+    /// <summary>Its <c>cluster.secret</c>, from its next start. Empty for none.</summary>
+    public string Secret { get; set; } = ClusterSecrets.First;
+
     public bool HasExited => Running.HasExited;
 
     /// <summary>The highest resident memory of the running process, in bytes.</summary>
@@ -68,8 +71,8 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <param name="tries">Maximum number of attempts if the process exits during startup.</param>
     public async Task StartAsync(int tries = 1)
     {
-        // A variable, because the last release ignores an unknown one, but rejects an unknown flag.
-        _process = Opsync.StartBehind(["env", "OPSYNC_HTTP_OPEN_ADMIN=true", .. launcher], [.. arguments, .. ExtraArguments]);
+        string[] variables = ["env", "OPSYNC_HTTP_OPEN_ADMIN=true", $"OPSYNC_CLUSTER_SECRET={Secret}"];
+        _process = Opsync.StartBehind([.. variables, .. launcher], [.. arguments, .. ExtraArguments]);
         _process.ErrorDataReceived += (_, line) => Note(line.Data);
         _process.BeginErrorReadLine();
         string? address = await _process.StandardOutput.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token);
@@ -101,6 +104,12 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     public async Task<int> TerminateAsync()
     {
         await SignalAsync("-TERM");
+        return await WaitForExitAsync();
+    }
+
+    /// <summary>Waits until the process has exited, and returns its exit code.</summary>
+    public async Task<int> WaitForExitAsync()
+    {
         await Running.WaitForExitAsync(Token).WaitAsync(TestTime.Max, Token);
         int exitCode = Running.ExitCode;
         await EndAsync();
@@ -117,6 +126,9 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
         await EndAsync();
         await StartAsync(tries: 3);
     }
+
+    public Task UntilLoggedAsync(string text) =>
+        TestTime.UntilAsync(() => Task.FromResult(Said), log => log.Contains(text, StringComparison.Ordinal));
 
     /// <summary>SIGSTOP.</summary>
     public Task FreezeAsync() => SignalAsync("-STOP");

@@ -11,9 +11,6 @@ internal sealed class ReleasedProgram
     /// <summary>The commit of version 0.7.0.</summary>
     public const string LastRelease = "7b2cae0f";
 
-    /// <summary>The commit of version 0.6.0, the last that creates a schema without a member key.</summary>
-    public const string BeforeMemberKey = "3ded59f2";
-
     private readonly string _program;
 
     private ReleasedProgram(string program) => _program = program;

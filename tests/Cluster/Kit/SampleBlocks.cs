@@ -1,7 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Demo.Samples;
-using OpSync.Sync.Storing;
 
 namespace OpSync.Cluster.Kit;
 
@@ -9,7 +8,6 @@ namespace OpSync.Cluster.Kit;
 internal sealed class SampleBlocks
 {
     private readonly byte[][] _wires;
-    private readonly List<BlockInfo> _facts = [];
 
     public SampleBlocks(int count)
     {
@@ -19,7 +17,6 @@ internal sealed class SampleBlocks
         foreach (SampleBlock block in chain.Blocks((ulong)count))
         {
             _wires[block.Facts.Number - 1] = block.ToWire();
-            _facts.Add(block.Facts);
             Tip = block.Facts.Id;
         }
     }
@@ -34,11 +31,4 @@ internal sealed class SampleBlocks
 
     /// <summary>Returns the response for a height, or null if there is no such block.</summary>
     public byte[]? Find(ulong number) => number >= 1 && number <= (ulong)_wires.Length ? _wires[number - 1] : null;
-
-    /// <summary>Returns a block as a silo stores it.</summary>
-    public StoredBlock ToStored(ulong number)
-    {
-        BlockInfo facts = _facts[(int)number - 1];
-        return new StoredBlock(number, facts.Hash, facts.ParentHash, facts.Timestamp, _wires[number - 1], null);
-    }
 }

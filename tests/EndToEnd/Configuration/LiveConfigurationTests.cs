@@ -162,7 +162,7 @@ public sealed class LiveConfigurationTests : IDisposable
         _template = $$"""
             { "postgres": "{{await postgres.CreateDatabaseAsync()}}", "health": { "listen": "127.0.0.1:{{FreePort.Find()}}" },
               "cluster": { "address": "127.0.0.1", "siloPort": {{siloPort}}, "gatewayPort": {{gatewayPort}},
-                "secret": "secret-of-a-test-cluster",
+                "secret": "{{ClusterSecrets.First}}",
                 "tls": { "certificate": "tls/tls.crt", "key": "tls/tls.key", "ca": "tls/ca.crt" } },
             """ + _template.TrimStart()[1..];
         int[] all = [.. Enumerable.Range(0, 40)], half = [.. all.Where(static i => i % 2 == 0)];

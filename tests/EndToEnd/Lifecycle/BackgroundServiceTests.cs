@@ -62,7 +62,7 @@ public sealed class BackgroundServiceTests : IDisposable
         values.AddText("postgres", database, "test");
         values.AddText("dataDir", _temp["silo"], "test");
         values.AddText("cluster.address", "127.0.0.1", "test");
-        values.AddText("cluster.secret", "secret-of-a-test-cluster", "test");
+        values.AddText("cluster.secret", ClusterSecrets.First, "test");
         values.AddText("cluster.siloPort", $"{FreePort.Find()}", "test");
         values.AddText("cluster.gatewayPort", $"{FreePort.Find()}", "test");
         values.AddText("health.listen", $"127.0.0.1:{FreePort.Find()}", "test");

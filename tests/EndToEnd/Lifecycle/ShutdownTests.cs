@@ -50,12 +50,15 @@ public sealed class ShutdownTests : IAsyncDisposable
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer postgres = await PostgresServer.StartAsync();
-        string[] common = ["--config", await WriteConfigAsync(), "--postgres", await postgres.CreateDatabaseAsync()];
+        string[] common =
+        [
+            "--config", await WriteConfigAsync(), "--postgres", await postgres.CreateDatabaseAsync(),
+            "--cluster-secret", ClusterSecrets.First,
+        ];
         Command silo = Start(
             [
                 "silo", .. common, "--cluster-address", "127.0.0.1", "--health-listen", $"127.0.0.1:{FreePort.Find()}",
                 "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
-                "--cluster-secret", "secret-of-a-test-cluster",
             ]);
         await silo.ReadLineAsync();
         Command gateway = Start(["gateway", .. common]);

@@ -27,11 +27,14 @@ postgres initdb -U opsync -A trust >/dev/null
 postgres pg_ctl -o "-h 127.0.0.1 -p 15433 -k $work/postgres" -l "$work/postgres/log" -w start >/dev/null
 createdb -h 127.0.0.1 -p 15433 -U opsync opsync
 export OPSYNC_POSTGRES="Host=127.0.0.1;Port=15433;Database=opsync;Username=opsync" OPSYNC_CLUSTER_ADDRESS=127.0.0.1
+OPSYNC_CLUSTER_SECRET=$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')
+export OPSYNC_CLUSTER_SECRET
 
 # start [OPTION...] opsync ARGUMENT...: runs a container as the compose file does, but on the host's network.
 start() {
   pod run --network host --read-only --cap-drop all --security-opt no-new-privileges --tmpfs /tmp:size=64m,mode=1777 \
-    -v "$work/config:/etc/opsync" -e OPSYNC_POSTGRES -e OPSYNC_CLUSTER_ADDRESS -e OPSYNC_P2P_PEER_RATE=1000 "$@"
+    -v "$work/config:/etc/opsync" -e OPSYNC_POSTGRES -e OPSYNC_CLUSTER_ADDRESS -e OPSYNC_CLUSTER_SECRET \
+    -e OPSYNC_P2P_PEER_RATE=1000 "$@"
 }
 install -d -o 1654 "$work/config"
 start --rm opsync version | grep -F +0123abcd

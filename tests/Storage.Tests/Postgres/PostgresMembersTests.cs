@@ -9,8 +9,6 @@ public sealed class PostgresMembersTests : IAsyncLifetime
 {
     private const int Active = 3, Dead = 6;
 
-    private static readonly DateTime Now = new(2026, 10, 1, 12, 0, 0, DateTimeKind.Utc);
-
     private PostgresOptions _options = null!;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -33,9 +31,9 @@ public sealed class PostgresMembersTests : IAsyncLifetime
             await Assert.ThrowsAsync<DatabaseRefusedException>(() => PostgresMembers.CheckAsync(_options, "c", "self", Token));
         Assert.Equal(DatabaseRefusal.OtherContract, refused.Reason);
         Assert.Matches(@"silo-1 \(contract 0, last heartbeat [3-8][0-9] s ago\)", refused.Message);
-        Assert.Contains("opsync migrate", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Stop all silos and gateways", refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', refused.Message);
-        await PostgresMembers.CheckAsync(_options, "another", "self", Token);
+        await Assert.ThrowsAsync<DatabaseRefusedException>(() => PostgresMembers.CheckAsync(_options, "another", "self", Token));
     }
 
     [Fact]
@@ -49,27 +47,28 @@ public sealed class PostgresMembersTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(MemberTls.Certificates, false, MemberTls.Certificates, false, null)]
-    [InlineData(MemberTls.MemberKey, true, MemberTls.MemberKey, true, null)]
-    [InlineData(MemberTls.Certificates, false, MemberTls.None, false, "Set cluster.tls")]
-    [InlineData(MemberTls.Certificates, false, MemberTls.MemberKey, false, "Set cluster.tls")]
-    [InlineData(MemberTls.None, false, MemberTls.Certificates, false, "need cluster.tls")]
-    [InlineData(MemberTls.MemberKey, false, MemberTls.Certificates, null, "need cluster.tls")]
-    [InlineData(MemberTls.None, false, MemberTls.MemberKey, false, "Stop all members")]
-    [InlineData(MemberTls.MemberKey, false, MemberTls.None, false, "opsync member-key new")]
-    [InlineData(MemberTls.None, true, MemberTls.None, false, "cluster.fastFailover")]
-    [InlineData(MemberTls.None, false, MemberTls.None, true, "cluster.fastFailover")]
-    [InlineData(MemberTls.None, true, MemberTls.None, null, null)]   // a gateway
-    public async Task Silo_whose_settings_differ_from_live_silos_is_rejected_naming_the_setting(
-        MemberTls tls, bool isFast, MemberTls joinsWithTls, bool? joinsFast, string? setting)
+    [InlineData(true, false, true, false, "a", null)]
+    [InlineData(false, true, false, true, "a", null)]
+    [InlineData(true, false, false, false, "a", "cluster.tls")]
+    [InlineData(false, false, true, null, null, "cluster.tls")]
+    [InlineData(false, false, false, false, "b", "another cluster.secret")]
+    [InlineData(false, false, false, null, "b", "another cluster.secret")]
+    [InlineData(true, false, true, false, "b", "another cluster.secret")]
+    [InlineData(false, true, false, false, "a", "cluster.fastFailover")]
+    [InlineData(false, false, false, true, "a", "cluster.fastFailover")]
+    [InlineData(true, true, true, null, null, null)]   // a gateway with cluster.tls
+    public async Task Member_whose_settings_differ_from_live_silos_is_rejected_naming_the_setting(
+        bool tls, bool isFast, bool joinsWithTls, bool? joinsFast, string? secretId, string? setting)
     {
         await using (PostgresDatabase database = await PostgresDatabase.OpenAsync(
-            _options with { Manner = new MemberSettings(tls, isFast) }, cancellationToken: Token))
+            _options with { Manner = new MemberSettings(tls, isFast, "a") }, cancellationToken: Token))
         {
+            await PostgresMembers.PrepareJoinAsync(database, Token);
             await JoinAsync(database.Source, "silo-1", TimeProvider.System.GetUtcNow().UtcDateTime);
         }
 
-        PostgresOptions next = _options with { Manner = new MemberSettings(joinsWithTls, joinsFast) };
+        PostgresOptions next = _options with { Manner = new MemberSettings(joinsWithTls, joinsFast, secretId) };
+        await PostgresMembers.CheckAsync(next, "another", "silo-2", Token);
         await PostgresMembers.CheckAsync(next, "c", "silo-1", Token);   // its own previous incarnation
         Task check = PostgresMembers.CheckAsync(next, "c", "silo-2", Token);
         if (setting is null) await check;
@@ -78,31 +77,37 @@ public sealed class PostgresMembersTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Member_key_is_not_replaced_while_a_silo_without_a_session_is_live()
+    public async Task Silo_of_the_previous_contract_records_its_own_after_a_rollback()
     {
-        await MigrateAsync(PostgresMigration.All.Count);
-        await AddAsync("left", Dead, ageSeconds: 1);
-        await PostgresMemberKey.ReplaceAsync(_options, Token);
-        await AddAsync("silo-1", Active, ageSeconds: 2);
+        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(_options, cancellationToken: Token);
+        await PostgresMembers.PrepareJoinAsync(database, Token);
+        await PostgresMembers.PrepareJoinAsync(database, Token);
+
+        await JoinAsync(database.Source, "silo-1", TimeProvider.System.GetUtcNow().UtcDateTime);
 
         DatabaseRefusedException refused =
-            await Assert.ThrowsAsync<DatabaseRefusedException>(() => PostgresMemberKey.ReplaceAsync(_options, Token));
-
-        Assert.Contains("silo-1", refused.Message, StringComparison.Ordinal);
+            await Assert.ThrowsAsync<DatabaseRefusedException>(() => PostgresMembers.CheckAsync(_options, "c", "self", Token));
+        Assert.Contains("silo-1 (contract 1,", refused.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>A migration may run beside the previous release's cluster, which still needs its key.</summary>
     [Theory]
-    [InlineData(MemberTls.None, true)]
-    [InlineData(MemberTls.Certificates, false)]
-    public async Task Cluster_without_TLS_is_recognized_by_its_last_silo(MemberTls tls, bool expected)
+    [InlineData("UPDATE opsync_state SET payload = 'key'")]
+    [InlineData("DELETE FROM opsync_state")]
+    public async Task Member_key_is_retired_by_a_new_schema_and_by_a_joining_silo_but_not_by_a_migration(string previous)
     {
-        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(
-            _options with { Manner = new MemberSettings(tls, false) }, cancellationToken: Token);
-        Assert.False(await PostgresMembers.RanWithoutTlsAsync(_options, Token));
+        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(_options, cancellationToken: Token);
+        byte[]? marker = await ReadKeyAsync();
+        Assert.NotNull(marker);
+        await using NpgsqlCommand restore = database.Source.CreateCommand(previous);
+        await restore.ExecuteNonQueryAsync(Token);
 
-        await JoinAsync(database.Source, "silo-1", Now);
+        await MigrateAsync(PostgresMigration.All.Count);
+        Assert.NotEqual(marker, await ReadKeyAsync());
+        await PostgresMembers.PrepareJoinAsync(database, Token);
+        Assert.Equal(marker, await ReadKeyAsync());
 
-        Assert.Equal(expected, await PostgresMembers.RanWithoutTlsAsync(_options, Token));
+        Task<byte[]?> ReadKeyAsync() => PostgresStateRows.ReadAsync(_options, new StateKey("settings", "0", "memberKey"), Token);
     }
 
     private static async Task JoinAsync(NpgsqlDataSource source, string name, DateTime now)
@@ -123,19 +128,6 @@ public sealed class PostgresMembersTests : IAsyncLifetime
             foreach ((string parameter, object value) in values) command.Parameters.AddWithValue(parameter, value);
             Assert.Equal(1, await command.ExecuteScalarAsync(Token));
         }
-    }
-
-    [Fact]
-    public async Task Membership_row_of_a_joining_silo_records_the_current_cluster_contract_version()
-    {
-        await using OrleansDatabase database = await OrleansDatabase.OpenAsync();
-        await database.QueryAsync("InsertMembershipVersionKey", ("DeploymentId", "c"));
-        await database.QueryAsync(
-            "InsertMembershipKey", ("DeploymentId", "c"), ("Address", "10.0.0.1"),
-            ("Port", 1), ("Generation", 1), ("SiloName", "s"), ("HostName", "h"),
-            ("Status", Active), ("ProxyPort", 2), ("StartTime", Now), ("IAmAliveTime", Now), ("Version", 0));
-        await using NpgsqlCommand select = database.Source.CreateCommand("SELECT contract FROM orleansmembershiptable");
-        Assert.Equal(PostgresMembers.Contract, await select.ExecuteScalarAsync(Token));
     }
 
     private Task MigrateAsync(int schema) =>

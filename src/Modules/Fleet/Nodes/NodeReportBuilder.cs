@@ -88,7 +88,8 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         ChainId = 0,
         Address = "",
         State = NodeState.Stopped,
-        Text = "Cannot decrypt the node's settings. Restore the service's identity key or cluster.secret, or add the node again.",
+        Text = "Cannot decrypt the node's settings. Restore the service's identity key, or set cluster.previousSecret to the "
+            + "cluster's earlier secret, or add the node again.",
         Since = silo.Time.GetUtcNow(),
     };
 
