@@ -17,7 +17,8 @@ x-opsync: &opsync
   stop_grace_period: 30s
   tmpfs: ["/tmp:size=64m,mode=1777"]
   environment: &environment
-    OPSYNC_POSTGRES: "Host=postgres;Database=opsync;Username=opsync;Password=${POSTGRES_PASSWORD:?Choose a password for the database}"
+    # The database has no TLS, and is reachable only on the Compose network.
+    OPSYNC_POSTGRES: "Host=postgres;SSL Mode=Disable;Database=opsync;Username=opsync;Password=${POSTGRES_PASSWORD:?Choose a password for the database}"
     OPSYNC_CLUSTER_SECRET: ${CLUSTER_SECRET:?Create the cluster secret, as described at the top of compose.yaml}
     OPSYNC_CLUSTER_PREVIOUS_SECRET: ${CLUSTER_PREVIOUS_SECRET:-}
 

@@ -99,6 +99,16 @@ public sealed class PostgresServer : IAsyncDisposable
         return server;
     }
 
+    /// <summary>Creates and starts a database cluster that also listens on a free port of localhost, without TLS.</summary>
+    internal static async Task<PostgresServer> StartOnLoopbackAsync()
+    {
+        string[] settings = ["-c", "listen_addresses=localhost", "-c", "fsync=off"];
+        PostgresServer server = new(FindBinaries()!, await MakeDirectoryAsync(), settings) { Port = FreePort.Find() };
+        await server.InitializeAsync();
+        await server.StartAgainAsync();
+        return server;
+    }
+
     /// <summary>Starts a read-only standby of this server.</summary>
     public async Task<PostgresServer> StartStandbyAsync()
     {

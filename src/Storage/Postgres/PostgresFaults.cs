@@ -1,4 +1,5 @@
 using System.Security.Authentication;
+using System.Security.Cryptography;
 using Npgsql;
 using OpSync.Sync.Storing;
 
@@ -10,6 +11,10 @@ internal static class PostgresFaults
     /// <summary>idle_in_transaction_session_timeout: this process froze, and the server aborted its transaction.</summary>
     private const string IdleInTransactionTimeout = "25P03";
 
+    private const string TlsAdvice =
+        "Either give the server a certificate that names the host, and set 'sslrootcert' (Root Certificate) to the file of its "
+        + "authority. Or, on a trusted network, set 'sslmode=disable' (SSL Mode=Disable) to connect without TLS.";
+
     /// <summary>Advice for the operator when the server is read-only.</summary>
     public const string ReadOnlyAdvice =
         "It is a standby, or was set read-only. OpSync resumes automatically when the address points to a writable server.";
@@ -17,11 +22,7 @@ internal static class PostgresFaults
     /// <summary>
     /// True for a transient error. Every call is safe to retry: writes are idempotent or carry an expected version.
     /// </summary>
-    public static bool IsTransient(NpgsqlException e) => !IsFull(e) && (e.IsTransient || HasNoHost(e) || e is PostgresException
-    {
-        SqlState: PostgresErrorCodes.AdminShutdown or PostgresErrorCodes.CrashShutdown or PostgresErrorCodes.CannotConnectNow
-            or PostgresErrorCodes.QueryCanceled or PostgresErrorCodes.ReadOnlySqlTransaction or IdleInTransactionTimeout
-    });
+    public static bool IsTransient(NpgsqlException e) => !IsFull(e) && !IsTlsFailure(e) && HasTransientCause(e);
 
     /// <summary>True if the driver tried none of several hosts. Only the message identifies that error.</summary>
     public static bool AreAllHostsMarkedDown(NpgsqlException e) =>
@@ -69,11 +70,12 @@ internal static class PostgresFaults
             return new StoreUnavailableException($"{server} has no free connection: {Text(e)}. {limit}", e);
         }
 
-        if (e.InnerException is AuthenticationException)
+        if (FindTlsFailure(e) is { } tls)
         {
-            const string certificate = "Check that 'sslrootcert' has the authority of the server's certificate, and for "
-                + "'sslmode=verify-full' that the certificate names the host.";
-            return new IOException($"TLS handshake with {server} failed: {Text(e)}. {certificate}", e);
+            string text = $"TLS handshake with {server} failed: {Text(tls)}. {TlsAdvice}";
+
+            // Of several hosts, another one may only be down.
+            return tls != e && IsTransient(e) ? new StoreUnavailableException(text, e) : new IOException(text, e);
         }
 
         return IsTransient(e)
@@ -84,6 +86,28 @@ internal static class PostgresFaults
     /// <summary>True if the server responds but rejects writes: it is a standby, or its disk is full.</summary>
     public static bool IsUnwritable(NpgsqlException e) =>
         IsFull(e) || IsReadOnly(e);
+
+    private static bool HasTransientCause(NpgsqlException e) => e.IsTransient || HasNoHost(e) || e is PostgresException
+    {
+        SqlState: PostgresErrorCodes.AdminShutdown or PostgresErrorCodes.CrashShutdown or PostgresErrorCodes.CannotConnectNow
+            or PostgresErrorCodes.QueryCanceled or PostgresErrorCodes.ReadOnlySqlTransaction or IdleInTransactionTimeout
+    };
+
+    /// <summary>Returns the TLS failure of the only host, or of one of several hosts; null if there is none.</summary>
+    private static NpgsqlException? FindTlsFailure(NpgsqlException e)
+    {
+        if (IsTlsFailure(e)) return e;
+        return (e.InnerException as AggregateException)?.InnerExceptions.OfType<NpgsqlException>().FirstOrDefault(IsTlsFailure);
+    }
+
+    /// <summary>
+    /// True if the certificate was rejected, the root certificate is unreadable, or the server offers no TLS. Only the message
+    /// identifies the last error.
+    /// </summary>
+    private static bool IsTlsFailure(NpgsqlException e) =>
+        e.InnerException is AuthenticationException or CryptographicException or FileNotFoundException
+            or DirectoryNotFoundException or UnauthorizedAccessException
+        || e.Message.StartsWith("SSL connection requested", StringComparison.Ordinal);
 
     private static bool HasNoHost(NpgsqlException e) => AreAllHostsMarkedDown(e)
         || (e.InnerException is AggregateException hosts && hosts.InnerExceptions.OfType<NpgsqlException>().Any(IsTransient));

@@ -1,5 +1,5 @@
-using System.Net;
 using Npgsql;
+using OpSync.Storage.Postgres.ConnectionStrings;
 
 namespace OpSync.Storage.Postgres;
 
@@ -57,11 +57,7 @@ public static class PostgresRequirements
 
     /// <summary>True if a connection leaves this machine without a check of the server's certificate and name.</summary>
     internal static bool IsUnverified(NpgsqlConnectionStringBuilder settings) =>
-        settings.SslMode != SslMode.VerifyFull && !settings.Host!.Split(',', StringSplitOptions.TrimEntries).All(IsLocal);
-
-    /// <param name="host">A socket directory, name or address, with an optional port.</param>
-    private static bool IsLocal(string host) => host is ['/' or '@', ..] || host.Split(':')[0] == "localhost"
-        || (IPEndPoint.TryParse(host, out IPEndPoint? endpoint) && IPAddress.IsLoopback(endpoint.Address));
+        settings.SslMode != SslMode.VerifyFull && !HostList.IsLocal(settings.Host!);
 
     private static async Task<List<PostgresFinding>> FindAsync(
         NpgsqlConnection connection, bool mayMigrate, CancellationToken cancellationToken)

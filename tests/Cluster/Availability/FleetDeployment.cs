@@ -250,7 +250,8 @@ internal sealed class FleetDeployment : IAsyncDisposable
         if (_options.HasNetworks) Networks = Own(await SiloNetworks.StartAsync(_options.Silos));
         Postgres = Own(await PostgresServer.StartAsync(address: Networks?.DatabaseAddress));
         _connection = (await Postgres.CreateDatabaseAsync())
-            .Replace(Postgres.Directory, Networks?.DatabaseAddress ?? Postgres.Directory, StringComparison.Ordinal);
+            .Replace(Postgres.Directory, Networks?.DatabaseAddress ?? Postgres.Directory, StringComparison.Ordinal)
+            .Insert(0, "SSL Mode=Disable;");
     }
 
     private async Task StartChainAndClientsAsync()

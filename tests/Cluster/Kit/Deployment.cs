@@ -318,7 +318,7 @@ internal sealed class Deployment : IAsyncDisposable
         if (_release is null) await OpenAsync();
         string seen = networks is null
             ? connection
-            : connection.Replace(postgres.Directory, networks.HostAddress, StringComparison.Ordinal);
+            : connection.Replace(postgres.Directory, $"{networks.HostAddress};SSL Mode=Disable", StringComparison.Ordinal);
         string[] listen = _more.Contains("--p2p-listen") ? [] : ["--p2p-listen", "none"];
         string[] common =
         [

@@ -35,7 +35,7 @@ public sealed class ConnectionStringTests : IDisposable
     [InlineData("postgresql://a?sslrootcert=system", "Host=a;SSL Mode=VerifyFull")]
     [InlineData("postgresql://a?keepalives=1&tcp_user_timeout=0", "Host=a;Tcp Keepalive=true")]
     [InlineData("postgresql://a?target_session_attrs=prefer-standby", "Host=a")]
-    [InlineData("postgresql://a?sslmode=VerifyCA&maximum_pool_size=5", "Host=a;SSL Mode=VerifyCA;Maximum Pool Size=5")]
+    [InlineData("postgresql://a?sslmode=VerifyFull&maximum_pool_size=5", "Host=a;SSL Mode=VerifyFull;Maximum Pool Size=5")]
     [InlineData("host=a user=u password=p dbname=d port=1", "Host=a;Username=u;Password=p;Database=d;Port=1")]
     [InlineData(" host = a\r\n\tuser= u\n", "Host=a;Username=u")]
     [InlineData(@"host=a password='it\'s \\ ;'user=u\ v", """Host=a;Password="it's \ ;";Username=u v""")]
@@ -64,7 +64,6 @@ public sealed class ConnectionStringTests : IDisposable
     [InlineData("Host=a;Password='p;q=\"r';Port=")]
     [InlineData("Host=/run/my sockets;Username=CN=u,O=example")]
     [InlineData("options=-c password_encryption=md5 -c app.db_password=x;host=a")]
-    [InlineData("Host=a;SSL Mode=Require;Root Certificate=.")]
     public void Semicolon_form_means_what_it_means_to_Npgsql(string text) => AssertSettings(text, Parse(text));
 
     [Theory]
@@ -84,7 +83,10 @@ public sealed class ConnectionStringTests : IDisposable
     [InlineData("host=a password=hunter2 sslcrl=/crl.pem", "'sslcrl' is not supported")]
     [InlineData("host=a password=hunter2 sslmode=hunter2", "'sslmode'")]
     [InlineData("host=a password=hunter2 sslmode=verify-ca", "'sslrootcert'")]
-    [InlineData("host=a password=hunter2 sslnegotiation=direct", "'sslnegotiation=direct'")]
+    [InlineData("postgresql://app:hunter2@a?sslmode=verify-ca", "'sslrootcert'")]
+    [InlineData("Host=a;Password=hunter2;SSL Mode=VerifyCA", "'sslrootcert'")]
+    [InlineData("Host=a;Password=hunter2;SSL Mode=Require;Root Certificate=system", "'sslrootcert=system'")]
+    [InlineData("host=a password=hunter2 sslmode=prefer sslnegotiation=direct", "'sslnegotiation=direct'")]
     [InlineData("host=a,b password=hunter2 port=1,2,3", "'port'")]
     [InlineData("host=a password='hunter2", "'password' has no closing quote")]
     [InlineData("host=a password=my hunter=2", "after 'password'")]
@@ -114,20 +116,63 @@ public sealed class ConnectionStringTests : IDisposable
     }
 
     [Theory]
-    [InlineData("postgresql://a", "verify-full", SslMode.VerifyFull)]
-    [InlineData("host=a", "require", SslMode.Require)]
-    [InlineData("host=a sslrootcert=/ca.crt", "verify-ca", SslMode.VerifyCA)]
-    [InlineData("host=a", "verify-ca", SslMode.VerifyCA)]
-    [InlineData("postgresql://a", "disable", SslMode.Prefer)]
-    [InlineData("postgresql://a?sslmode=prefer", "verify-full", SslMode.Prefer)]
-    [InlineData("Host=a", "verify-full", SslMode.Prefer)]
-    public void Strict_PGSSLMODE_is_the_default_of_the_libpq_forms(string text, string mode, SslMode expected)
+    [InlineData("db", SslMode.VerifyFull)]
+    [InlineData("10.0.0.5", SslMode.VerifyFull)]
+    [InlineData("localhost.example", SslMode.VerifyFull)]
+    [InlineData("127.0.0.1.example", SslMode.VerifyFull)]
+    [InlineData("localhost,db", SslMode.VerifyFull)]
+    [InlineData("LocalHost", SslMode.Prefer)]
+    [InlineData("127.0.0.2:5433,[::1]:5433,localhost:5434", SslMode.Prefer)]
+    [InlineData("/run/postgresql", SslMode.Prefer)]
+    public void Default_mode_is_verify_full_unless_every_host_is_local(string hosts, SslMode expected)
     {
+        _environment["PGHOST"] = "localhost";
+        string[] forms = [$"postgresql://{hosts.Replace("/", "%2F")}/d", $"host={hosts} dbname=d", $"Host={hosts};Database=d"];
+
+        Assert.All(forms, text => Assert.Equal(expected, Parse(text).Settings.SslMode));
+    }
+
+    [Theory]
+    [InlineData("disable", SslMode.Disable)]
+    [InlineData("allow", SslMode.Allow)]
+    [InlineData("prefer", SslMode.Prefer)]
+    [InlineData("require", SslMode.VerifyCA)]
+    [InlineData("verify-ca", SslMode.VerifyCA)]
+    [InlineData("verify-full", SslMode.VerifyFull)]
+    public void Explicit_mode_with_a_root_certificate_means_the_same_in_every_spelling(string mode, SslMode expected)
+    {
+        string root = _temp["ca.crt"];
+        File.WriteAllText(root, "");
+        string[] inString =
+        [
+            $"postgresql://a?sslrootcert={root}&sslmode={mode}", $"host=a sslrootcert={root} sslmode={mode}",
+            $"Host=a;Root Certificate={root};SSL Mode={mode.Replace("-", "")}", $"Host=a;RootCertificate={root};SslMode={mode}",
+        ];
+        _environment["PGSSLMODE"] = mode == "disable" ? "verify-full" : "disable";
+        Assert.All(inString, text => Assert.Equal(expected, Parse(text).Settings.SslMode));
+
         _environment["PGSSLMODE"] = mode;
+        _environment["PGSSLROOTCERT"] = root;
+        string[] withoutMode = ["postgresql://a", "host=a user=u", "Host=a;Username=u", "Host=localhost;Username=u"];
+        Assert.All(withoutMode, text => Assert.Equal(expected, Parse(text).Settings.SslMode));
+    }
 
-        PostgresConnectionString parsed = Parse(text);
+    [Fact]
+    public void Invalid_PGSSLMODE_is_rejected()
+    {
+        _environment["PGSSLMODE"] = "verify";
 
-        Assert.Equal(expected, parsed.Settings.SslMode);
+        DatabaseRefusedException refused = Assert.Throws<DatabaseRefusedException>(() => Parse("Host=localhost"));
+
+        Assert.Contains("PGSSLMODE", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Clients_with_their_own_pool_get_the_default_mode()
+    {
+        string text = new PostgresOptions { ConnectionString = "Host=db;Database=opsync" }.CompleteConnectionString();
+
+        Assert.Equal(SslMode.VerifyFull, new NpgsqlConnectionStringBuilder(text).SslMode);
     }
 
     [Theory]
@@ -156,9 +201,14 @@ public sealed class ConnectionStringTests : IDisposable
     public void Secrets_are_the_passwords_or_all_of_an_invalid_string(string text, string[] expected) =>
         Assert.Equal(expected, PostgresConnectionString.SecretsOf(text));
 
-    private static void AssertSettings(string expected, PostgresConnectionString actual) => Assert.Equal(
-        new NpgsqlConnectionStringBuilder(expected).ConnectionString.Split(';').Order(),
-        actual.Settings.ConnectionString.Split(';').Order());
+    /// <summary>Compares the TLS mode only if the expected string has one. Other tests cover its default.</summary>
+    private static void AssertSettings(string expected, PostgresConnectionString actual)
+    {
+        NpgsqlConnectionStringBuilder settings = new(expected);
+        if (!settings.Keys.Contains("SSL Mode") && actual.Settings.SslMode == SslMode.VerifyFull)
+            settings.SslMode = SslMode.VerifyFull;
+        Assert.Equal(settings.ConnectionString.Split(';').Order(), actual.Settings.ConnectionString.Split(';').Order());
+    }
 
     private PostgresConnectionString Parse(string text) =>
         PostgresConnectionString.Parse(text, name => _environment.GetValueOrDefault(name));

@@ -37,6 +37,7 @@ public sealed class PostgresTlsTests
             ("127.0.0.1", ["sslmode=verify-full", $"sslrootcert={right.Authority}", "channel_binding=require"], Connects),
             ("localhost", ["sslmode=verify-full", $"sslrootcert={right.Authority}"], Unverified),
             ("127.0.0.1", ["sslrootcert=system"], Unverified),
+            ("127.0.0.1", ["sslmode=verify-full", $"sslrootcert={temp["missing.crt"]}"], Unverified),
             (server.Directory, ["sslmode=verify-full", "keepalives_idle=30"], Connects),
         ];
         foreach ((string host, string[] parameters, string expected) in cases)
@@ -52,6 +53,22 @@ public sealed class PostgresTlsTests
                 Assert.DoesNotContain("inner exception", outcome, StringComparison.Ordinal);
             }
         }
+    }
+
+    [Fact]
+    public async Task Server_without_Tls_is_refused_with_both_remedies()
+    {
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
+        await using PostgresServer server = await PostgresServer.StartOnLoopbackAsync();
+        string address = $"127.0.0.1:{server.Port}";
+
+        foreach (string hosts in (string[])[address, $"{address},localhost:{server.Port}"])
+        {
+            string outcome = await ConnectAsync($"Host={hosts};Username=postgres;SSL Mode=VerifyFull");
+            Assert.Matches($"{Unverified}.*'sslrootcert'.*'sslmode=disable'", outcome);
+        }
+
+        Assert.Equal(Connects, await ConnectAsync($"Host={address};Username=postgres"));
     }
 
     private static async Task<string> ConnectAsync(string text)

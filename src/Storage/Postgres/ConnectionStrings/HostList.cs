@@ -16,6 +16,9 @@ internal static partial class HostList
 
     public static bool HasSocket(string hosts) => Split(hosts).Any(IsSocket);
 
+    /// <summary>True if every entry is a socket directory, <c>localhost</c> or a loopback address.</summary>
+    public static bool IsLocal(string hosts) => Split(hosts).All(static entry => IsSocket(entry) || IsLoopback(entry));
+
     /// <summary>Joins libpq's separate lists of hosts and ports. An empty port is the default one.</summary>
     /// <exception cref="DatabaseRefusedException">The ports are invalid, or their number differs from that of hosts.</exception>
     public static string WithPorts(string hosts, string ports)
@@ -46,6 +49,9 @@ internal static partial class HostList
     }
 
     private static bool IsSocket(string entry) => entry.StartsWith('@') || Path.IsPathRooted(entry);
+
+    private static bool IsLoopback(string entry) => entry.Split(':')[0].Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPEndPoint.TryParse(entry, out IPEndPoint? endpoint) && IPAddress.IsLoopback(endpoint.Address));
 
     private static bool IsPort(string text) => ushort.TryParse(text, CultureInfo.InvariantCulture, out ushort port) && port > 0;
 

@@ -2,7 +2,7 @@ using Npgsql;
 
 namespace OpSync.Storage.Postgres.ConnectionStrings;
 
-/// <summary>Applies libpq's rules for TLS where Npgsql's differ.</summary>
+/// <summary>Selects the TLS mode: an explicit one with libpq's meaning, or else <c>verify-full</c> for a remote host.</summary>
 /// <remarks>See https://www.postgresql.org/docs/current/libpq-ssl.html.</remarks>
 internal static class LibpqTls
 {
@@ -10,9 +10,8 @@ internal static class LibpqTls
     private const string SystemRoots = "system";
 
     /// <param name="environment">Returns the value of an environment variable, or null.</param>
-    /// <param name="isReleasedForm">True if OpSync 0.5.0 accepted this form, so that it must keep working.</param>
     /// <exception cref="DatabaseRefusedException">The server cannot be verified as the settings demand.</exception>
-    public static void Apply(NpgsqlConnectionStringBuilder settings, Func<string, string?> environment, bool isReleasedForm)
+    public static void Apply(NpgsqlConnectionStringBuilder settings, Func<string, string?> environment)
     {
         // libpq ignores the TLS parameters on a Unix socket, where the server offers no TLS.
         if (HostList.HasOnlySockets(settings.Host ?? ""))
@@ -34,11 +33,16 @@ internal static class LibpqTls
             settings.RootCertificate = null;
             mode = SslMode.VerifyFull;
         }
+        else if (mode is null && !HostList.IsLocal(settings.Host ?? ""))
+        {
+            // The default of libpq and Npgsql, "prefer", accepts any certificate and falls back to no encryption.
+            mode = SslMode.VerifyFull;
+        }
         else if (mode == SslMode.Require && Path.Exists(root))
         {
             mode = SslMode.VerifyCA;
         }
-        else if (mode == SslMode.VerifyCA && root is null && !isReleasedForm)
+        else if (mode == SslMode.VerifyCA && root is null)
         {
             // Npgsql would accept a certificate that any public authority has issued for any host.
             throw ConnectionStringError.Invalid(
@@ -64,13 +68,17 @@ internal static class LibpqTls
         }
     }
 
-    /// <summary>The weaker modes are ignored, so that a variable that was set for psql cannot turn encryption off.</summary>
     private static SslMode? ModeOf(string? variable) => variable switch
     {
+        null or "" => null,
+        "disable" => SslMode.Disable,
+        "allow" => SslMode.Allow,
+        "prefer" => SslMode.Prefer,
         "require" => SslMode.Require,
         "verify-ca" => SslMode.VerifyCA,
         "verify-full" => SslMode.VerifyFull,
-        _ => null,
+        _ => throw ConnectionStringError.Invalid(
+            "The value of PGSSLMODE is invalid. Expected disable, allow, prefer, require, verify-ca or verify-full."),
     };
 
     /// <summary>Returns the root certificate that both libpq and Npgsql use if the connection string names none.</summary>

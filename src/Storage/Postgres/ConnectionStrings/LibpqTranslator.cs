@@ -95,13 +95,16 @@ internal static class LibpqTranslator
         return settings;
     }
 
+    /// <summary>Returns Npgsql's spelling of a TLS mode such as <c>verify-full</c>.</summary>
+    public static string SslModeOf(string value) => value.Replace("-", "", StringComparison.Ordinal);
+
     private static string KeywordOf(string name) => Keywords.GetValueOrDefault(name) ?? name.Replace('_', ' ');
 
     /// <summary>Returns Npgsql's spelling of a value, or null for the default. Npgsql validates the result.</summary>
     private static string? ValueOf(string name, string value) => name switch
     {
-        // An empty mode is an error, because the default would silently weaken the connection.
-        "sslmode" => value.Replace("-", "", StringComparison.Ordinal),
+        // An empty mode is an error, as in libpq, because it is usually a variable that is not set.
+        "sslmode" => SslModeOf(value),
         "channel_binding" or "gssencmode" => value,
         _ when value.Length == 0 => null,
         "port" when IsList(value) => null,

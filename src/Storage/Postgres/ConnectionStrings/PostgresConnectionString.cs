@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace OpSync.Storage.Postgres.ConnectionStrings;
 
-/// <summary>A validated connection string in one of three forms. The first two mean what they mean to psql.</summary>
+/// <summary>A validated connection string in one of three forms. TLS modes have psql's meaning in all of them.</summary>
 /// <remarks>
 /// <code>
 /// postgresql://opsync@db/opsync?sslmode=require               UrlForm
@@ -48,33 +48,25 @@ public sealed class PostgresConnectionString
     /// <param name="environment">Returns the value of an environment variable, or null.</param>
     internal static PostgresConnectionString Parse(string text, Func<string, string?> environment)
     {
-        if (UrlForm.Matches(text))
-            return WithLibpqTls(ParseLibpqForm(UrlForm.Split(text.TrimEnd())), environment, isReleasedForm: true);
+        NpgsqlConnectionStringBuilder settings = ParseAnyForm(text);
+        LibpqTls.Apply(settings, environment);
+        return new PostgresConnectionString(settings);
+    }
+
+    private static NpgsqlConnectionStringBuilder ParseAnyForm(string text)
+    {
+        if (UrlForm.Matches(text)) return ParseLibpqForm(UrlForm.Split(text.TrimEnd()));
 
         // Some strings fit two forms, such as "options=-c a=b;host=db". The semicolon form is older, so it takes precedence.
         bool isKeywordForm = KeywordForm.Matches(text);
-        NpgsqlConnectionStringBuilder settings;
         try
         {
-            settings = ParseSemicolonForm(text);
+            return ParseSemicolonForm(text);
         }
         catch (DatabaseRefusedException) when (isKeywordForm)
         {
-            return WithLibpqTls(ParseKeywordForm(text), environment, isReleasedForm: false);
+            return ParseKeywordForm(text);
         }
-
-        // "host=db" alone has the same parameters in both forms.
-        return isKeywordForm && !text.Contains(';', StringComparison.Ordinal)
-            ? WithLibpqTls(settings, environment, isReleasedForm: true)
-            : new PostgresConnectionString(settings);
-    }
-
-    /// <param name="isReleasedForm">True if OpSync 0.5.0 accepted this form.</param>
-    private static PostgresConnectionString WithLibpqTls(
-        NpgsqlConnectionStringBuilder settings, Func<string, string?> environment, bool isReleasedForm)
-    {
-        LibpqTls.Apply(settings, environment, isReleasedForm);
-        return new PostgresConnectionString(settings);
     }
 
     private static NpgsqlConnectionStringBuilder ParseLibpqForm(List<ConnectionParameter> parameters)
@@ -98,7 +90,11 @@ public sealed class PostgresConnectionString
     {
         NpgsqlConnectionStringBuilder settings = [];
         foreach ((string name, string value) in ParameterValidator.Validate(SemicolonForm.Split(text), settings.ContainsKey))
-            ParameterValidator.Set(settings, name, name, value.Length > 0 ? value : null);
+        {
+            string spelled = name is "sslmode" or "ssl mode" ? LibpqTranslator.SslModeOf(value) : value;
+            ParameterValidator.Set(settings, name, name, value.Length > 0 ? spelled : null);
+        }
+
         ValidateHosts(settings);
         return settings;
     }
