@@ -5,6 +5,9 @@ namespace OpSync.Storage;
 /// </summary>
 public static class NetworkDisk
 {
+    /// <summary>The sentence that follows the warning if OpSync refuses to write.</summary>
+    public const string Override = "To accept the risk, set allowNetworkDisk in the file, or OPSYNC_ALLOW_NETWORK_DISK=true.";
+
     private static readonly HashSet<string> Formats = new(StringComparer.Ordinal)
     {
         "9p", "afpfs", "afs", "beegfs", "ceph", "cifs", "fuse.ceph", "fuse.glusterfs", "fuse.s3fs", "fuse.sshfs", "glusterfs",

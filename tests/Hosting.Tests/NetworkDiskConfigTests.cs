@@ -11,8 +11,8 @@ public sealed class NetworkDiskConfigTests
     [Theory]
     [InlineData("", false, true)]
     [InlineData(""" "allowNetworkDisk": true, """, false, false)]
-    [InlineData("", true, false)]
-    public void Only_a_new_store_is_refused_unless_it_is_allowed(string settings, bool hasState, bool isRefused)
+    [InlineData("", true, true)]
+    public void Store_is_refused_unless_it_is_allowed(string settings, bool hasState, bool isRefused)
     {
         Skip.UnlessLinux();
         using TempDirectory temp = new();
@@ -29,5 +29,20 @@ public sealed class NetworkDiskConfigTests
         Assert.Contains(
             isRefused ? values.Problems : values.Warnings,
             static p => p.Text.Contains("network file system (nfs4)", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Symlink_from_a_network_disk_to_a_local_one_is_accepted()
+    {
+        Skip.UnlessLinux();
+        using TempDirectory temp = new();
+        Directory.CreateDirectory(temp["home"]);
+        Directory.CreateSymbolicLink(temp["home/data"], Directory.CreateDirectory(temp["local"]).FullName);
+        File.WriteAllText(temp["mounts"], $"server:/export {temp["home"]} nfs4 rw 0 0\n");
+        File.WriteAllText(temp["x.json"], """{ "dataDir": "home/data", "chains": [ { "network": "op-mainnet" } ] }""");
+        SettingValues values = new();
+        values.AddFile(temp["x.json"]);
+
+        Assert.NotNull(new ServiceConfigParser(values, Role.Up) { Mounts = new MountCheck(temp["mounts"]) }.Parse());
     }
 }

@@ -68,6 +68,17 @@ internal static class AmbientConfig
         return values.Has(Settings.Postgres) && IsSame(values.DataDir, dataDir);
     }
 
+    /// <summary>Every command calls this before it writes to a SQLite store. Warns if a network disk is allowed.</summary>
+    /// <param name="file">The configuration file that a flag names, if any.</param>
+    /// <exception cref="UsageException">A directory is on a network file system, and the settings do not allow that.</exception>
+    public static void RequireLocalDisk(IEnumerable<string> directories, string? file = null)
+    {
+        if (directories.Select(new MountCheck().FindNetworkDisk).FirstOrDefault(static w => w is not null) is not { } warning)
+            return;
+        if (!Read(file).Get(Settings.AllowNetworkDisk)) throw new UsageException($"{warning} {NetworkDisk.Override}");
+        Terminal.WriteError($"warning: {warning}");
+    }
+
     /// <summary>Returns the identity file of the locally configured service, or what takes its place in a cluster.</summary>
     public static string Identity()
     {

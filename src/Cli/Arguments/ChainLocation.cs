@@ -42,7 +42,7 @@ internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnly
     /// <summary>Opens the directory for writing, creating it if necessary.</summary>
     public DataDirectory OpenWriter()
     {
-        if (NetworkDisk.Warning(Directory) is { } warning) Console.Error.WriteLine($"warning: {warning}");
+        AmbientConfig.RequireLocalDisk([Directory]);
         try
         {
             return ChainDirectory.OpenWriter(Directory, Chain, Rollup);

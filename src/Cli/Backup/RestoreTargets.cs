@@ -1,4 +1,5 @@
 using System.Globalization;
+using OpSync.Cli.Arguments;
 using OpSync.Hosting;
 using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Identity;
@@ -25,7 +26,7 @@ internal sealed class RestoreTargets : IDisposable
 
     private readonly SortedDictionary<string, StagingDirectory> _elsewhere = new(StringComparer.Ordinal);
 
-    /// <exception cref="UsageException">The data directory is not empty.</exception>
+    /// <exception cref="UsageException">The data directory is not empty, or a directory is on a network disk.</exception>
     /// <exception cref="DiskNotMountedException">Its disk is not mounted.</exception>
     public RestoreTargets(DataPaths paths, MountCheck disks)
     {
@@ -44,6 +45,7 @@ internal sealed class RestoreTargets : IDisposable
             }
         }
 
+        AmbientConfig.RequireLocalDisk([paths.Root, .. _chains.Values]);
         _mountPoints =
         [
             .. _chains.Values.Except(paths.ExternalChains.Values).Select(TopLevelNameOf)

@@ -56,7 +56,12 @@ internal sealed class StoredBlocks : IAsyncDisposable
             case ({ } path, null):
                 string found = ChainDirectory.Find(path, identity?.ChainId);
                 FileOwnership.Track(found);
-                if (isWriter) DiskBallast.ReleaseIfDiskFull(found);
+                if (isWriter)
+                {
+                    AmbientConfig.RequireLocalDisk([found]);
+                    DiskBallast.ReleaseIfDiskFull(found);
+                }
+
                 DataDirectory directory = isWriter
                     ? DataDirectory.OpenWriter(found, identity)
                     : DataDirectory.OpenReader(found, identity);

@@ -36,6 +36,7 @@ internal static class ChainsCommand
                 var (named, connection) => (named ?? "", connection),
             };
             bool isConfirmed = parsed.GetValue(yes);
+            if (database is null && directory.Length > 0) AmbientConfig.RequireLocalDisk([directory], parsed.GetValue(config));
             if (database is null) await DeleteInDirectoryAsync(directory, chainId, isConfirmed, cancellationToken);
             else await DeleteInDatabaseAsync(ValueParser.Database(database), chainId, isConfirmed, cancellationToken);
             await Console.Out.WriteLineAsync($"Deleted the data of chain {chainId}.", CancellationToken.None);

@@ -113,6 +113,7 @@ internal static class DemoCommand
     /// <param name="kept">The directory from the command line, or null for a temporary one.</param>
     private static string CreateDirectory(string? kept)
     {
+        AmbientConfig.RequireLocalDisk([kept ?? Path.GetTempPath()]);
         if (kept is null) return Directory.CreateTempSubdirectory("opsync-demo-").FullName;
         if (Directory.Exists(kept) && Directory.EnumerateFileSystemEntries(kept).Any())
         {

@@ -133,17 +133,18 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
 
     private void CheckNetworkDisk(string dataDir, IEnumerable<ChainConfig> chains)
     {
-        // Do not access a chain's disk, because it may hang.
-        string? warning = NetworkDisk.Warning(dataDir) ?? chains
-            .Select(c => NetworkDisk.Warning(c.DataDir, Mounts.FormatOf(c.DataDir)))
-            .FirstOrDefault(static w => w is not null);
+        bool isAllowed = values.Get(Settings.AllowNetworkDisk);
+        string? warning = Mounts.FindNetworkDisk(dataDir) ?? chains.Select(CheckChain).FirstOrDefault(static w => w is not null);
         if (warning is null) return;
+        if (isAllowed) values.Warnings.Add(new ConfigProblem(Settings.DataDir.Path, "", warning));
+        else values.AddError(Settings.DataDir, $"{warning} {NetworkDisk.Override}");
 
-        // A service that already has data only gets a warning, because stopping it would not make that data safer.
-        if (values.Get(Settings.AllowNetworkDisk) || StateDirectory.Exists(dataDir) || DataDirectory.HasBlocks(dataDir))
-            values.Warnings.Add(new ConfigProblem(Settings.DataDir.Path, "", warning));
-        else
-            values.AddError(Settings.DataDir, $"{warning} To accept the risk, set {Settings.AllowNetworkDisk.Path}.");
+        // A chain's disk may hang, so access it only before a refusal: a symlink may lead to a local disk.
+        string? CheckChain(ChainConfig chain)
+        {
+            string? listed = NetworkDisk.Warning(chain.DataDir, Mounts.FormatOf(chain.DataDir));
+            return listed is null || isAllowed ? listed : Mounts.FindNetworkDisk(chain.DataDir);
+        }
     }
 
     private string KeyFile(string dataDir, SiloCluster? cluster)

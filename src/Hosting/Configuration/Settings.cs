@@ -23,7 +23,7 @@ internal static class Settings
 
     public static readonly Setting<string> DataDir = FilePath("dataDir", "opsync-data", "Directory for all stored data");
     public static readonly Setting<bool> AllowNetworkDisk = Switch(
-        "allowNetworkDisk", false, "Create a store on a network file system, although SQLite can corrupt its files there");
+        "allowNetworkDisk", false, "Write to a store on a network file system, although SQLite can corrupt its files there");
     public static readonly Setting<string?> Postgres = Text(
         "postgres", "Connection string of a PostgreSQL database that stores blocks and state instead of dataDir") with
     {

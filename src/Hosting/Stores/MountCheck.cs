@@ -74,6 +74,10 @@ internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", s
     /// </summary>
     public string? FormatOf(string path) => Find(path)?.Format;
 
+    /// <summary>Returns a warning if a directory is, or will be, on a network file system. Follows symlinks.</summary>
+    public string? FindNetworkDisk(string directory) =>
+        NetworkDisk.Warning(directory) ?? NetworkDisk.Warning(directory, FormatOf(Resolve(Path.GetFullPath(directory))));
+
     private string NameOf(string path) => Find(Resolve(path)) is { } disk ? $"{disk.Source} at {disk.Point}" : "";
 
     private Mount? Find(string path) =>
