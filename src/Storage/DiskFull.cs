@@ -39,6 +39,18 @@ public static class DiskFull
         return Drive(directory) is { } drive ? Math.Min(most, drive.Size / share) : most;
     }
 
+    /// <summary>Returns why callers' fetches must wait, or null if enough space is free or that is unknown.</summary>
+    /// <param name="tipBytes">Bytes that must stay free; reduced on a small disk.</param>
+    public static string? CheckCallerSpace(string directory, long tipBytes)
+    {
+        const int share = 5;
+        if (Drive(directory) is not { } drive) return null;
+        long reserved = Math.Min(tipBytes, drive.Size / share);
+        return drive.Free >= reserved ? null
+            : $"The disk has less than {reserved / 1_000_000} MB free, which OpSync reserves for new blocks. Fetching continues "
+                + "when there is more: enlarge the disk, set 'keep', or delete old blocks with 'opsync blocks prune'.";
+    }
+
     /// <summary>Returns the mount point of a directory's file system.</summary>
     public static string RootOf(string directory)
     {

@@ -37,6 +37,9 @@ public sealed record StorageOptions
     /// </summary>
     public long ReserveBytes { get; init; } = 150_000_000;
 
+    /// <summary>Disk space that callers' fetches leave free, at most 1/5 of the disk. Zero if no tip is followed.</summary>
+    public long TipBytes { get; init; }
+
     /// <summary>Simulated disk size for payload files, for disk-full tests; 0 for the real disk.</summary>
     internal long PayloadBytesMax { get; set; }
 

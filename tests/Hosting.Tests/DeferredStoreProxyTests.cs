@@ -162,6 +162,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
         OpSync.Silo.Chains.ServedChain late = stores.Chains[1];
         Assert.NotNull((await late.Store.GetUsageAsync(Token)).Problem);
         await Assert.ThrowsAsync<StoreUnavailableException>(async () => await late.Tries!.FindAsync(create: true, Token));
+        await Assert.ThrowsAsync<StoreUnavailableException>(async () => await late.Store.CheckCallerSpaceAsync(Token));
 
         await repair();
         await TestTime.UntilAsync(async () => (await late.Store.GetUsageAsync(Token)).Problem, static p => p is null);

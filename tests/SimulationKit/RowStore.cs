@@ -33,6 +33,9 @@ internal abstract class RowStore(StoredChain rows) : IBlockStore
     /// <summary>The reason why the store reports that it is full, or null.</summary>
     public string? Problem { get; set; }
 
+    /// <summary>The reason why callers' fetches must wait for disk space, or null.</summary>
+    public string? DiskWait { get; set; }
+
     protected StoredChain Rows => rows;
 
     public bool Repoint(IReadOnlyList<BlockId> blocks, TrustRank rank) =>
@@ -125,6 +128,8 @@ internal abstract class RowStore(StoredChain rows) : IBlockStore
         Before(nameof(GetUsageAsync), 0);
         return new(new StoreUsage(Blocks: 0, Bytes: 0, Free: null, Problem));
     }
+
+    public ValueTask<string?> CheckCallerSpaceAsync(CancellationToken cancellationToken) => new(DiskWait);
 
     /// <returns>Zero, because this store does not count blocks.</returns>
     public async ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken)

@@ -133,6 +133,9 @@ public sealed record RangeContext(
 
     /// <summary>The value for <see cref="RangeReport.PostedBy"/>; null to keep the previous one.</summary>
     [Id(50)] public string[]? PostedBy { get; init; }
+
+    /// <summary>Why the range must send no requests until more disk space is free; null if it may send them.</summary>
+    [Id(51)] public string? DiskWait { get; init; }
 }
 
 /// <summary>Outcomes of requests of one range.</summary>

@@ -113,6 +113,7 @@ internal sealed class ChainGrain(
         range.AwaitsPruning = post.Purpose is null && _holds.MustWait(range.Target);
         if (range.IsForCaller)
         {
+            await CheckDiskAsync();
             range.Owners = [];
             RangeOwners.Join(range, post);
         }
@@ -380,6 +381,7 @@ internal sealed class ChainGrain(
         if (_holds.ExpirePruning()) await TryAsync(WriteAsync());
         _streams.Review();
         await TryAsync(EndExpiredChunksAsync());
+        if (Document.Ranges.Exists(static r => r.IsForCaller) && await CheckDiskAsync()) await NotifyRangesAsync();
         Dictionary<string, RangeReport> reports = [];
         foreach (ChainDocument.OpenRange range in Document.Ranges.ToArray())
         {
@@ -415,6 +417,22 @@ internal sealed class ChainGrain(
         else if (_order.Overlaps.Before(range.Id).Any())
             await GrainFactory.GetRange(ChainId, range.Id).OthersStored(ended: false);
         return report;
+    }
+
+    /// <summary>Decides whether callers' ranges wait for disk space. If the store does not respond, nothing changes.</summary>
+    /// <returns>True if the decision has changed.</returns>
+    private async Task<bool> CheckDiskAsync()
+    {
+        if (stores.Find(ChainId) is not { } store) return false;
+        try
+        {
+            return _order.SetDiskWait(await store.CheckCallerSpaceAsync(CancellationToken.None));
+        }
+        catch (IOException e)
+        {
+            SharedLog.CallFailed(log, "store", e);
+            return false;
+        }
     }
 
     /// <summary>Lets a waiting range start. Persisted first, because the range's blocks are held only from then on.</summary>
@@ -567,6 +585,7 @@ internal sealed class ChainGrain(
         {
             ReadLimit = _holds.LimitOf(range.Target),
             AwaitsPruning = range.AwaitsPruning,
+            DiskWait = _order.DiskWaitOf(range),
             IsConfirmed = range.IsConfirmed,
             Caller = RangeOwners.FindMostUrgent(range),
             PostedBy = RangeOwners.ListCallers(range),

@@ -8,9 +8,31 @@ namespace OpSync.Grains.Ranges;
 internal sealed class ChainRangeOrder(ChainDocument document)
 {
     private readonly HashSet<string> _tryAnchor = [];   // ranges that fetch their anchor even if another range has that height
+    private string? _diskWait;
 
     /// <summary>The current assignment of heights to ranges.</summary>
     public RangeOverlapAssignment Overlaps => new(document.Ranges.Select(DemandOf));
+
+    /// <summary>Returns why a range waits for disk space, or null. Only callers' ranges wait.</summary>
+    public string? DiskWaitOf(ChainDocument.OpenRange range) => range.IsForCaller ? _diskWait : null;
+
+    /// <summary>Starts or ends the callers' wait for disk space. A waiting range leaves its heights to the others.</summary>
+    /// <returns>True if that is a change.</returns>
+    public bool SetDiskWait(string? reason)
+    {
+        if (reason == _diskWait) return false;
+        _diskWait = reason;
+        if (reason is not null) return true;
+
+        // Ranges that took over their heights keep them, unless they are less urgent.
+        foreach (ChainDocument.OpenRange range in document.Ranges.FindAll(static r => r.IsForCaller))
+        {
+            PutLast(range);
+            Prioritize(range);
+        }
+
+        return true;
+    }
 
     /// <summary>Returns the heights that other ranges fetch for a range, and its effective priority.</summary>
     public (BlockRange[] Withheld, int Priority) AssignmentOf(ChainDocument.OpenRange range)
@@ -97,6 +119,9 @@ internal sealed class ChainRangeOrder(ChainDocument document)
         document.Ranges.Insert(to, range);
     }
 
-    private static RangeDemand DemandOf(ChainDocument.OpenRange range) =>
-        new(range.Id, range.Target.ToTarget(), range.Priority, range.Paused || range.AwaitsPruning);
+    private RangeDemand DemandOf(ChainDocument.OpenRange range)
+    {
+        bool isPaused = range.Paused || range.AwaitsPruning || DiskWaitOf(range) is not null;
+        return new RangeDemand(range.Id, range.Target.ToTarget(), range.Priority, isPaused);
+    }
 }

@@ -62,6 +62,7 @@ internal sealed class SyncRangeGrain(
     private long _contextSequence = -1;
     private TimeSpan _contextAt;
     private bool _awaitsPruning;
+    private string? _diskWait;
     private string _caller = "";
     private long _stateChanges;
     private int _lostSilos = placement.LostSilos;
@@ -132,6 +133,8 @@ internal sealed class SyncRangeGrain(
         if (IsOpen) Document.PostedBy = context.PostedBy ?? Document.PostedBy;   // persisted with the next write
         _runner?.Priority = context.Priority;
         _headers?.SetSources(context.Peers);
+        if ((context.DiskWait ?? _diskWait) is not null) Step(new RangeEvent.DiskWait(context.DiskWait));
+        _diskWait = context.DiskWait;
         Step(new RangeEvent.Withheld(context.Withheld));
         Step(context.ToPeers());
         if (context.PreferredPeer is { } preferred) Step(new RangeEvent.Preferred(new PeerKey(preferred)));

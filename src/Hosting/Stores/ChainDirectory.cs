@@ -92,9 +92,9 @@ internal static class ChainDirectory
     /// </param>
     /// <param name="from">Path of the rollup file, if it should be recorded.</param>
     public static DataDirectory OpenWriter(
-        string directory, ChainSpec chain, ReadOnlyMemory<byte>? rollup, string? from = null)
+        string directory, ChainSpec chain, ReadOnlyMemory<byte>? rollup, string? from = null, StorageOptions? options = null)
     {
-        DataDirectory opened = DataDirectory.OpenWriter(directory, ChainIdentity.Of(chain));
+        DataDirectory opened = DataDirectory.OpenWriter(directory, ChainIdentity.Of(chain), options);
         try
         {
             if (rollup is { } json) SaveRollup(directory, json, from);

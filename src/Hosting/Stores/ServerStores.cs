@@ -14,6 +14,12 @@ namespace OpSync.Hosting.Stores;
 /// </summary>
 internal sealed class ServerStores : IAsyncDisposable
 {
+    /// <summary>
+    /// Disk space that callers' fetches leave to the tip: 2 days of OP Mainnet, or 8 hours of Base. It also absorbs the blocks
+    /// that a range stores before it stops.
+    /// </summary>
+    private const long TipBytes = 2_000_000_000;
+
     /// <summary>How long startup waits for a chain's directory to open before continuing with the other chains.</summary>
     private static readonly TimeSpan OpenGracePeriod = TimeSpan.FromSeconds(15);
 
@@ -105,7 +111,8 @@ internal sealed class ServerStores : IAsyncDisposable
         bool isElsewhere = paths.ExternalChains.ContainsKey(chain.Spec.ChainId);
         disks.Check(chain.DataDir, note);
         if (isElsewhere) DiskBallast.ReleaseIfDiskFull(chain.DataDir);
-        DataDirectory directory = ChainDirectory.OpenWriter(chain.DataDir, chain.Spec, chain.Rollup, chain.RollupFile);
+        DataDirectory directory = ChainDirectory.OpenWriter(
+            chain.DataDir, chain.Spec, chain.Rollup, chain.RollupFile, new StorageOptions { TipBytes = TipBytes });
         disks.RecordMount(chain.DataDir, note);
         if (directory.Notice is { } notice) Warn(notice);
         return new ChainStore(directory.Blocks, StateTries.In(directory), directory)

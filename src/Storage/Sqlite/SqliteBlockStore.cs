@@ -178,6 +178,13 @@ public sealed class SqliteBlockStore : IBlockStore
         };
     }
 
+    public ValueTask<string?> CheckCallerSpaceAsync(CancellationToken cancellationToken)
+    {
+        if (_options.TipBytes == 0) return default;
+        string directory = Path.GetDirectoryName(_files.Directory)!;
+        return _threads.ReadAsync(_ => DiskFull.CheckCallerSpace(directory, _options.TipBytes), cancellationToken);
+    }
+
     public ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.FindCut(bytes, cancellationToken), cancellationToken);
 

@@ -107,6 +107,11 @@ internal sealed class RequestScheduler
     /// <summary>True while no requests may be sent.</summary>
     public bool IsPaused { get; set; }
 
+    /// <summary>Why no requests may be sent until more disk space is free, or null.</summary>
+    public string? DiskWait { get; set; }
+
+    private bool IsStopped => IsPaused || DiskWait is not null;
+
     /// <summary>False while hedging is pointless because nothing can be stored.</summary>
     public bool MayHedge { get; set; } = true;
 
@@ -323,7 +328,7 @@ internal sealed class RequestScheduler
         UnparkForNewPeers();
         _tracker.BeginStep();
         _hedger.BeginStep();
-        if (IsPaused || now < Bytes.LowMemoryUntil) return;
+        if (IsStopped || now < Bytes.LowMemoryUntil) return;
         _rate.Advance(now);
 
         // The cursor's height may exceed the limits; otherwise a full quarantine would deadlock waiting for it. If linked blocks
@@ -351,7 +356,7 @@ internal sealed class RequestScheduler
     {
         TimeSpan due = _retries.NextDue;
         if (InFlightRequests.Oldest is { Value: var oldest }) due = Min(due, After(oldest.RequestedAt, _options.ReplyLost));
-        if (IsPaused) return due;
+        if (IsStopped) return due;
         due = Min(due, _hedger.NextDue);
         if (Window.Wanted.Count + Window.Parked.Count == 0) return due;
         if (_scanFrom >= 0) due = Min(due, After(now, RescanDelay));

@@ -68,6 +68,10 @@ public abstract record RangeEvent
     /// </summary>
     public sealed record Pause(bool On) : RangeEvent;
 
+    /// <summary>The range starts or stops waiting for disk space. While it waits, it behaves as a paused one.</summary>
+    /// <param name="Reason">Human-readable reason for the wait, or null at its end.</param>
+    public sealed record DiskWait(string? Reason) : RangeEvent;
+
     /// <summary>
     /// The range's memory share has changed. Its own limits still apply, and blocks that are already in memory may stay.
     /// </summary>

@@ -108,7 +108,7 @@ internal sealed class RangeStatusBuilder(
     private (StallReason Reason, string Text) Explain(TimeSpan now)
     {
         if (_requests.IsPaused) return (StallReason.Paused, "Paused by its owner.");
-        if (promotions.StoreStall is { } stall) return (StallReason.StoreStalled, stall);
+        if ((promotions.StoreStall ?? _requests.DiskWait) is { } stall) return (StallReason.StoreStalled, stall);
         long depth = blocks.NextMissing(_window.Base);
         bool isCursor = depth == range.Cursor;
         bool isBelowShare = depth < 0 || depth >= _window.Base + _bytes.Share.Blocks;

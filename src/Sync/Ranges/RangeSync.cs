@@ -174,6 +174,9 @@ public sealed class RangeSync
             case RangeEvent.Pause pause:
                 _requests.IsPaused = pause.On;
                 break;
+            case RangeEvent.DiskWait wait:
+                _requests.DiskWait = wait.Reason;
+                break;
             case RangeEvent.WindowResized resized:
                 _requests.Bytes.Share = resized.Share;
                 break;

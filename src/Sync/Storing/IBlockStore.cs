@@ -141,6 +141,12 @@ public interface IBlockStore : IAsyncDisposable
     ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken);
 
     /// <summary>
+    /// Returns why callers' fetches must wait, if the remaining disk space is reserved for the tip. Returns null if there is
+    /// more, or if the store does not know its free space.
+    /// </summary>
+    ValueTask<string?> CheckCallerSpaceAsync(CancellationToken cancellationToken) => default;
+
+    /// <summary>
     /// Returns the lowest height from which the stored blocks total at most the given bytes; 0 if no block is below it.
     /// Size-based pruning uses this to decide what to retain.
     /// </summary>

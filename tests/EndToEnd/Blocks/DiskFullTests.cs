@@ -54,7 +54,7 @@ public sealed class DiskFullTests
     [Fact]
     public async Task Service_on_a_full_disk_starts_reports_the_problem_and_resumes_after_pruning()
     {
-        const int blocks = 2_200, half = blocks / 2;   // 66 MB, of which two thirds fit on the small disk
+        const int blocks = 2_200, half = blocks / 2;   // 66 MB
         using TempDirectory temp = new();
         await using SmallDisk disk = await SmallDisk.MountAsync(temp["disk"], megabytes: 64);
         string[] names = ["--rollup", temp["rollup.json"]], source = [.. names, "--data-dir", temp["source"]];
@@ -70,14 +70,19 @@ public sealed class DiskFullTests
         {
             string lower = await first.PostRangeAsync(1, half, middle);
             await first.UntilAsync(lower, r => (string?)r["state"] == "complete");
+
+            // The range waits, because less than a fifth of the disk is free.
+            await ResizeAsync(disk, freeMegabytes: 7);
             upper = await first.PostRangeAsync(half + 1, blocks, tip[1]);
-            await first.UntilAsync(upper, r => $"{r["stall"]?["text"]}".Contains("No space", StringComparison.Ordinal));
+            await first.UntilAsync(upper, r => $"{r["stall"]?["text"]}".Contains("reserves for new", StringComparison.Ordinal));
+            await UntilResponseAsync(first, "/readyz", HttpStatusCode.OK);
         }
+
+        await ResizeAsync(disk, freeMegabytes: 3);
 
         // The service starts on the full disk so that the operator can diagnose and fix the problem.
         await using Service service = await Service.StartAsync(up);
 
-        // Stopping freed the write-ahead logs, so the range may store a few more blocks first.
         await UntilResponseAsync(service, "/readyz", HttpStatusCode.ServiceUnavailable, "opsync blocks prune");
         await UntilResponseAsync(service, "/readyz/reads", HttpStatusCode.OK);
         string[] there = ["--gateway", service.Address];
@@ -85,11 +90,10 @@ public sealed class DiskFullTests
             () => Opsync.RunAsync(["status", "--wide", .. there]),
             static status => status.ExitCode == 0 && Regex.IsMatch(status.Output, "The disk of .+ is full"));
         (await Opsync.RunAsync(["blocks", "prune", .. there, "--below", $"{half}", "--force"])).ExpectExit(0);
+        await UntilResponseAsync(service, "/readyz", HttpStatusCode.OK);
+        await disk.ResizeAsync(megabytes: 128);
         JsonNode done = await service.UntilAsync(upper, r => (string?)r["state"] != "running");
         Assert.Equal("complete", (string?)done["state"]);
-
-        // The files of the pruned blocks are compacted first.
-        await UntilResponseAsync(service, "/readyz", HttpStatusCode.OK);
     }
 
     /// <summary>
@@ -116,6 +120,12 @@ public sealed class DiskFullTests
         await File.WriteAllBytesAsync(Path.Combine(data, "ballast"), new byte[mebibyte], TestContext.Current.CancellationToken);
         disk.Fill();
         Assert.Equal(below - 1, (long)(await Opsync.RunAsync(prune)).ExpectExit(0).Json["pruned"]!);
+    }
+
+    private static Task ResizeAsync(SmallDisk disk, int freeMegabytes)
+    {
+        DriveInfo drive = new(disk.Path);
+        return disk.ResizeAsync((int)((drive.TotalSize - drive.AvailableFreeSpace) >> 20) + freeMegabytes);
     }
 
     /// <summary>Waits until a route returns the status code, with a body that contains the text.</summary>

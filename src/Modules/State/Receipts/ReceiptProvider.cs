@@ -192,6 +192,9 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, I
             return;
         }
 
+        // Old receipts are stored only for later callers, so they must not use the space that is reserved for the tip.
+        if (await store.CheckCallerSpaceAsync(CancellationToken.None) is not null && !await IsNewAsync(chainId, refs)) return;
+
         List<StoredReceipts> items = [];
         for (int i = 0; i < refs.Length; i++)
         {
