@@ -23,7 +23,7 @@ public sealed class NetworkDiskCommandTests : IDisposable
         File.WriteAllText(_temp["mounts"], $"server:/export {_temp["nfs"]} nfs4 rw 0 0\n");
         (await Opsync.RunAsync(["demo-chain", .. store, "--blocks", "3"])).ExpectExit(0);
         (await RunAsync(["backup", _temp["nfs/backup"], "--data-dir", data])).ExpectExit(0);
-        (await Opsync.RunAsync(["export", _temp["blocks.rlp"], "--from", "1", "--to", "3", .. store])).ExpectExit(0);
+        (await Opsync.RunAsync(["export", _temp["blocks.rlp"], "--first", "1", "--last", "3", .. store])).ExpectExit(0);
 
         string[][] writers =
         [

@@ -19,7 +19,7 @@ internal sealed class SimChains(GrainWorld world) : IBlockStores, IHeadSourcePol
 
     public RetentionPolicy? RetentionOf(ulong chainId) => world.Plan.Keep;
 
-    public RetentionPolicy? ReceiptRetentionOf(ulong chainId) => null;
+    public RetentionPolicy? ReceiptRetentionOf(ulong chainId) => world.Plan.Receipts;
 
     public ChainSpec? SpecOf(ulong chainId) => ChainIds.Contains(chainId) ? world.Plan.Chain(chainId).Spec : null;
 

@@ -28,6 +28,9 @@ internal sealed record WorldPlan
     /// <summary>The retention policy of all chains; null to retain everything.</summary>
     public RetentionPolicy? Keep { get; init; }
 
+    /// <summary>The retention of receipts; null to retain them as long as their blocks.</summary>
+    public RetentionPolicy? Receipts { get; init; }
+
     /// <summary>Chain following settings; null to run without head grains.</summary>
     public FollowOptions? Following { get; init; }
 

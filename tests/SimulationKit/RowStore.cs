@@ -36,6 +36,11 @@ internal abstract class RowStore(StoredChain rows) : IBlockStore
     /// <summary>The reason why callers' fetches must wait for disk space, or null.</summary>
     public string? DiskWait { get; set; }
 
+    /// <summary>The number of blocks in the usage, because this store does not count them.</summary>
+    public long ReportedBlocks { get; set; }
+
+    public IReceiptStore? Receipts { get; set; }
+
     protected StoredChain Rows => rows;
 
     public bool Repoint(IReadOnlyList<BlockId> blocks, TrustRank rank) =>
@@ -126,7 +131,7 @@ internal abstract class RowStore(StoredChain rows) : IBlockStore
     public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)
     {
         Before(nameof(GetUsageAsync), 0);
-        return new(new StoreUsage(Blocks: 0, Bytes: 0, Free: null, Problem));
+        return new(new StoreUsage(ReportedBlocks, Bytes: 0, Free: null, Problem));
     }
 
     public ValueTask<string?> CheckCallerSpaceAsync(CancellationToken cancellationToken) => new(DiskWait);

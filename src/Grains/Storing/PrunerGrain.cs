@@ -58,6 +58,9 @@ internal sealed class PrunerGrain(
 
     private TimeSpan Now => time.GetElapsedTime(0);
 
+    /// <summary>The last receipt policy that applied. A missing record counts as the default.</summary>
+    private string AppliedReceipts => Document.AppliedReceipts ?? $"{RetentionPolicy.Day}";
+
     private IBlockStore Store =>
         stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
 
@@ -115,9 +118,11 @@ internal sealed class PrunerGrain(
     private async Task ObservePoliciesAsync(RetentionPolicy? blocks, RetentionPolicy? receipts, StoreUsage usage)
     {
         // Blocks without a recorded policy are from an earlier release, a sync or an import, so the policy may be new to them.
-        bool mayBeNew = Document.AppliedKeep is null && usage.Blocks > (long)RetentionChangeDelay.ImmediateBlocksMax;
+        bool hasManyBlocks = usage.Blocks > (long)RetentionChangeDelay.ImmediateBlocksMax;
+        bool mayBeNew = Document.AppliedKeep is null && hasManyBlocks;
         _blockDelay.Observe(blocks, mayBeNew || IsChanged(blocks, Document.AppliedKeep, Document.DelayedKeep), Now);
-        _receiptDelay.Observe(receipts, IsChanged(receipts, Document.AppliedReceipts, Document.DelayedReceipts), Now);
+        string? appliedReceipts = hasManyBlocks ? AppliedReceipts : Document.AppliedReceipts;
+        _receiptDelay.Observe(receipts, IsChanged(receipts, appliedReceipts, Document.DelayedReceipts), Now);
         PrunerDocument next = Document with
         {
             DelayedKeep = _blockDelay.Delayed(Now)?.ToString(),
@@ -277,8 +282,8 @@ internal sealed class PrunerGrain(
     /// <summary>Returns the height below which the previous policy retains no receipts, so that a new one loses none.</summary>
     private ulong FindAppliedReceiptsEnd(ChainSpec chain, BlockRange span)
     {
-        if (Document.AppliedReceipts == $"{RetentionPolicy.Nothing}") return span.Last + 1;
-        return RetentionPolicy.TryParse(Document.AppliedReceipts ?? "", out RetentionPolicy applied)
+        if (AppliedReceipts == $"{RetentionPolicy.Nothing}") return span.Last + 1;
+        return RetentionPolicy.TryParse(AppliedReceipts, out RetentionPolicy applied)
             ? applied.FindEnd(chain, 0, 0, span.Last, needed: null)
             : 0;
     }
