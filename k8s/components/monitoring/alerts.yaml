@@ -461,6 +461,13 @@ spec:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}OpSync or one of its silos cannot reach PostgreSQL."
             description: "Check PostgreSQL and the network path to it. Do not restart OpSync, which cannot start without the database."
             runbook_url: docs/runbooks/store-failing.md
+        - alert: OpSyncPoolerExhausted
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="poolerExhausted"}[1m]))
+          labels: { code: poolerExhausted }
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The connection pooler in front of PostgreSQL has no free connection."
+            description: "Enlarge the pool: in PgBouncer, raise default_pool_size and max_client_conn. max_connections must allow as many."
+            runbook_url: docs/runbooks/store-failing.md
         - alert: OpSyncStoreUnstable
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="storeUnstable"}[1m]))
           labels: { code: storeUnstable }

@@ -327,6 +327,10 @@ public static class Conditions
         "Check PostgreSQL and the network path to it. Do not restart OpSync, which cannot start without the database.")
     { CriticalWhen = "no silo can reach it" });
 
+    public static readonly Condition PoolerExhausted = Add(new(
+        "poolerExhausted", Warning, "The connection pooler in front of PostgreSQL has no free connection.",
+        "Enlarge the pool: in PgBouncer, raise default_pool_size and max_client_conn. max_connections must allow as many."));
+
     public static readonly Condition StoreUnstable = Add(new(
         "storeUnstable", Warning, "Writes failed on 3 separate occasions in 10 minutes.",
         "OpSync's log has the errors. Check the disk, or PostgreSQL and the network path to it."));

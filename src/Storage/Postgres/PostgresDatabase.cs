@@ -28,9 +28,12 @@ public sealed class PostgresDatabase : IAsyncDisposable
     private TaskCompletionSource? _nextStateResponse;
 
     private PostgresDatabase(
-        NpgsqlDataSource source, StandbySessionEvictor standby, PostgresOptions options, int connections, string server,
-        TimeProvider time)
+        NpgsqlDataSource source, StandbySessionEvictor standby, PostgresOptions options, NpgsqlConnectionStringBuilder settings,
+        string server, TimeProvider time)
     {
+        int connections = settings.MaxPoolSize;
+        ConnectionsMax = connections;
+        Pooler = new PostgresPoolerProbe(settings, time);
         _standby = standby;
         Source = source;
         _options = options;
@@ -47,6 +50,11 @@ public sealed class PostgresDatabase : IAsyncDisposable
     /// <summary>The process's single connection pool, shared with the Orleans providers.</summary>
     public NpgsqlDataSource Source { get; }
 
+    /// <summary>The size of <see cref="Source"/>.</summary>
+    public int ConnectionsMax { get; }
+
+    public PostgresPoolerProbe Pooler { get; }
+
     /// <summary>Receives warnings for the operator, on any thread.</summary>
     public Action<string>? OnWarning { get; set; }
 
@@ -58,6 +66,9 @@ public sealed class PostgresDatabase : IAsyncDisposable
 
     /// <summary>Heights per partition for a newly added chain.</summary>
     internal long PageLength => _options.PageLength;
+
+    /// <inheritdoc cref="PostgresOptions.LockIdleTimeout"/>
+    internal TimeSpan LockIdleTimeout => _options.LockIdleTimeout;
 
     /// <summary>Opens a database, and migrates it if the options allow that.</summary>
     /// <param name="time">Clock for retries; null for the system clock.</param>
@@ -306,7 +317,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
         string server = $"PostgreSQL at {text.Host}:{text.Port}/{text.Database ?? text.Username}";
         NpgsqlDataSource source = Build(builder);
         standby.Source = source;
-        return new PostgresDatabase(source, standby, options, text.MaxPoolSize, server, time ?? TimeProvider.System);
+        return new PostgresDatabase(source, standby, options, text, server, time ?? TimeProvider.System);
     }
 
     private static NpgsqlDataSource Build(NpgsqlDataSourceBuilder builder)

@@ -40,6 +40,10 @@ internal static class PostgresFaults
     public static bool IsLockRefused(NpgsqlException e) =>
         e is PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.DeadlockDetected };
 
+    /// <summary>True if PgBouncer has too many clients, or has ended a client's wait for a server connection.</summary>
+    public static bool IsPoolerLimit(Exception e) => e is PostgresException { SqlState: PostgresErrorCodes.ProtocolViolation } p
+        && (p.MessageText.Contains("max_client_conn", StringComparison.Ordinal) || p.MessageText == "query_wait_timeout");
+
     /// <summary>Converts a driver error to the exception that a store's caller sees.</summary>
     /// <param name="server">Human-readable server address.</param>
     public static IOException Translate(NpgsqlException e, string server)
@@ -70,6 +74,12 @@ internal static class PostgresFaults
             return new StoreUnavailableException($"{server} has no free connection: {Text(e)}. {limit}", e);
         }
 
+        if (IsPoolerLimit(e))
+        {
+            const string limit = "In PgBouncer, raise default_pool_size and max_client_conn.";
+            return new StoreUnavailableException($"The pooler of {server} has no free connection: {Text(e)}. {limit}", e);
+        }
+
         if (FindTlsFailure(e) is { } tls)
         {
             string text = $"TLS handshake with {server} failed: {Text(tls)}. {TlsAdvice}";
@@ -78,8 +88,10 @@ internal static class PostgresFaults
             return tls != e && IsTransient(e) ? new StoreUnavailableException(text, e) : new IOException(text, e);
         }
 
+        string pooler = e.InnerException is TimeoutException ? " If it is behind a pooler, that pool may be exhausted." : "";
+        string retry = $"A running service retries automatically.{pooler}";
         return IsTransient(e)
-            ? new StoreUnavailableException($"{server} is unreachable: {Text(e)}. A running service retries automatically.", e)
+            ? new StoreUnavailableException($"{server} is unreachable: {Text(e)}. {retry}", e)
             : new IOException($"{server} rejected the request: {Text(e)}.", e);
     }
 

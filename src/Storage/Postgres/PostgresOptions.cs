@@ -47,6 +47,12 @@ public sealed record PostgresOptions
     /// <summary>True if the pool only reads. No failed write then tells it to leave a previous primary.</summary>
     internal bool IsForReads { get; init; }
 
+    /// <summary>
+    /// Time after which the server ends a silent session that holds the schema lock. Behind a pooler, the server's keepalives
+    /// reach only the pooler, so they do not detect a dead process.
+    /// </summary>
+    internal TimeSpan LockIdleTimeout { get; init; } = TimeSpan.FromSeconds(30);
+
     /// <summary>Settings that must match the other cluster members; null outside a cluster.</summary>
     public MemberSettings? Manner { get; init; }
 

@@ -17,7 +17,7 @@ internal static class PostgresPoolerCheck
     public static async Task RequireSessionsAsync(PostgresDatabase database, CancellationToken cancellationToken)
     {
         bool isShared = await database.RunAsync(
-            database.StateGate, c => SharesSessionsAsync(c, database.Source, cancellationToken), cancellationToken)
+            database.StateGate, c => SharesSessionsAsync(c, database, cancellationToken), cancellationToken)
             .ConfigureAwait(false);
         if (!isShared) return;
         throw new DatabaseRefusedException(DatabaseRefusal.SharedSessions,
@@ -26,14 +26,15 @@ internal static class PostgresPoolerCheck
     }
 
     private static async Task<bool> SharesSessionsAsync(
-        NpgsqlConnection connection, NpgsqlDataSource source, CancellationToken cancellationToken)
+        NpgsqlConnection connection, PostgresDatabase database, CancellationToken cancellationToken)
     {
         // A pooler announces a made-up process ID in the handshake.
         Session first = await ReadSessionAsync(connection, cancellationToken).ConfigureAwait(false);
         if (first.ProcessId == connection.ProcessID) return false;
+        database.Pooler.OnPoolerFound();
         if (await ReadSessionAsync(connection, cancellationToken).ConfigureAwait(false) != first) return true;
 
-        await using NpgsqlConnection other = await source.OpenConnectionAsync(cancellationToken).ConfigureAwait(false);
+        await using NpgsqlConnection other = await database.Source.OpenConnectionAsync(cancellationToken).ConfigureAwait(false);
         if (await ReadSessionAsync(other, cancellationToken).ConfigureAwait(false) == first) return true;
 
         // Another client may have been using the first session just then.

@@ -29,11 +29,16 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
 
     private const string Markers = $"{AdvisoryLocks} AND objsubid = 2 AND classid = {MarkerClass}";
 
+    /// <summary>Has no row before PostgreSQL 14, which lacks the setting.</summary>
+    private const string IdleTimeoutRow = "pg_settings WHERE name = 'idle_session_timeout'";
+
     /// <summary>How long to wait for the lock of a just-killed predecessor to be released.</summary>
     private static readonly TimeSpan TakeTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan TakePeriod = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan WatchPeriod = TimeSpan.FromSeconds(2);
+
+    /// <summary>Interval of the statements that keep the session from reaching its idle timeout.</summary>
+    internal static readonly TimeSpan WatchPeriod = TimeSpan.FromSeconds(2);
 
     private readonly PostgresDatabase _database;
     private readonly TimeProvider _time;
@@ -142,6 +147,7 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
             {
                 await using NpgsqlCommand alive = new("SELECT pg_is_in_recovery()", _connection);
                 bool isStandby = await alive.ExecuteScalarAsync(stop).ConfigureAwait(false) is true;
+                _database.Pooler.OnLockResponse();
                 if (isStandby) await CloseAsync().ConfigureAwait(false);
             }
             else if (await TryTakeAsync(stop).ConfigureAwait(false) is false
@@ -179,15 +185,18 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
             else await connection.DisposeAsync().ConfigureAwait(false);
         }
 
-        if (taken is true) await LockChainsAsync(connection).ConfigureAwait(false);
+        if (taken is true) await PrepareSessionAsync(connection).ConfigureAwait(false);
         return taken;
     }
 
-    /// <summary>Waits if a chain is being deleted.</summary>
-    private async Task LockChainsAsync(NpgsqlConnection connection)
+    /// <summary>Sets the session's idle timeout, and locks the chains. Waits if a chain is being deleted.</summary>
+    private async Task PrepareSessionAsync(NpgsqlConnection connection)
     {
         try
         {
+            await connection.ExecuteAsync(
+                $"SELECT set_config(name, $1::int::text, false) FROM {IdleTimeoutRow}",
+                (int)_database.LockIdleTimeout.TotalMilliseconds).ConfigureAwait(false);
             await connection.ExecuteAsync(
                 $"SELECT pg_advisory_lock_shared({ChainKey("id")}) FROM unnest($1::bigint[]) id", _chains).ConfigureAwait(false);
         }
@@ -213,8 +222,10 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         _connection = null;
         try
         {
-            // A session would keep its lock after returning to the pool.
-            await using NpgsqlCommand release = new("SELECT pg_advisory_unlock_all()", connection);
+            // A session would keep its lock and its idle timeout after returning to the pool.
+            await using NpgsqlCommand release = new(
+                $"SELECT pg_advisory_unlock_all(), (SELECT set_config(name, reset_val, false) FROM {IdleTimeoutRow})",
+                connection);
             if (connection.State == System.Data.ConnectionState.Open) await release.ExecuteNonQueryAsync().ConfigureAwait(false);
         }
         catch (NpgsqlException)

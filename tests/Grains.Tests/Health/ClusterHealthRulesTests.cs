@@ -46,6 +46,21 @@ public sealed class ClusterHealthRulesTests
     }
 
     [Theory]
+    [InlineData("a 90, b 90, c 90 stopped 1", 2, "a pool of 50: 12 per silo")]
+    [InlineData(null, 0, "a pool of 16.")]
+    public void Exhausted_pooler_is_a_warning_with_its_address_and_the_number_needed(string? table, int gateways, string text)
+    {
+        SiloReport[]? silos = table is null ? null
+            : SiloListBuilder.Build([.. table.Split(", ").Select(ToEntry)], static _ => SiloState.Active, Now);
+        ClusterSnapshot cluster = new(Silos: silos) { Pooler = new("PostgreSQL at bouncer:6432", 12), Gateways = gateways };
+
+        HealthFinding finding = Assert.Single(ClusterHealthRules.Evaluate(cluster));
+
+        Assert.Equal(("poolerExhausted", Severity.Warning), (finding.Code, finding.Level));
+        Assert.Matches($"pooler of PostgreSQL at bouncer:6432.*{text}", finding.Text);
+    }
+
+    [Theory]
     [InlineData("a 90", SiloState.Active, true)]
     [InlineData("a 90", SiloState.Unreachable, false)]
     [InlineData("a 90 lost 1", SiloState.Active, false)]

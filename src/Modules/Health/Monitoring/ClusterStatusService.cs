@@ -16,7 +16,10 @@ internal sealed class ClusterStatusService(
     SiloActivityMeter activity, SiloSettings settings, TimeProvider time, ILogger<ClusterStatusService> log)
     : BackgroundService, IClusterStatus
 {
+    private static readonly TimeSpan PoolerPeriod = TimeSpan.FromSeconds(15);
+
     private volatile MembershipEntry[]? _entries;
+    private volatile ExhaustedPooler? _pooler;
     private MembershipVersion? _version;
 
     public ClusterSnapshot GetSnapshot()
@@ -24,7 +27,10 @@ internal sealed class ClusterStatusService(
         ClusterHealth health = monitor.Current;
         return new ClusterSnapshot(
             health.IsDatabaseDown,
-            _entries is { } entries ? SiloListBuilder.Build(entries, StateOf, time.GetUtcNow(), ActivityOf) : null);
+            _entries is { } entries ? SiloListBuilder.Build(entries, StateOf, time.GetUtcNow(), ActivityOf) : null)
+        {
+            Pooler = _pooler,
+        };
 
         SiloActivity? ActivityOf(SiloAddress silo) =>
             silo.Equals(self.SiloAddress) ? activity.Measure() : health.Find(silo)?.Report?.Activity;
@@ -34,8 +40,18 @@ internal sealed class ClusterStatusService(
             : health.Find(silo)?.State ?? SiloState.Active;
     }
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
-        ClusterMonitor.Period, time, RefreshAsync, e => SharedLog.Failed(log, nameof(ClusterStatusService), e), stoppingToken);
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
+        Loop.RunPeriodicAsync(ClusterMonitor.Period, time, RefreshAsync, OnError, stoppingToken),
+        Loop.RunPeriodicAsync(PoolerPeriod, time, ProbePoolerAsync, OnError, stoppingToken));
+
+    private void OnError(Exception e) => SharedLog.Failed(log, nameof(ClusterStatusService), e);
+
+    private async Task ProbePoolerAsync(CancellationToken stop)
+    {
+        if (settings.Database is not { } database) return;
+        bool isExhausted = await database.Pooler.IsExhaustedAsync(stop).ConfigureAwait(false);
+        _pooler = isExhausted ? new ExhaustedPooler(database.Server, database.ConnectionsMax) : null;
+    }
 
     private async Task RefreshAsync(CancellationToken stop)
     {

@@ -108,8 +108,10 @@ internal sealed class HealthMonitorGrain(
         PairReport? other = await pair;
         _evaluatedCluster = _cluster;
         DateTimeOffset now = time.GetUtcNow();
+        GatewayReport[]? gateways = _gateways.List(time.GetElapsedTime(0));
+        ClusterSnapshot cluster = _cluster with { Gateways = gateways?.Length ?? 0 };
         HealthInputs inputs = new(
-            Document, _cluster, [.. stores.ChainIds], chains, nodes, fleet, rollingRestart, other,
+            Document, cluster, [.. stores.ChainIds], chains, nodes, fleet, rollingRestart, other,
             pairView?.GetSnapshot() ?? default, _tracker.Summary.Troubles, now, time.GetElapsedTime(0),
             time.GetElapsedTime(_activatedAt));
         HashSet<long> wereOpen = [.. Document.Incidents.Where(static i => i.Ended is null).Select(static i => i.Id)];
@@ -121,7 +123,7 @@ internal sealed class HealthMonitorGrain(
             Delay = CatchUpEstimator.Describe(chains, _tracker.Pending, isRejoining),
             Pair = inputs.Pair.BuildReport(Environment.MachineName),
             Silos = _cluster.Silos,
-            Gateways = _gateways.List(inputs.Clock),
+            Gateways = gateways,
             Observed = ObservationSummarizer.Summarize(nodes, _tracker.List(now), now),
         };
         await NotifyAsync(update, wereOpen, other);

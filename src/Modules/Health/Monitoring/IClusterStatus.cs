@@ -14,6 +14,12 @@ internal interface IClusterStatus
 /// <param name="Silos">The silos, by name; null for a single instance.</param>
 internal sealed record ClusterSnapshot(bool IsDatabaseDown = false, SiloReport[]? Silos = null)
 {
+    /// <summary>The connection pooler, while it has no free connection; otherwise null.</summary>
+    public ExhaustedPooler? Pooler { get; init; }
+
+    /// <summary>Number of gateways that report to the health monitor.</summary>
+    public int Gateways { get; init; }
+
     /// <summary>True if some grain calls are expected to hang.</summary>
     public bool IsImpaired =>
         IsDatabaseDown || (Silos ?? []).Any(static s => s.State is SiloState.Unreachable or SiloState.NoDatabase);
@@ -22,3 +28,7 @@ internal sealed record ClusterSnapshot(bool IsDatabaseDown = false, SiloReport[]
     public bool HasSameStates(ClusterSnapshot other) => IsDatabaseDown == other.IsDatabaseDown
         && (Silos ?? []).Select(static s => s.State).SequenceEqual((other.Silos ?? []).Select(static s => s.State));
 }
+
+/// <param name="Server">The database's address, which is the pooler's.</param>
+/// <param name="PoolSize">Maximum connections of each silo.</param>
+internal sealed record ExhaustedPooler(string Server, int PoolSize);

@@ -9,6 +9,12 @@ internal static class ClusterHealthRules
     /// <summary>Silos detect the same database outage a few seconds apart, and a busy silo may miss a few probes.</summary>
     private static readonly TimeSpan SuspicionGracePeriod = TimeSpan.FromSeconds(5);
 
+    /// <summary>Default maximum of a gateway, for block reads and for its membership queries.</summary>
+    private const int GatewayConnections = 11;
+
+    /// <summary>Connections for the pooler's probe, a command and a backup.</summary>
+    private const int SpareConnections = 4;
+
     public static IEnumerable<HealthFinding> Evaluate(ClusterSnapshot cluster)
     {
         SiloReport[] silos = cluster.Silos ?? [];
@@ -25,6 +31,8 @@ internal static class ClusterHealthRules
                 GracePeriod = SuspicionGracePeriod,
             };
         }
+
+        if (cluster.Pooler is { } pooler) yield return new HealthFinding(Conditions.PoolerExhausted, Describe(pooler, cluster));
 
         if (Name(static s => s.State is SiloState.Lost or SiloState.Unreachable) is { } lost)
         {
@@ -46,5 +54,15 @@ internal static class ClusterHealthRules
             [var one] => $"Silo {one}",
             var several => $"Silos {Incidents.FormatNames(several)}",
         };
+    }
+
+    private static string Describe(ExhaustedPooler pooler, ClusterSnapshot cluster)
+    {
+        int silos = cluster.Silos?.Count(static s => s.State is not (SiloState.Stopped or SiloState.Lost)) ?? 1;
+        int needed = (silos * pooler.PoolSize) + (cluster.Gateways * GatewayConnections) + SpareConnections;
+        string parts = cluster.Silos is null ? "" : $": {pooler.PoolSize} per silo, {GatewayConnections} per gateway, "
+            + $"and {SpareConnections} spare. A member that cannot start needs its share too";
+        return $"The connection pooler of {pooler.Server} has no free connection, so writes and commands may wait. "
+            + $"OpSync needs a pool of {needed}{parts}.";
     }
 }
