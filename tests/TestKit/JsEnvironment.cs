@@ -12,31 +12,39 @@ internal static class JsEnvironment
     /// <summary>A remote registry can fail transiently.</summary>
     private const int TriesMax = 3;
 
-    private static readonly ConcurrentDictionary<
-        (string Project, string Folder), Lazy<Task<(string? Directory, string? Missing)>>> Ready =
-        new();
+    private static readonly ConcurrentDictionary<string, Lazy<Task<(string? Directory, string? Missing)>>> Ready = new();
 
     /// <summary>
     /// Returns the directory with the installed packages. Skips the calling test if node, npm or the registry is unavailable.
     /// </summary>
     /// <param name="folder">Folder in the test project with package.json, package-lock.json and scripts.</param>
     /// <param name="project">Test project folder under tests.</param>
-    public static async Task<string> RequireAsync(string folder = "js", string project = "Interop")
+    public static Task<string> RequireAsync(string folder = "js", string project = "Interop") =>
+        SkipUnlessInstalledAsync(InstallAsync(folder, project));
+
+    /// <summary>Like <see cref="RequireAsync"/>, for a folder under tools.</summary>
+    public static Task<string> RequireToolAsync(string folder) =>
+        SkipUnlessInstalledAsync(InstallOnceAsync(Path.Combine("tools", folder), $"tools-{folder}"));
+
+    /// <summary>Installs the packages of a folder. Returns their directory, or the reason why they are missing.</summary>
+    public static Task<(string? Directory, string? Missing)> InstallAsync(string folder, string project = "Interop") =>
+        InstallOnceAsync(Path.Combine("tests", project, folder), $"{project.ToLowerInvariant()}-{folder}");
+
+    private static async Task<string> SkipUnlessInstalledAsync(Task<(string? Directory, string? Missing)> installation)
     {
-        (string? directory, string? missing) = await InstallAsync(folder, project);
+        (string? directory, string? missing) = await installation;
         Assert.SkipUnless(directory is not null, missing ?? "");
         return directory!;
     }
 
-    /// <summary>Installs the packages of a folder. Returns their directory, or the reason why they are missing.</summary>
-    public static Task<(string? Directory, string? Missing)> InstallAsync(string folder, string project = "Interop") =>
-        Ready.GetOrAdd((project, folder), k => new(() => PrepareAsync(k.Project, k.Folder))).Value;
+    private static Task<(string? Directory, string? Missing)> InstallOnceAsync(string folder, string name) =>
+        Ready.GetOrAdd(folder, _ => new(() => PrepareAsync(folder, name))).Value;
 
-    private static async Task<(string? Directory, string? Missing)> PrepareAsync(string project, string folder)
+    private static async Task<(string? Directory, string? Missing)> PrepareAsync(string folder, string name)
     {
         string root = RepositoryRoot.Directory;
-        string source = Path.Combine(root, "tests", project, folder);
-        string target = Path.Combine(root, "artifacts", $"{project.ToLowerInvariant()}-{folder}");
+        string source = Path.Combine(root, folder);
+        string target = Path.Combine(root, "artifacts", name);
         if (await RunAsync("node", ["--version"], root) is { ExitCode: not 0 } node)
             return (null, $"node cannot be started: {node.Output}");
         Directory.CreateDirectory(target);

@@ -18,7 +18,7 @@ internal static class NetworkWarnings
 
         string lack = missing.Length > 0 ? $"{network} has no built-in time for {string.Join(", ", missing)}. " : "";
         string left = !hasLeft ? ""
-            : "op-node dropped this network in v1.21.0, so its built-in hardfork times date from August 2026. ";
+            : "This network has left the Superchain registry, so its built-in hardfork times and signer are no longer updated. ";
         string loss = "";
         if (Array.Find(missing, RollupWarnings.ChangesLayout) is var layout and not Fork.Bedrock)
             loss = $" Otherwise blocks are rejected after {layout} activates.";

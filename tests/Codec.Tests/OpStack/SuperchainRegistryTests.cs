@@ -64,11 +64,19 @@ public class SuperchainRegistryTests
     /// <summary>A chain with a known signer can be followed immediately.</summary>
     [Theory]
     [MemberData(nameof(Names))]
-    public void Every_built_in_chain_except_giwa_sepolia_has_a_known_signer(string name)
+    public void Every_built_in_chain_has_a_signer(string name)
     {
         Assert.True(SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _));
-        if (name != "giwa-sepolia") Assert.NotNull(Networks.SignerOf(chain.ChainId));   // missing from the registry
+        Assert.NotNull(Networks.SignerOf(chain.ChainId));
     }
+
+    [Theory]
+    [InlineData(11_155_420ul, "0xF881BF0FFC2B77adBf0cA2784aE038D78dc1853f")]   // OP Sepolia
+    [InlineData(1_868ul, "0x3cDacd9da979ab023a9f2D16C42AFA062CCF33F5")]        // Soneium
+    [InlineData(1_875ul, "0xBfea0b467A57Aa8516204E3aa057c8f583371476")]        // Whitechain
+    [InlineData(8_453ul, "0xAf6E19BE0F9cE7f8afd49a1824851023A8249e8a")]        // Base, from the additions
+    public void Chain_has_the_expected_signer(ulong chainId, string signer) =>
+        Assert.Equal(signer, $"{Networks.SignerOf(chainId)}", ignoreCase: true);
 
     [Theory]
     [InlineData("unichain", "unichain-mainnet")]
@@ -123,13 +131,13 @@ public class SuperchainRegistryTests
                 .Select(static l => l.Split(' ', 2)).ToDictionary(static l => l[0], static l => JsonNode.Parse(l[1])!.AsObject());
     }
 
-    [Fact]
-    public void Networks_that_op_node_has_dropped_are_still_known()
-    {
-        Assert.Equal(8, SuperchainRegistry.Names.Count(SuperchainRegistry.IsRemovedFromRegistry));
-        Assert.True(SuperchainRegistry.IsRemovedFromRegistry("lisk-mainnet"));
-        Assert.False(SuperchainRegistry.IsRemovedFromRegistry("base-mainnet"));
-    }
+    [Theory]
+    [InlineData("lisk-mainnet", true)]
+    [InlineData("lyra-mainnet", true)]
+    [InlineData("op-mainnet", false)]
+    [InlineData("base-mainnet", false)]
+    public void Network_is_marked_as_removed_if_it_is_no_longer_maintained(string name, bool isRemoved) =>
+        Assert.Equal(isRemoved, SuperchainRegistry.IsRemovedFromRegistry(name));
 
     private static IEnumerable<string> Keys(JsonNode json) =>
         json.AsObject().Select(static p => p.Key).Except(Optional).Order(StringComparer.Ordinal);

@@ -106,7 +106,8 @@ public sealed class RollupWarningsTests
         "hashkeychain-mainnet", "hashkeychain-mainnet has no built-in time for Holocene, Isthmus, Jovian, Karst. ",
         " Otherwise blocks are rejected after Isthmus activates.")]
     [InlineData(
-        "lisk-mainnet", "op-node dropped this network in v1.21.0, so its built-in hardfork times date from August 2026. ", "")]
+        "lisk-mainnet",
+        "This network has left the Superchain registry, so its built-in hardfork times and signer are no longer updated. ", "")]
     public void Built_in_network_with_missing_or_old_hardfork_times_warns_and_advises_a_rollup_file(
         string network, string lack, string loss) =>
         Assert.Equal(
