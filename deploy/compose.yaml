@@ -5,6 +5,7 @@
 #   echo "CLUSTER_SECRET=$(openssl rand -hex 32)" >> .env
 #   echo "OPSYNC_TOKEN=$token" >> .env
 #   echo "OPERATOR_HASH=$(printf %s "$token" | sha256sum | cut -c 1-64)" >> .env
+#   echo "L1_RPC_URL=..." >> .env    # a Sepolia execution client that you trust, from which OpSync reads the block signer
 # Then:
 #   docker compose up --build --wait
 #   docker compose exec gateway opsync status
@@ -17,6 +18,7 @@ x-opsync: &opsync
   stop_grace_period: 30s
   tmpfs: ["/tmp:size=64m,mode=1777"]
   environment: &environment
+    L1_RPC_URL: ${L1_RPC_URL:?Set L1_RPC_URL, as described at the top of compose.yaml}
     # The database has no TLS, and is reachable only on the Compose network.
     OPSYNC_POSTGRES: "Host=postgres;SSL Mode=Disable;Database=opsync;Username=opsync;Password=${POSTGRES_PASSWORD:?Choose a password for the database}"
     OPSYNC_CLUSTER_SECRET: ${CLUSTER_SECRET:?Create the cluster secret, as described at the top of compose.yaml}

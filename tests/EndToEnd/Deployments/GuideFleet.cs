@@ -105,6 +105,7 @@ internal sealed class GuideFleet : IAsyncDisposable
             // The guide's steps for a custom chain.
             JsonObject chain = own["chains"]![0]!.AsObject();
             chain.Remove("network");
+            chain.Remove("l1");
             foreach (string key in (string[])["rollup", "peers"]) chain[key] = trial["chains"]![0]![key]!.DeepClone();
             await File.WriteAllTextAsync(_temp[$"{machine}/opsync.json"], own.ToJsonString(), Token);
         }

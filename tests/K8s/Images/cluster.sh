@@ -42,7 +42,7 @@ chain=(--rollup /etc/opsync/rollup.json --data-dir /etc/opsync/chain)
 anchor=$(start --rm opsync demo-chain "${chain[@]}" --blocks 100 | cut -d ' ' -f 1)
 start -di --name peer opsync demo-peer "${chain[@]}" >/dev/null
 until peer=$(pod logs peer | grep p2p); do sleep 0.2; done
-sed "s|\"network\": \"op-sepolia\"|\"rollup\": \"rollup.json\", \"peers\": [\"$peer\"]|; s|0\.0\.0\.0|127.0.0.1|" \
+sed "s|\"network\": .*_URL}\"|\"rollup\": \"rollup.json\", \"peers\": [\"$peer\"]|; s|0\.0\.0\.0|127.0.0.1|" \
   deploy/compose/opsync.json >"$work/config/opsync.json"
 token=$(start --rm opsync token new 2>/dev/null)
 

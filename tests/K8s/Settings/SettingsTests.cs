@@ -75,6 +75,7 @@ public sealed partial class SettingsTests
             await File.ReadAllTextAsync(RepositoryRoot.Combine("deploy", "compose.yaml")), "compose.yaml")["services"]![name]!;
         Dictionary<string, string> variables = service["environment"]!.AsObject()
             .ToDictionary(p => p.Key, p => Required().Replace(p.Value!.ToString(), Hash));
+        variables["L1_RPC_URL"] = $"https://l1.example/{variables["L1_RPC_URL"]}";
         string settings = await File.ReadAllTextAsync(RepositoryRoot.Combine("deploy", "compose", "opsync.json"));
 
         string output = await ConfigCheck.RunAsync(Arguments(service["command"]), variables, settings);
