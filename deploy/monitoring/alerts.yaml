@@ -349,7 +349,7 @@ groups:
         labels: { code: signerUnknown }
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Gossiped blocks are signed by an unknown key and are rejected."
-          description: "The sequencer has probably changed its key. Set chains[].l1 to read the signer from L1, or update chains[].signer."
+          description: "The sequencer has probably changed its key. Set chains[].l1 to read the signer from L1, or set chains[].signer to the address that the chain's operator publishes."
           runbook_url: docs/runbooks/no-new-blocks.md
       - alert: OpSyncGossipSilent
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="gossipSilent",severity!="notice"}[1m]))

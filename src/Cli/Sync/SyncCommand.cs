@@ -107,6 +107,7 @@ internal static class SyncCommand
             {
                 LogLevel = parsed.GetValue(verbose) ? LogLevel.Debug : LogLevel.Error,
                 Signer = SignerOf(parsed.GetValue(signer), location.Chain.ChainId),
+                HasSignerOption = parsed.GetValue(signer) is not null,
             }, parsed);
             if (parsed.GetValue(to) is { } block)
             {

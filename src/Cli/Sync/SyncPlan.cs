@@ -23,6 +23,9 @@ internal sealed record SyncPlan
     /// <summary>The address whose signature makes a block trusted if no anchor is given.</summary>
     public Address? Signer { get; init; }
 
+    /// <summary>True if the user gave <see cref="Signer"/>. Otherwise it is the built-in one, which may be suspended.</summary>
+    public bool HasSignerOption { get; init; }
+
     /// <summary>The trusted source for the heads, or null.</summary>
     public SourceEndpoint? Source { get; init; }
 

@@ -118,6 +118,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
                         {
                             IsOn = plan.Anchor is null,
                             Signer = plan.Signer,
+                            IsNetworkSigner = plan is { Signer: not null, HasSignerOption: false },
                             Finality = FinalityMode.Proven,   // no error may advise a setting that this command does not read
                             Sources = plan.Source is { } source ? [source] : [],
                         },

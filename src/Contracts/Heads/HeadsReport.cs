@@ -108,6 +108,9 @@ public sealed record HeadsReport
     /// <summary>Address in hex that signs the blocks of several peers in place of the known signer; or null.</summary>
     [Id(23)] public string? UnknownSigner { get; init; }
 
+    /// <summary>Describes why the built-in signer is no longer trusted; null unless it is suspended.</summary>
+    [Id(110)] public string? SignerSuspension { get; init; }
+
     /// <summary>The lowest known blocks of the branches that no client may be sent. Null before the first pass.</summary>
     [Id(24)] public BlockId[]? Excluded { get; init; }
 

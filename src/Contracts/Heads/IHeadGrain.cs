@@ -95,6 +95,12 @@ public sealed record GossipedBlocks(
 
     /// <summary>The new signer of a rotation, once the silo has accepted one of its blocks. Null up to 0.5.0.</summary>
     [Id(8)] public string? ConfirmedSigner { get; init; }
+
+    /// <summary>A sample of the new blocks that other keys have signed, while the signer is the built-in one.</summary>
+    [Id(9)] public BlockId[] ByOtherKeys { get; init; } = [];
+
+    /// <summary>A sample of the new blocks that the built-in signer has signed, while it is suspended.</summary>
+    [Id(10)] public BlockId[] BySuspendedSigner { get; init; } = [];
 }
 
 /// <summary>A signed block and the result of storing it.</summary>
@@ -142,6 +148,11 @@ public sealed record SignerSet(
 
     /// <summary>The previous signer, while only other nodes may still accept it; or null. Null up to 0.5.0.</summary>
     [Id(5)] public string? Retired { get; init; }
+
+    /// <summary>
+    /// The built-in signer, unless L1 or a setting names the signer. It is suspended while no signer is accepted.
+    /// </summary>
+    [Id(6)] public string? BuiltIn { get; init; }
 }
 
 /// <summary>Result of reading the signer from the L1 endpoint.</summary>

@@ -248,7 +248,8 @@ public static class Conditions
 
     public static readonly Condition SignerUnknown = Add(new(
         "signerUnknown", Warning, "Gossiped blocks are signed by an unknown key and are rejected.",
-        "The sequencer has probably changed its key. Set chains[].l1 to read the signer from L1, or update chains[].signer.")
+        "The sequencer has probably changed its key. Set chains[].l1 to read the signer from L1, or set chains[].signer to the "
+            + "address that the chain's operator publishes.")
     { IsShared = true });
 
     // Downloads and peers

@@ -24,6 +24,15 @@ internal static partial class Log
     [LoggerMessage(3021, LogLevel.Information, "The signer of chain {ChainId} changed to {Signer}")]
     public static partial void SignerChanged(ILogger logger, ulong chainId, string signer);
 
+    [LoggerMessage(3158, LogLevel.Warning,
+        "Suspended the built-in signer {Signer} of chain {ChainId}, because another key signs the blocks of the trusted source. "
+            + "Set chains[].l1 or chains[].signer")]
+    public static partial void SignerSuspended(ILogger logger, ulong chainId, string? signer);
+
+    [LoggerMessage(3159, LogLevel.Information,
+        "Restored the built-in signer {Signer} of chain {ChainId}, because only that key signs the blocks of the trusted source")]
+    public static partial void SignerRestored(ILogger logger, ulong chainId, string? signer);
+
     [LoggerMessage(5015, LogLevel.Warning, "Trusted source {Source} of chain {ChainId} is not responding: {Reason}")]
     public static partial void SourceFailed(ILogger logger, string source, ulong chainId, string reason);
 

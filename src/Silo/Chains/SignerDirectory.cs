@@ -18,6 +18,7 @@ internal sealed class SignerDirectory(TimeProvider? time = null)
     private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly Dictionary<ulong, SignerRotation> _rotations = [];
     private readonly Dictionary<ulong, BlockSigners> _reported = [];
+    private readonly Dictionary<ulong, Address?> _builtIn = [];
     private readonly Dictionary<ulong, long> _readAt = [];
     private readonly Lock _lock = new();
 
@@ -35,6 +36,12 @@ internal sealed class SignerDirectory(TimeProvider? time = null)
             BlockSigners signers = Get(chainId);
             return signers with { Previous = signers.Previous ?? FindRetired(chainId) };
         }
+    }
+
+    /// <inheritdoc cref="SignerSet.BuiltIn"/>
+    public Address? GetBuiltIn(ulong chainId)
+    {
+        lock (_lock) return _builtIn.GetValueOrDefault(chainId);
     }
 
     /// <summary>The new signer of the latest rotation, if it has signed a block; otherwise null.</summary>
@@ -57,6 +64,7 @@ internal sealed class SignerDirectory(TimeProvider? time = null)
         {
             BlockSigners before = _reported.GetValueOrDefault(chainId);
             _reported[chainId] = reported;
+            _builtIn[chainId] = Parse(signers.BuiltIn);
             bool isConfirmed = before.Previous is not null && reported.Previous is null;
             if (reported.Current != before.Current)
             {

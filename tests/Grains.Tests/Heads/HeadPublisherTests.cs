@@ -41,11 +41,25 @@ public sealed class HeadPublisherTests
             static f => f.Code == "signerUnknown");
     }
 
-    private HeadsReport PublishPersistedTip(SiloGossipStatus gossip)
+    [Fact]
+    public void Suspended_signer_raises_signerUnknown_and_asks_for_l1_or_signer_even_without_gossip()
+    {
+        HeadDocument document = new() { Signer = $"{Networks.SignerOf(Chain.ChainId)}", IsSignerSuspended = true };
+
+        HeadsReport report = PublishPersistedTip(new SiloGossipStatus(_time), document);
+
+        Assert.Null(report.Signer);
+        Assert.Contains(
+            SourceHealthRules.Evaluate(new ChainSnapshot(Chain) { Heads = report }, _time.GetUtcNow()),
+            static f => f.Code == "signerUnknown" && f.Text.Contains("chains[].l1 or chains[].signer", StringComparison.Ordinal));
+    }
+
+    private HeadsReport PublishPersistedTip(SiloGossipStatus gossip, HeadDocument? document = null)
     {
         FollowOptions options = new()
         {
             Signer = Networks.SignerOf(Chain.ChainId),
+            IsNetworkSigner = true,
             Sources = [new SourceEndpoint(new Uri("http://source.example/"), null, [])],
         };
         SteadyTime steady = new(_time);
@@ -55,7 +69,7 @@ public sealed class HeadPublisherTests
         Head head = new(
             new L2BlockRef(Tip, default, Chain.TimestampOf(Tip.Number), null, 0), HeadSource.TrustedSource, _time.GetUtcNow());
         HeadPublisher publisher = new(
-            Chain, reconciler, new HeadSigners(options, new HeadDocument(), _time),
+            Chain, reconciler, new HeadSigners(options, document ?? new HeadDocument(), _time),
             new HeadSourceState(options, reconciler.Sources, steady), gossip, ranges,
             new ChainHeads { Unsafe = head, ContiguousHead = Tip }, _time, NullLogger.Instance);
         publisher.Publish();

@@ -1,3 +1,4 @@
+using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Modules.Heads.Following;
@@ -7,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Heads;
 
-/// <summary>The signers after a restart, when L1 has replaced the configured one.</summary>
+/// <summary>The signers after a restart, when L1 has replaced the configured one or the built-in one is suspended.</summary>
 public sealed class HeadSignersTests
 {
     private static readonly Address Retired = AddressOf(1);
@@ -24,6 +25,8 @@ public sealed class HeadSignersTests
         signers.Save(_document);
         _time.Advance(SignerRotation.Grace);
     }
+
+    private FollowOptions BuiltIn => _options with { IsNetworkSigner = true };
 
     [Fact]
     public void Retired_signer_stays_invalid() =>
@@ -78,6 +81,63 @@ public sealed class HeadSignersTests
         signers.Apply(new SignerUpdate($"{OnL1}", L1Time: changedAt.AddSeconds(12)));
         Assert.Equal(new SignerSet($"{OnL1}", $"{AddressOf(3)}"), signers.Set);
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Suspension_survives_a_restart_also_with_an_L1_endpoint_that_does_not_respond(bool hasL1)
+    {
+        HeadSigners signers = RestartSuspended(BuiltIn with { L1 = hasL1 ? _options.L1 : null });
+        signers.Apply(new SignerUpdate(null, "connection refused"));
+        signers.Save(_document);
+
+        Assert.Equal(new SignerSet(null) { BuiltIn = $"{Retired}" }, new HeadSigners(BuiltIn, _document, _time).Set);
+    }
+
+    [Fact]
+    public void Suspended_signer_gets_no_grace_period_when_L1_a_setting_or_a_release_replaces_it()
+    {
+        SignerSet expected = new($"{OnL1}") { Retired = $"{Retired}" };
+        HeadSigners signers = RestartSuspended(BuiltIn);
+        signers.Apply(new SignerUpdate($"{OnL1}"));
+
+        Assert.Equal(expected, signers.Set);
+        Assert.Equal(expected, RestartSuspended(_options with { Signer = OnL1 }).Set);
+        Assert.Equal(expected with { BuiltIn = $"{OnL1}" }, RestartSuspended(BuiltIn with { Signer = OnL1 }).Set);
+    }
+
+    [Fact]
+    public void Suspension_ends_when_L1_or_a_setting_names_the_built_in_signer()
+    {
+        HeadSigners signers = RestartSuspended(BuiltIn);
+
+        Assert.NotNull(signers.Apply(new SignerUpdate($"{Retired}")));
+        Assert.Equal(new SignerSet($"{Retired}"), signers.Set);
+        Assert.Equal(new SignerSet($"{Retired}"), RestartSuspended(_options).Set);
+    }
+
+    [Theory]
+    [InlineData(true, false, true)]
+    [InlineData(true, true, false)]
+    [InlineData(false, false, false)]
+    public void Only_a_built_in_signer_that_L1_has_not_confirmed_is_suspended(bool isBuiltIn, bool isOnL1, bool isSuspended)
+    {
+        HeadSigners signers = new(_options with { IsNetworkSigner = isBuiltIn }, new HeadDocument(), _time);
+        if (isOnL1) signers.Apply(new SignerUpdate($"{Retired}"));
+
+        for (ulong number = 1; number <= 3; number++)
+        {
+            _time.Advance(TimeSpan.FromMinutes(1));
+            L2BlockRef block = new(new BlockId(number, default), default, 0, null, 0);
+            signers.Observe(new GossipedBlocks([], 1, "silo") { ByOtherKeys = [block.Id] });
+            signers.Observe(new SourceUpdate(block, null, null, null));
+        }
+
+        Assert.Equal(isSuspended, signers.IsSuspended);
+    }
+
+    private HeadSigners RestartSuspended(FollowOptions options) =>
+        new(options, new HeadDocument { Signer = $"{Retired}", ConfiguredSigner = "", IsSignerSuspended = true }, _time);
 
     private static Address AddressOf(byte value) => new(Enumerable.Repeat(value, Address.Size).ToArray());
 }

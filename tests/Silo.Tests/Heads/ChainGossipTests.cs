@@ -204,6 +204,38 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
+    public void New_block_of_another_key_is_evidence_against_a_built_in_signer_and_costs_no_penalty()
+    {
+        string builtIn = _sequencer.Address.ToString();
+        _signers.Set(SampleChainOptions.DefaultChainId, new SignerSet(builtIn) { BuiltIn = builtIn });
+
+        Assert.Equal(GossipRule.WrongSigner, Validate(_otherSigner.ToMessage(Blocks[19])));   // too early
+        Assert.Equal(GossipRule.WrongSigner, Validate(_otherSigner.ToMessage(Blocks[9])));
+        Assert.Equal(GossipRule.WrongSigner, Validate(_otherSigner.ToMessage(Blocks[10])));   // exceeds the peer's share
+        At(Blocks[15]);
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[15])));
+
+        Assert.Equal([Blocks[9].Facts.Id], _gossip.DrainReceived(1, "silo").ByOtherKeys);
+        Assert.Empty(_gossip.DrainReceived(1, "silo").ByOtherKeys);
+        Assert.Empty(_blamed);
+    }
+
+    [Fact]
+    public void Blocks_are_ignored_but_sampled_while_the_built_in_signer_is_suspended()
+    {
+        _signers.Set(SampleChainOptions.DefaultChainId, new SignerSet(null) { BuiltIn = _sequencer.Address.ToString() });
+
+        Assert.Equal(GossipRule.NoSigner, Validate(_sequencer.ToMessage(Blocks[9])));
+        Assert.Equal(GossipRule.NoSigner, Validate(_otherSigner.ToMessage(Blocks[10])));
+
+        GossipedBlocks report = _gossip.DrainReceived(1, "silo");
+        Assert.Equal([Blocks[9].Facts.Id], report.BySuspendedSigner);
+        Assert.Equal([Blocks[10].Facts.Id], report.ByOtherKeys);
+        Assert.Empty(_store.Jobs);
+        Assert.Empty(_blamed);
+    }
+
+    [Fact]
     public void Block_is_reported_even_when_the_store_queue_is_full()
     {
         _store.IsFull = true;

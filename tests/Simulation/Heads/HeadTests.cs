@@ -295,13 +295,39 @@ public sealed class HeadTests
         string next = $"{new Address(Enumerable.Repeat((byte)2, Address.Size).ToArray())}";
         _world = Follow(new FollowOptions { Signer = Signer, IsNetworkSigner = true, L1 = new Uri(Source.Url) });
         GossipedBlocks nothing = new([], 0, "silo");
-        Assert.Equal(new SignerSet($"{Signer}"), _world.Wait(Heads.ReportGossip(nothing)));
+        Assert.Equal(new SignerSet($"{Signer}") { BuiltIn = $"{Signer}" }, _world.Wait(Heads.ReportGossip(nothing)));
 
         _world.Wait(Heads.ReportSigner(new SignerUpdate(next)));
 
         Assert.Equal((new SignerSet(next, $"{Signer}"), "L1"), (_world.Wait(Heads.ReportGossip(nothing)), Report.SignerFrom));
         _world.Wait(Heads.ReportSigner(new SignerUpdate(null, "no answer")));
         Assert.Contains("no answer", Report.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Retired_built_in_signer_is_suspended_also_after_a_kill_and_the_chain_leaves_its_branch()
+    {
+        SourceEndpoint source = new(new Uri("http://127.0.0.1:1/"), SourceKind.OpNode, []);
+        _world = Follow(new FollowOptions { Signer = Signer, IsNetworkSigner = true, Sources = [source] });
+        _world.Add(Honest());
+        ReceiveGossip(250);
+        for (ulong number = 301; number <= 303; number++)
+        {
+            _world.RunOn(TimeSpan.FromSeconds(61));
+            ReceiveGossip(number, Other);
+            _world.Wait(Heads.ReportGossip(new GossipedBlocks([], 1, "silo") { ByOtherKeys = [Id(number)] }));
+            ReportHeads(number, 250, 250);
+        }
+
+        // A silo that does not know of the suspension yet still reports the key's blocks.
+        _world.Wait(Heads.ReportGossip(new GossipedBlocks([new GossipedBlock(RefOf(400, Other), false, false)], 1, "silo")));
+        ReportHeads(304, 250, 250);
+        _world.RunOn(TimeSpan.FromSeconds(5));
+        Assert.Equal(Id(304), Report.Unsafe?.Id);
+
+        _world.Restart();
+        SignerSet signers = _world.Wait(Heads.ReportGossip(new GossipedBlocks([], 1, "silo")));
+        Assert.Equal(new SignerSet(null) { BuiltIn = $"{Signer}" }, signers);
     }
 
     private static GrainWorld Follow(FollowOptions following) => new(Plan with { Following = following });

@@ -60,6 +60,10 @@ internal sealed partial class HeadDocument : IDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? RetiredSigner { get; set; }
 
+    /// <summary>True if <see cref="Signer"/> is a built-in signer that is no longer trusted. Absent up to 0.7.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSignerSuspended { get; set; }
+
     public DateTimeOffset SignerChangedAt { get; set; }
 
     /// <summary>Block up to which the chain was contiguous and correct in the last reconcile pass.</summary>

@@ -157,6 +157,10 @@ internal sealed class HeadGrain(
     public Task<SignerSet> ReportGossip(GossipedBlocks gossip)
     {
         if (!_isServed || !_signers.IsFollowed) return Task.FromResult(new SignerSet(null));
+        if (_signers.Observe(gossip)) OnSuspensionChanged();
+
+        // A silo learns of a suspension only from this call's response.
+        if (_signers.IsSuspended) gossip = gossip with { Blocks = [] };
         _silos.Apply(gossip);
         _hasNewSigner |= _signers.Confirm(gossip.ConfirmedSigner);
         if (gossip.Blocks.Length > 0) poller.OnGossip(ChainId);
@@ -181,6 +185,7 @@ internal sealed class HeadGrain(
     {
         if (!_isServed) return Task.CompletedTask;
         _source.Apply(update);
+        if (_signers.Observe(update)) OnSuspensionChanged();
         _isDue = true;
         StartReconcile();
         return Task.CompletedTask;
@@ -273,6 +278,14 @@ internal sealed class HeadGrain(
         return Task.CompletedTask;
     }
 
+    private void OnSuspensionChanged()
+    {
+        if (_signers.IsSuspended) Log.SignerSuspended(log, ChainId, _signers.Set.BuiltIn);
+        else Log.SignerRestored(log, ChainId, _signers.Set.BuiltIn);
+        _hasNewSigner = true;   // the next reconcile pass persists it
+        TickSoon();
+    }
+
     /// <summary>Ends the long interval of an idle grain.</summary>
     private void TickSoon()
     {
@@ -311,6 +324,7 @@ internal sealed class HeadGrain(
 
             _reconciler.ClockAdjustment = _steady.ClockAdjustment;
             await _inbox.DrainAsync(_reconciler, _steady);
+            if (_signers.IsSuspended) _reconciler.ClearSigned();
             if (_isDue) await TickAsync();
             if (!_reconciler.IsIdle) TickSoon();
             _publisher.Publish();

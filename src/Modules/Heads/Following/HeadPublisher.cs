@@ -110,6 +110,7 @@ internal sealed class HeadPublisher(
             ClockProblem = silos.ClockProblem,
             FinalityHold = source.DescribeHold(choice.Hold),
             UnknownSigner = silos.UnknownSigner,
+            SignerSuspension = signers.Suspension,
             Excluded = _excluded,
             FinalityWait = choice.IsAwaitingBatch ? null : wait,
             FinalityNotice = DescribeFinalityNotice(choice, wait),
@@ -220,7 +221,9 @@ internal sealed class HeadPublisher(
     private string ExplainStall()
     {
         string text = "";
-        if (silos.UnknownSigner is { } unknown)
+        if (signers.Suspension is { } suspension)
+            text += $" {suspension}";
+        else if (silos.UnknownSigner is { } unknown)
             text += $" Peers send blocks signed by {unknown}, but the expected signer is {signers.Set.Current}.";
         if (View.ForkChoice is { } choice && ForkChoiceTexts.DescribeBlocking(choice, signers.HasSigner) is { } blocking)
             text += $" {blocking}";

@@ -134,6 +134,14 @@ internal sealed class HeadReconciler(
         _isDirty = true;
     }
 
+    /// <summary>Discards the signed branches, after their signer has lost its trust.</summary>
+    public void ClearSigned()
+    {
+        if (Record.Inputs.Signed.IsEmpty) return;
+        Record = Record with { Inputs = Record.Inputs with { Signed = [] } };
+        _isDirty = true;
+    }
+
     /// <summary>Records that a range requested by an administrator is complete up to a block.</summary>
     public void OnAdminTarget(L2BlockRef block)
     {

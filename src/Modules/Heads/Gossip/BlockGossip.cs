@@ -123,7 +123,7 @@ internal sealed class BlockGossip : IGossipHandler, ISwarmProtocol
 
     /// <summary>
     /// Reports received blocks to the head grain, which returns the valid signers. Unsubscribes from the topics while there is no
-    /// signer, because no block could be validated.
+    /// signer, not even a suspended one, because no block could be validated.
     /// </summary>
     private async Task ReportLoopAsync(ChainGossip chain, Gossipsub gossipsub, Swarm swarm)
     {
@@ -144,7 +144,7 @@ internal sealed class BlockGossip : IGossipHandler, ISwarmProtocol
                 _signers.Set(chain.ChainId, signers);
                 chain.SetExclusions(signers);
                 chain.ConfirmStored(signers.Stored);
-                bool isSigned = _signers.Get(chain.ChainId).Current is not null;
+                bool isSigned = _signers.Get(chain.ChainId).Current is not null || signers.BuiltIn is not null;
                 foreach (string topic in isSigned == isSubscribed ? [] : chain.Topics)
                 {
                     if (isSigned) gossipsub.Subscribe(topic);

@@ -50,6 +50,8 @@ internal sealed class ChainGossip(
     private readonly Lock _lock = new();
     private readonly Queue<GossipedBlock> _received = new();
     private readonly UnknownSignerTracker _unknownSigners = new();
+    private readonly BlockSampler _byOtherKeys = new();
+    private readonly BlockSampler _bySuspendedSigner = new();
     private readonly ClockSkewDetector _clock = new();
     private readonly GossipLinkRule _links = new();
     private readonly TimedCanonicalLookup _canonical = new(chain.Store, time);
@@ -107,8 +109,17 @@ internal sealed class ChainGossip(
         try
         {
             long now = time.GetUtcNow().ToUnixTimeSeconds();
-            GossipRule rule = reader.Read(
-                message.Data.Span, version, signers.Get(ChainId), now, out L2BlockRef block, out Address signer);
+
+            // A suspended signer's blocks are still read, because they can show that the suspension was wrong.
+            BlockSigners accepted = signers.Get(ChainId);
+            BlockSigners expected = accepted.Current is null ? new BlockSigners(signers.GetBuiltIn(ChainId)) : accepted;
+            GossipRule rule = reader.Read(message.Data.Span, version, expected, now, out L2BlockRef block, out Address signer);
+            if (rule == GossipRule.None && accepted.Current is null)
+            {
+                _bySuspendedSigner.Add(message.From, block.Id);
+                return GossipRule.NoSigner;
+            }
+
             if (rule == GossipRule.None)
             {
                 lock (_lock) rule = _seen[version].Validate(block.Id);
@@ -128,15 +139,25 @@ internal sealed class ChainGossip(
             }
             else if (rule == GossipRule.WrongSigner && signer != default)
             {
-                lock (_lock) _unknownSigners.Add(message.From, signer, now);
+                OnUnknownSigner(message, reader, signer, now);
             }
 
-            return rule;
+            return rule == GossipRule.WrongSigner && accepted.Current is null ? GossipRule.NoSigner : rule;
         }
         finally
         {
             Readers.Add(reader);
         }
+    }
+
+    /// <summary>Only a block that is new and otherwise valid is evidence against a built-in signer.</summary>
+    private void OnUnknownSigner(GossipMessage message, GossipedBlockReader reader, Address signer, long now)
+    {
+        lock (_lock) _unknownSigners.Add(message.From, signer, now);
+        if (signers.GetBuiltIn(ChainId) is null || !_byOtherKeys.HasRoomFor(message.From)) return;
+        GossipRule rule = reader.Read(
+            message.Data.Span, _topics[message.Topic], new BlockSigners(signer), now, out L2BlockRef block, out _);
+        if (rule == GossipRule.None) _byOtherKeys.Add(message.From, block.Id);
     }
 
     /// <summary>Stores a signed block and queues it for the head grain.</summary>
@@ -204,6 +225,8 @@ internal sealed class ChainGossip(
             {
                 Deferred = deferred,
                 ConfirmedSigner = signers.GetConfirmed(ChainId)?.ToString(),
+                ByOtherKeys = _byOtherKeys.Drain(),
+                BySuspendedSigner = _bySuspendedSigner.Drain(),
             };
         }
     }
@@ -244,7 +267,12 @@ internal sealed class ChainGossip(
             _clock.OnAccepted();
         }
 
-        foreach (PeerId offender in offenders) penalize(offender, ChainId);
+        // A built-in signer may be retired, so its block does not prove that another key's block was invalid.
+        if (signers.GetBuiltIn(ChainId) is null)
+        {
+            foreach (PeerId offender in offenders) penalize(offender, ChainId);
+        }
+
         return new StoredBlock(
             block.Id.Number, block.Id.Hash, block.ParentHash, block.Timestamp, reader.ToWire(), reader.Signature.ToArray());
     }

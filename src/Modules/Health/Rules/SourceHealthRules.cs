@@ -40,7 +40,11 @@ internal static class SourceHealthRules
         }
 
         if (heads.FinalityHold is { } hold) yield return new HealthFinding(Conditions.FinalityHeld, hold);
-        if (heads.UnknownSigner is { } signer)
+        if (heads.SignerSuspension is { } suspension)
+        {
+            yield return new HealthFinding(Conditions.SignerUnknown, suspension);
+        }
+        else if (heads.UnknownSigner is { } signer)
         {
             yield return new HealthFinding(
                 Conditions.SignerUnknown,
