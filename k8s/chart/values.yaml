@@ -77,6 +77,9 @@ cluster:
   # silos: 2
   # gateways: 2
 
+  # Never runs two silos on one Kubernetes node. By default, that is only avoided if possible.
+  separateNodes: false
+
   # Runs more gateways beside those, at least one, depending on their CPU usage. Requires the metrics API.
   autoscaler:
     enabled: false
@@ -107,7 +110,8 @@ cluster:
     # Starts one PostgreSQL pod instead. Not for production: it has no TLS, no standby and no backups.
     trial:
       enabled: false
-      image: postgres:17.6-bookworm
+      # Another major version cannot open the volume of this one.
+      image: postgres:17.12-bookworm
       # The key of its password in cluster.secretName.
       passwordKey: postgres-password
   # Your own certificate for mTLS between members: a Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it.
@@ -176,7 +180,6 @@ networkPolicy:
   # enabled: true
 
   # Who can reach the HTTP port, as the "from" of a NetworkPolicy. Default: any address, because a cloud's load balancer is not a pod.
-  # With config.http.openAdmin, the default is any pod.
   httpFrom: []
 
 # The instances, the silos and the gateways each get a ServiceAccount without a token or rights.

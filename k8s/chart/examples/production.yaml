@@ -3,8 +3,11 @@ cluster:
   enabled: true
   secretName: opsync
   silos: 3
+  separateNodes: true
   gateways: 2
   autoscaler: { enabled: true }
+tokens:
+  operator: { secretName: opsync-operator }
 config:
   memoryBudgetMib: 512
 resources:
@@ -15,12 +18,3 @@ ingress:
   enabled: true
   hosts: [opsync.example]
   tls: [{ secretName: opsync-ingress-tls, hosts: [opsync.example] }]
-# Only silos match both the label and their own component, so the gateways can run anywhere.
-affinity:
-  podAntiAffinity:
-    requiredDuringSchedulingIgnoredDuringExecution:
-      - topologyKey: kubernetes.io/hostname
-        labelSelector:
-          matchLabels: { app.kubernetes.io/name: opsync }
-          matchExpressions: [{ key: app.kubernetes.io/component, operator: NotIn, values: [gateway] }]
-        matchLabelKeys: [app.kubernetes.io/component]

@@ -194,7 +194,5 @@ volumeMounts:
   {{- $own := dict "matchLabels" (omit (include "opsync.selectorLabels" . | fromYaml) "app.kubernetes.io/component") }}
   # The release's own pods are always admitted: the other instance of a pair, commands in a silo's pod, and "helm test".
   from: {{ append .Values.networkPolicy.httpFrom (dict "podSelector" $own) | toJson }}
-  {{- else if eq (toString .Values.config.http.openAdmin | lower) "true" }}
-  from: [{ namespaceSelector: {} }]
   {{- end }}
 {{- end -}}

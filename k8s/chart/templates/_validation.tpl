@@ -105,6 +105,9 @@
 {{- if (.Values.config.p2p).key -}}
   {{- fail "config.p2p.key would give all silos one identity. Remove it, or use cluster.identities." -}}
 {{- end -}}
+{{- if and .Values.cluster.separateNodes .Values.affinity -}}
+  {{- fail "affinity replaces the rule of cluster.separateNodes. Remove one of them." -}}
+{{- end -}}
 {{- if and (.Values.config.p2p).keyDir (.Values.cluster.identities).secretName -}}
   {{- fail "cluster.identities sets config.p2p.keyDir. Remove one of them." -}}
 {{- end -}}

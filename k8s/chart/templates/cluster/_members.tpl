@@ -63,7 +63,12 @@ cluster-identities:
 {{- if eq (last .) "silo" }}
 {{- with ($cluster.previousSecret).key }}
 - name: OPSYNC_CLUSTER_PREVIOUS_SECRET
-  valueFrom: { secretKeyRef: { name: {{ default $cluster.secretName $cluster.previousSecret.secretName | quote }}, key: {{ quote . }} } }
+  valueFrom:
+    secretKeyRef:
+      name: {{ default $cluster.secretName $cluster.previousSecret.secretName | quote }}
+      key: {{ quote . }}
+      # A rollback to this revision must work after the key has been removed.
+      optional: true
 {{- end }}
 {{- if ($cluster.identities).secretName }}
 - { name: OPSYNC_P2P_KEY_DIR, value: /etc/opsync-identity }
@@ -85,17 +90,18 @@ metadata:
 spec:
   {{- include "opsync.pod" $root | nindent 2 }}
   {{- include "opsync.placement" (initial .) | nindent 2 }}
+  {{- $peers := dict "matchLabels" (include "opsync.componentLabels" (initial .) | fromYaml) }}
+  {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $peers | toJson }}
   {{- if $root.Values.affinity }}
   affinity: {{ toJson $root.Values.affinity }}
+  {{- else if and $root.Values.cluster.separateNodes (eq (index . 1) "silo") }}
+  affinity:
+    podAntiAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution: [{{ $term }}]
   {{- else }}
   affinity:
     podAntiAffinity:
-      preferredDuringSchedulingIgnoredDuringExecution:
-        - weight: 100
-          podAffinityTerm:
-            topologyKey: kubernetes.io/hostname
-            labelSelector:
-              matchLabels: {{ include "opsync.componentLabels" (initial .) | fromYaml | toJson }}
+      preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: {{ $term }} }]
   {{- end }}
   volumes:
     - name: data
