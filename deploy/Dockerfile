@@ -14,7 +14,7 @@ FROM ${SDK} AS build
 WORKDIR /source
 COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props ./
 COPY --from=projects src src
-RUN dotnet restore src/Cli -p:_IsPublishing=true
+RUN dotnet restore src/Cli -p:_IsPublishing=true -p:SelfContained=false
 COPY BannedSymbols.txt CodeMetricsConfig.txt .editorconfig ./
 COPY docs/runbooks docs/runbooks
 COPY src src

@@ -32,7 +32,7 @@ git archive --prefix="opsync-$version-manifests/" -o "$out/opsync-$version-manif
 dotnet tool restore
 dotnet tool run dotnet-CycloneDX src/Cli/OpSync.Cli.csproj --output "$out" --filename "opsync-$version.cdx.json" --output-format Json \
   --set-name opsync --set-version "$version" --set-type Application
-platform=$(dotnet msbuild src/Cli -getProperty:BundledNETCoreAppPackageVersion)
+platform=$(dotnet msbuild src/Cli -p:_IsPublishing=true -t:SelectRuntime -getProperty:RuntimeFrameworkVersion)
 for name in Microsoft.NETCore.App Microsoft.AspNetCore.App; do
   echo "    {\"type\": \"framework\", \"name\": \"$name\", \"version\": \"$platform\", \"licenses\": [{\"license\": {\"id\": \"MIT\"}}],"
   echo "      \"purl\": \"pkg:nuget/$name.Runtime.linux-x64@$platform\"},"

@@ -8,6 +8,7 @@ cp -r "$root/deploy" "$root/docs" "$root/k8s" "$root"/{.gitignore,CHANGELOG.md,T
 cat >"$work/bin/dotnet" <<'END'
 #!/usr/bin/env bash
 case "$*" in
+  *_IsPublishing=true*getProperty:RuntimeFrameworkVersion) echo 4.5.6 ;;
   *getProperty*) echo 1.2.3 ;;
   publish*) mkdir -p "${@: -1}"; printf '#!/bin/sh\necho "$@"\n' >"${@: -1}/opsync"; chmod +x "${@: -1}/opsync" ;;
   pack*src/Client*) echo library >"${@: -1}/OpSync.Client.1.2.3.nupkg" ;;
@@ -36,6 +37,7 @@ grep '^| `' <<<"$manual" | cut -d '|' -f 2 | grep -o '`[^`]*`' | tr -d '`' |
   sed "s/VERSION/1.2.3/; s/PROCESSOR/$(uname -m)/" | sort >"$work/listed"
 find . -type f -printf '%f\n' | sort | diff "$work/listed" -
 for archive in *.tar.gz; do tar -tzf "$archive" | grep /docs/runbooks/opsync-down.md; done
+grep -F 'Microsoft.NETCore.App.Runtime.linux-x64@4.5.6' opsync-1.2.3.cdx.json   # the runtime that is published, not the SDK's
 
 echo "release $(cat "$work/key.pub")" >allowed_signers
 sed -n '/^```sh/,/^```/{/^```/d;p}' <<<"$manual" >"$work/check"
