@@ -33,7 +33,7 @@ x-silo: &silo
 
 services:
   postgres:
-    image: postgres:17.6-bookworm
+    image: postgres:17.12-bookworm
     restart: unless-stopped
     environment:
       POSTGRES_USER: opsync

@@ -22,23 +22,23 @@ jobs:
       volumes: [/tmp]
     steps:
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git jq libatomic1 libicu76 procps
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0   # the upgrade test builds the previous release from its commit
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/setup-dotnet@v6
         id: dotnet
         with:
           global-json-file: global.json
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       # .ci/run installs Kubernetes, Helm and actionlint with it.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       # The build of the previous release, and native images of the NuGet packages.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: ~/.cache/opsync
           key: ci-${{ steps.dotnet.outputs.dotnet-version }}-${{ hashFiles('src/Cli/packages.lock.json', 'src/Cli/*.csproj', 'Directory.Build.*', 'deploy/releases.txt') }}
@@ -51,8 +51,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
           global-json-file: global.json
       - run: .ci/fuzz
@@ -64,12 +64,12 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
           global-json-file: global.json
       - run: deploy/release.sh
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: opsync-${{ github.ref_name }}
           path: artifacts/release

@@ -41,7 +41,7 @@ public sealed class ComposeTests
         // One service builds the image for all OpSync services.
         string image = Assert.Single(built);
         Assert.All(
-            Services, s => Assert.Equal(s.Key == "postgres" ? "postgres:17.6-bookworm" : image, s.Value!["image"]!.ToString()));
+            Services, s => Assert.Equal(s.Key == "postgres" ? "postgres:17.12-bookworm" : image, s.Value!["image"]!.ToString()));
     }
 
     [Fact]
