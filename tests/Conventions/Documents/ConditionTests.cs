@@ -59,13 +59,11 @@ public sealed partial class ConditionTests
         });
 
     [Fact]
-    public void Prometheus_and_its_operator_have_a_rule_for_every_warning_and_critical_condition()
+    public void Prometheus_has_a_rule_for_every_warning_and_critical_condition()
     {
         string rules = Split(Read(Rules), "opsync-incidents\n    rules:\n").Head
             + string.Concat(Conditions.All.Where(static c => c.Severity > Severity.Notice).Select(RuleOf));
         Expect(Rules, rules);
-        ExpectOperatorCopy(Rules, "opsync");
-        ExpectOperatorCopy(KubernetesRules, "opsync-kubernetes");
         Assert.All(ReleasedAlerts, name => Assert.Contains($"- alert: OpSync{name}\n", rules, StringComparison.Ordinal));
     }
 
@@ -108,20 +106,6 @@ public sealed partial class ConditionTests
         $"- `{c.Code}`{(c.Severity > Severity.Notice ? $", `{c.Alert}`" : "")} ({c.Severity.ToString().ToLowerInvariant()}"
         + $"{(c.CriticalWhen is { } when ? $"; critical when {when}" : "")}"
         + $"{(c.NoticeWhen is { } minor ? $"; notice when {minor}" : "")}): {AsMarkdown(c.Summary)}";
-
-    private static void ExpectOperatorCopy(string file, string name) => Expect(
-        $"k8s/components/monitoring/{Path.GetFileName(file)}", $"""
-        # Generated from {file}.
-        apiVersion: monitoring.coreos.com/v1
-        kind: PrometheusRule
-        metadata:
-          name: {name}
-          labels:
-            app.kubernetes.io/part-of: opsync
-        spec:
-          groups:
-
-        """ + string.Concat(Split(Read(file), "groups:\n").Tail.TrimEnd().Split('\n').Select(static l => $"  {l}\n")));
 
     /// <summary>The one-minute range keeps an alert firing for as long as OpSync delays the incident's resolution.</summary>
     /// <remarks>The label repeats that of the series, because promtool rejects rules with the same name and labels.</remarks>

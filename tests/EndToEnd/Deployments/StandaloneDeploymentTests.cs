@@ -10,16 +10,14 @@ using Xunit;
 namespace OpSync.EndToEnd.Deployments;
 
 /// <summary>
-/// Runs the configuration files that the standalone deployments mount, against test doubles. Only addresses, paths and the
+/// Runs the configuration file that the standalone Compose file mounts, against test doubles. Only addresses, paths and the
 /// chain are replaced, so that nothing outside this machine is contacted.
 /// </summary>
 [Long]
 public sealed class StandaloneDeploymentTests
 {
-    [Theory]
-    [InlineData("deploy/standalone/config/opsync.json")]
-    [InlineData("k8s/overlays/standalone/opsync.json")]
-    public async Task Mounted_configuration_brings_replicas_to_the_tip_with_the_safe_head_of_the_source(string file)
+    [Fact]
+    public async Task Mounted_configuration_brings_replicas_to_the_tip_with_the_safe_head_of_the_source()
     {
         using TempDirectory temp = new();
         await using Sequencer sequencer = await Sequencer.StartAsync(temp.Path, "--blocks", "30", "--block-ms", "1000");
@@ -28,17 +26,15 @@ public sealed class StandaloneDeploymentTests
         await using ScriptedEngine first = new(chain!, kind: ClientKind.Reth), second = new(chain!, kind: ClientKind.Reth);
         await using ScriptedEngine rpc = new(chain!, kind: ClientKind.Reth) { IsOrdinary = true };
         await File.WriteAllTextAsync(temp["jwt.hex"], Convert.ToHexStringLower(first.JwtSecret));
-        string mounted = await File.ReadAllTextAsync(RepositoryRoot.Combine(file));
+        string mounted = await File.ReadAllTextAsync(RepositoryRoot.Combine("deploy/standalone/config/opsync.json"));
         string local = Regex.Replace(mounted, "http://[^\"]+", url => url.Value switch
         {
             "http://op-node:9545" or "http://op-supernode:8545/10" => source.Url,
             "http://replica-1:8551" => $"{first.Url}",
             "http://replica-2:8551" => $"{second.Url}",
-            "http://replicas:8551" => $"http://localhost:{first.Url.Port}",
-            "http://replicas:8545" => $"http://localhost:{rpc.Url.Port}",
             _ => $"{rpc.Url}",
         });
-        JsonNode config = JsonNode.Parse(local.Replace("${DEFAULT_DRIVER}", "opsync", StringComparison.Ordinal))!;
+        JsonNode config = JsonNode.Parse(local)!;
         JsonObject entry = config["chains"]![0]!.AsObject();
         entry.Remove("network");
         entry.Remove("l1");   // the sample chain has no SystemConfig contract to read the signer from

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using OpSync.K8s.Manifests;
 using OpSync.K8s.Settings;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.K8s.Charts;
@@ -9,47 +10,166 @@ namespace OpSync.K8s.Charts;
 public sealed class ChartClusterTests
 {
     private const string Trial = "cluster cluster.postgres.trial.enabled=true";
+    private const string UpgradeCheck = Chart.FullCluster + "task=\"upgrade-check\"";
 
     [Theory]
-    [InlineData("opsync-silo", "identity derived from cluster.secret")]
-    [InlineData("opsync-gateway", "2 tokens")]
-    public async Task Member_passes_the_config_check_and_declares_its_ports(string name, string expected)
+    [InlineData("cluster sole-driver monitoring", "opsync-silo", "identity derived from cluster.secret")]
+    [InlineData("cluster sole-driver monitoring", "opsync-gateway", "2 tokens")]
+    [InlineData(Trial + " cluster.previousSecret.key=\"old\"", "opsync-silo", "silo 'opsync-silo-0' at 10.1.2.3, ")]
+    public async Task Member_passes_the_config_check_and_declares_its_ports(string values, string name, string expected)
     {
-        IReadOnlyList<Manifest> objects = Chart.Render("cluster sole-driver monitoring");
-        Manifest workload = Workload(objects, name);
+        Manifest workload = Chart.Workload(values, name);
         JsonObject container = workload.Containers.Single();
 
         string output = await ConfigCheck.RunAsync(
             [.. container["args"]!.AsArray().Select(static a => $"{a}")], SettingsTests.Variables(container),
-            Chart.ConfigOf(objects).ToJsonString(), SettingsTests.SecretFiles(workload, container));
+            Chart.ConfigOf(Chart.Render(values)).ToJsonString(), SettingsTests.SecretFiles(workload, container));
 
         Assert.Contains(expected, output, StringComparison.Ordinal);
-        Assert.Subset(
-            Manifest.Items(container["ports"]).Select(static p => (long)p["containerPort"]!).ToHashSet(),
-            ConfigCheck.Ports(output));
+
+        // Used only for Base chains. Its default is the libp2p port plus 1.
+        IEnumerable<JsonObject> ports = Manifest.Items(container["ports"]).Where(static p => $"{p["name"]}" != "discovery-base");
+        Assert.Equal(ports.Select(static p => (long)p["containerPort"]!).ToHashSet(), ConfigCheck.Ports(output));
     }
 
     [Theory]
-    [InlineData("", 2, 2)]
-    [InlineData("cluster.silos=5 cluster.gateways=0", 5, 0)]
+    [InlineData("cluster", 2, 2)]
+    [InlineData("cluster cluster.silos=5 cluster.gateways=0", 5, 0)]
     public void Counts_default_to_two(string values, long silos, long gateways)
     {
-        IReadOnlyList<Manifest> objects = Chart.Render($"cluster {values}");
+        Assert.Equal(silos, (long)Chart.Workload(values, "opsync-silo").Node["spec"]!["replicas"]!);
+        Assert.Equal(gateways, (long)Chart.Workload(values, "opsync-gateway").Node["spec"]!["replicas"]!);
+    }
 
-        Assert.Equal(silos, (long)Workload(objects, "opsync-silo").Node["spec"]!["replicas"]!);
-        Assert.Equal(gateways, (long)Workload(objects, "opsync-gateway").Node["spec"]!["replicas"]!);
+    /// <summary>Helm cannot roll back a number that the autoscaler has changed, and one that it gives up becomes 1.</summary>
+    [Fact]
+    public void Autoscaler_has_its_own_Deployment_and_changes_no_other_object()
+    {
+        const string values = "cluster cluster.autoscaler.enabled=true";
+        IReadOnlyList<Manifest> objects = Chart.Render(values);
+        JsonNode autoscaler = objects.Single(static o => o.Kind == "HorizontalPodAutoscaler").Node["spec"]!;
+        Manifest scaled = Chart.Workload(values, $"{autoscaler["scaleTargetRef"]!["name"]}");
+
+        Assert.Null(scaled.Node["spec"]!["replicas"]);
+        Assert.False(Selectors.Matches(Chart.Workload(values, "opsync-gateway").Node["spec"]!["selector"], scaled.PodLabels));
+        Assert.True(Selectors.Matches(
+            objects.Single(static o => o.ToString() == "Service opsync").Node["spec"]!["selector"], scaled.PodLabels));
+        Assert.Empty(Chart.Render("cluster").Select(TextOf).Except(objects.Select(TextOf)));
+
+        static string TextOf(Manifest o) => o.Node.ToJsonString();
+    }
+
+    /// <summary>PostgreSQL reserves 3 of its 100 connections. The other numbers are those of docs/reference/cluster.md.</summary>
+    [Fact]
+    public void Production_example_fits_the_default_connection_limit_during_a_rolling_update()
+    {
+        IReadOnlyList<Manifest> objects = Chart.Render("production");
+        long silos = (long)Chart.Workload("production", "opsync-silo").Node["spec"]!["replicas"]!;
+        long autoscaled = (long)objects.Single(static o => o.Kind == "HorizontalPodAutoscaler").Node["spec"]!["maxReplicas"]!;
+        long gateways = objects.Where(static o => o.Kind == "Deployment").Select(static o => o.Node["spec"]!)
+            .Sum(s => ((long?)s["replicas"] ?? autoscaled) + (long)s["strategy"]!["rollingUpdate"]!["maxSurge"]!);
+
+        Assert.InRange((12 * silos) + (11 * gateways), 1, 97);
     }
 
     [Fact]
-    public void Gateways_get_neither_the_Engine_API_secret_nor_the_cluster_secret()
-    {
-        IReadOnlyList<Manifest> objects = Chart.Render("cluster fallback");
+    public void No_page_scales_the_members_with_kubectl() => Assert.All(
+        Directory.GetFiles(RepositoryRoot.Combine("docs"), "*.md", SearchOption.AllDirectories).Append(Chart.PathOf("README.md")),
+        static page => Assert.DoesNotMatch(@"kubectl[^`\n]* scale [^`\n]*/opsync", File.ReadAllText(page)));
 
-        Assert.All(["op-reth-jwt", "cluster-secret"], secret =>
-        {
-            Assert.Contains(secret, $"{Workload(objects, "opsync-silo").Pod}", StringComparison.Ordinal);
-            Assert.DoesNotContain(secret, $"{Workload(objects, "opsync-gateway").Pod}", StringComparison.Ordinal);
-        });
+    [Theory]
+    [InlineData("cluster", true)]
+    [InlineData("cluster cluster.tls.secretName=\"tls\"", false)]
+    [InlineData("""cluster config.cluster.tls={"certificate":"a","key":"b","ca":"c"}""", false)]
+    public void Gateways_get_the_cluster_secret_unless_they_have_a_certificate(string values, bool expected)
+    {
+        Assert.Equal(expected, VariablesOf(values, "opsync-gateway").ContainsKey("OPSYNC_CLUSTER_SECRET"));
+        Assert.Contains("OPSYNC_CLUSTER_SECRET", VariablesOf(values, "opsync-silo").Keys);
+    }
+
+    [Theory]
+    [InlineData("op-reth-jwt")]
+    [InlineData("OPSYNC_CLUSTER_PREVIOUS_SECRET")]
+    [InlineData("OPSYNC_P2P_KEY_DIR")]
+    [InlineData("\"keys\"")]
+    public void Only_silos_get_the_Engine_API_secret_the_previous_secret_and_the_key_files(string text)
+    {
+        Assert.Contains(text, $"{Chart.Workload(Chart.FullCluster, "opsync-silo").Pod}", StringComparison.Ordinal);
+        Assert.DoesNotContain(text, $"{Chart.Workload(Chart.FullCluster, "opsync-gateway").Pod}", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("cluster")]
+    [InlineData("cloudnative-pg")]
+    [InlineData("production")]
+    public void Example_keeps_the_cluster_secret_out_of_the_Secret_of_the_token(string example)
+    {
+        JsonObject values = Yaml.Read(File.ReadAllText(Chart.PathOf("examples", $"{example}.yaml")), example);
+
+        Assert.NotEqual($"{values["cluster"]!["secretName"]}", $"{values["tokens"]!["operator"]!["secretName"]}");
+    }
+
+    [Fact]
+    public void Trial_database_names_its_TLS_mode() =>
+        Assert.EndsWith(";SSL Mode=Disable", VariablesOf(Trial, "opsync-gateway")["OPSYNC_POSTGRES"], StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("opsync-silo")]
+    [InlineData("opsync-gateway")]
+    public void CloudNativePG_example_mounts_the_certificate_of_the_CA_but_not_its_key(string name)
+    {
+        Manifest workload = Chart.Workload("cloudnative-pg", name);
+        JsonNode? secret = workload.Volumes.Select(static v => v["secret"])
+            .Single(static s => $"{s?["secretName"]}" == "opsync-db-ca");
+
+        Assert.Equal("ca.crt", $"{Assert.Single(Manifest.Items(secret!["items"]))["key"]}");
+        Assert.Contains(
+            VariablesOf("cloudnative-pg", name)["PGSSLROOTCERT"],
+            SettingsTests.SecretFiles(workload, workload.Containers.Single()).Keys);
+    }
+
+    [Theory]
+    [InlineData("silo")]
+    [InlineData("gateway")]
+    public void Upgrade_check_gets_the_variables_and_mounts_of_its_role(string role)
+    {
+        JsonObject member = Chart.Workload(UpgradeCheck, $"opsync-{role}").Containers.Single();
+        JsonObject check = Chart.Workload(UpgradeCheck, "opsync-task").Containers.Single(c => $"{c["name"]}" == $"task-{role}");
+
+        Assert.Equal(
+            $"upgrade-check --config /etc/opsync/opsync.json --role {role}",
+            string.Join(' ', check["args"]!.AsArray().Select(static a => $"{a}")));
+        Assert.Equal($"{member["volumeMounts"]}", $"{check["volumeMounts"]}");
+        Assert.Equal(AfterPodName(member), AfterPodName(check));
+
+        static IEnumerable<string> AfterPodName(JsonObject container) =>
+            Manifest.Items(container["env"]).Skip(1).Select(static v => v.ToJsonString());
+    }
+
+    [Fact]
+    public void Upgrade_check_has_its_own_configuration_and_can_reach_the_trial_database()
+    {
+        Manifest check = Chart.Workload(UpgradeCheck, "opsync-task");
+        Manifest policy = Chart.Render(UpgradeCheck).Single(static o => o.ToString() == "NetworkPolicy opsync-task");
+
+        Assert.Contains(check.Volumes, static v => $"{v["configMap"]?["name"]}" == "opsync-task");
+        Assert.Contains(
+            Manifest.Items(policy.Node["spec"]!["ingress"]![0]!["from"]),
+            p => Selectors.Matches(p["podSelector"], check.PodLabels));
+    }
+
+    [Theory]
+    [InlineData("opsync-silo", "requiredDuringSchedulingIgnoredDuringExecution")]
+    [InlineData("opsync-gateway", "preferredDuringSchedulingIgnoredDuringExecution")]
+    public void Production_example_spreads_members_over_nodes_and_zones_each_kind_with_its_own_account(string name, string rule)
+    {
+        Manifest workload = Chart.Workload("production", name);
+        JsonObject spread = Assert.Single(Manifest.Items(workload.Pod!["topologySpreadConstraints"]));
+
+        Assert.Equal(rule, Assert.Single(workload.Pod["affinity"]!["podAntiAffinity"]!.AsObject()).Key);
+        Assert.Equal("topology.kubernetes.io/zone", $"{spread["topologyKey"]}");
+        Assert.True(Selectors.Matches(spread["labelSelector"], workload.PodLabels));
+        Assert.Equal(name, $"{workload.Pod["serviceAccountName"]}");
     }
 
     [Theory]
@@ -94,10 +214,19 @@ public sealed class ChartClusterTests
         Assert.Equal(["opsync as opsync", "opsync-silo as opsync"], targets.Order(StringComparer.Ordinal));
     }
 
-    [Fact]
-    public void Values_that_are_reused_from_a_chart_without_a_cluster_section_still_render() =>
-        Assert.Equal(Chart.Helm("template", "pair").Output, Chart.Helm("template", "pair cluster=null").Output);
+    [Theory]
+    [InlineData("pair", "cluster=null")]
+    [InlineData(
+        "cluster", "cluster.autoscaler=null cluster.previousSecret=null cluster.identities=null cluster.postgres.ca=null")]
+    public void Values_that_are_reused_from_a_chart_without_the_newer_sections_render_the_same(string values, string missing)
+    {
+        const string others = "service=null ingress=null peering=null serviceAccount=null networkPolicy.httpFrom=null task=null";
 
-    private static Manifest Workload(IReadOnlyList<Manifest> objects, string name) =>
-        objects.Single(o => o.Pod is not null && o.Name == name);
+        Assert.Equal(
+            Chart.Render(values).Select(static o => $"{o.Node}"),
+            Chart.Render($"{values} {missing} {others}").Select(static o => $"{o.Node}"));
+    }
+
+    private static Dictionary<string, string> VariablesOf(string values, string name) =>
+        SettingsTests.Variables(Chart.Workload(values, name).Containers.Single());
 }

@@ -55,9 +55,11 @@ public sealed class ChartMonitoringTests
     public void Every_shipped_alert_is_rendered_with_the_runbook_under_the_base_URL()
     {
         const string baseUrl = "https://git.example/opsync/blob/main/";
+        IEnumerable<JsonObject> shipped = Directory.GetFiles(RepositoryRoot.Combine("deploy", "monitoring"), "alerts*.yaml")
+            .SelectMany(static f => Manifest.Within(Yaml.Read(File.ReadAllText(f), f))).Where(static n => n.ContainsKey("alert"));
 
         Assert.Equal(
-            RulesOf(Overlay.Render(Overlay.Monitored)).Select(static r => Describe(r, baseUrl)).Order(StringComparer.Ordinal),
+            shipped.Select(static r => Describe(r, baseUrl)).Order(StringComparer.Ordinal),
             RulesOf(Chart.Render("monitoring")).Select(static r => Describe(r, "")).Order(StringComparer.Ordinal));
 
         static string Describe(JsonObject rule, string prefix) =>
@@ -113,6 +115,13 @@ public sealed class ChartMonitoringTests
         Assert.Equal($"{service.Node["spec"]!["ports"]![0]!["name"]}", $"{spec["endpoints"]![0]!["port"]}");
         Assert.Equal("opsync-reader", $"{spec["endpoints"]![0]!["authorization"]!["credentials"]!["name"]}");
     }
+
+    [Theory]
+    [InlineData("pair")]
+    [InlineData("production")]
+    public void Release_without_monitoring_needs_no_custom_resource(string values) => Assert.All(
+        Chart.Render(values),
+        static o => Assert.Matches(@"^([a-z]+(\.k8s\.io)?/)?v[12]$", $"{o.Node["apiVersion"]}"));
 
     [Fact]
     public void Dashboard_is_the_shipped_one() => Assert.Equal(

@@ -66,6 +66,15 @@ public sealed class ChartValuesTests
     [InlineData("cluster config.cluster.siloName=\"silo\"", "sets config.cluster.siloName")]
     [InlineData("cluster config.p2p.key=\"/key\"", "one identity")]
     [InlineData("cloudnative-pg cluster.postgres.trial.enabled=true", "both a trial database and secretName")]
+    [InlineData("cluster config.cluster.previousSecret=\"x\"", "previousSecret")]
+    [InlineData("cluster cluster.previousSecret.secretName=\"old\"", "Set cluster.previousSecret.key")]
+    [InlineData("cluster cluster.identities.secretName=\"keys\" config.p2p.keyDir=\"/keys\"", "sets config.p2p.keyDir")]
+    [InlineData("cluster peering.enabled=true", "Set cluster.silos")]
+    [InlineData("production cluster.gateways=4", "includes the 4 fixed gateways")]
+    [InlineData("production affinity.podAffinity={}", "cluster.separateNodes")]
+    [InlineData("ingress.enabled=true", "Set ingress.hosts")]
+    [InlineData("task=\"upgrade-check\"", "task is for a cluster")]
+    [InlineData("image.repository=\"opsync:1\" image.tag=\"2\"", "already has a tag")]
     [InlineData("cluster.secretName=\"opsync\"", "without cluster.enabled")]
     [InlineData("monitoring.serviceMonitor.enabled=true", "Set tokens.reader.secretName")]
     [InlineData("monitoring.rules.enabled=true", "Set monitoring.serviceMonitor.enabled")]
@@ -75,6 +84,34 @@ public sealed class ChartValuesTests
 
         Assert.NotEqual(0, exitCode);
         Assert.Contains(expected, error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Kubernetes_before_1_34_is_refused() =>
+        Assert.Contains("requires kubeVersion", Chart.Helm("template", "", "1.33.9").Error, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("registry:5000/opsync", "1", "registry:5000/opsync:1")]
+    [InlineData("registry:5000/opsync:2", "", "registry:5000/opsync:2")]
+    [InlineData("opsync@sha256:ab", "", "opsync@sha256:ab")]
+    public void Image_has_one_tag_or_digest(string repository, string tag, string expected)
+    {
+        Manifest workload = Chart.Workload($"image.repository=\"{repository}\" image.tag=\"{tag}\"", "opsync");
+
+        Assert.Equal(expected, $"{workload.Containers.Single()["image"]}");
+    }
+
+    [Fact]
+    public void Example_reads_the_signer_of_its_public_chain_from_L1() =>
+        Assert.NotNull(Chart.ConfigOf(Chart.Render(""))["chains"]![0]!["l1"]);
+
+    [Fact]
+    public void Extra_objects_are_templates_only_as_strings()
+    {
+        IReadOnlyList<Manifest> objects = Chart.Render(
+            """extraObjects=[{"kind":"A","metadata":{"name":"{{x}}"}},"{'kind':'B','metadata':{'name':'{{.Chart.Name}}'}}"]""");
+
+        Assert.Equal(["A {{x}}", "B opsync"], objects.Where(static o => o.Kind is "A" or "B").Select(static o => $"{o}"));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using OpSync.K8s.Charts;
 using OpSync.K8s.Manifests;
 using OpSync.TestKit;
 using Xunit;
@@ -14,13 +15,13 @@ public sealed partial class DockerfileTests
     private static readonly IReadOnlyList<Instruction> Image = Read("Dockerfile");
 
     [Theory]
-    [InlineData("silo", "prod", "StatefulSet opsync-silo")]
-    [InlineData("gateway", "prod", "Deployment opsync-gateway")]
-    [InlineData("standalone", "standalone", "StatefulSet opsync")]
+    [InlineData("silo", "cluster", "opsync-silo")]
+    [InlineData("gateway", "cluster", "opsync-gateway")]
+    [InlineData("standalone", "", "opsync")]
     public void Dockerfile_stage_matches_the_user_ports_and_command_of_its_Kubernetes_pod(
-        string role, string overlay, string workload)
+        string role, string values, string workload)
     {
-        Manifest pod = Overlay.Render(overlay).Single(o => o.ToString() == workload);
+        Manifest pod = Chart.Workload(values, workload);
         JsonObject container = pod.Containers.Single();
         string user = $"{pod.Pod!["securityContext"]!["runAsUser"]}:{pod.Pod["securityContext"]!["runAsGroup"]}";
 
@@ -50,6 +51,7 @@ public sealed partial class DockerfileTests
         [
             .. Directory.GetFiles(RepositoryRoot.Combine("k8s"), "kustomization.yaml", SearchOption.AllDirectories),
             .. Directory.GetFiles(RepositoryRoot.Combine("deploy"), "compose.yaml", SearchOption.AllDirectories),
+            Chart.PathOf("Chart.yaml"),
         ];
         IEnumerable<string> tags = files.SelectMany(f => Tag().Matches(File.ReadAllText(f))).Select(m => m.Groups[1].Value);
 
@@ -104,7 +106,7 @@ public sealed partial class DockerfileTests
     private static IReadOnlyList<Instruction> Read(string name) =>
         Dockerfile.Read(File.ReadAllText(RepositoryRoot.Combine("deploy", name)));
 
-    [GeneratedRegex(@"(?:newTag: |image: opsync:)([0-9.]+)")]
+    [GeneratedRegex(@"(?:newTag: |image: opsync:|appVersion: )([0-9.]+)")]
     private static partial Regex Tag();
 
     [GeneratedRegex(@"^\$\{([A-Z]+)\}$")]

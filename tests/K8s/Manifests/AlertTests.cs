@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using OpSync.K8s.Charts;
 using OpSync.TestKit;
 using Xunit;
 
@@ -12,7 +13,7 @@ public sealed partial class AlertTests
 
     private static JsonObject[] Groups =>
     [
-        .. Overlay.Render(Overlay.Monitored).Where(static o => o.Kind == "PrometheusRule")
+        .. Chart.Render("monitoring").Where(static o => o.Kind == "PrometheusRule")
             .SelectMany(static o => Manifest.Items(o.Node["spec"]!["groups"])),
     ];
 

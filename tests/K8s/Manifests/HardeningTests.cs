@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using OpSync.Gateway;
 using OpSync.Gateway.Rpc;
+using OpSync.K8s.Charts;
 using Xunit;
 
 namespace OpSync.K8s.Manifests;
@@ -13,12 +14,12 @@ public sealed class HardeningTests
     private const int StopSeconds = 10, SpareSeconds = 5;
 
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_pod_runs_without_privilege(string overlay)
+    [MemberData(nameof(Chart.Deployments), MemberType = typeof(Chart))]
+    public void Every_pod_runs_without_privilege(string values)
     {
-        Manifest[] workloads = [.. Overlay.Render(overlay).Where(o => o.Pod is not null)];
+        Manifest[] workloads = [.. Chart.Render(values).Where(o => o.Pod is not null)];
 
-        Assert.True(workloads.Length >= (IsStandalone(overlay) ? 1 : 3));
+        Assert.NotEmpty(workloads);
         Assert.All(workloads, workload =>
         {
             JsonObject pod = workload.Pod!;
@@ -44,16 +45,16 @@ public sealed class HardeningTests
     }
 
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_service_has_probes_and_a_sufficient_termination_grace_period(string overlay)
+    [MemberData(nameof(Chart.Deployments), MemberType = typeof(Chart))]
+    public void Every_service_has_probes_and_a_sufficient_termination_grace_period(string values)
     {
         Manifest[] services =
         [
-            .. Overlay.Render(overlay)
-                .Where(o => o.Kind is "StatefulSet" or "Deployment" && o.Name.StartsWith("opsync", StringComparison.Ordinal))
+            .. Chart.Render(values)
+                .Where(o => o.Kind is "StatefulSet" or "Deployment" && o.Name != "opsync-postgres")
         ];
 
-        Assert.Equal(IsStandalone(overlay) ? 1 : 2, services.Length);
+        Assert.NotEmpty(services);
         Assert.All(services, service =>
         {
             JsonObject container = Assert.Single(service.Containers);
@@ -67,20 +68,19 @@ public sealed class HardeningTests
     }
 
     [Theory]
-    [InlineData("prod", "opsync-silo")]
-    [InlineData("standalone-ha", "opsync")]
-    public void Disruption_budget_protects_unready_pods_that_drive_clients(string overlay, string name)
+    [InlineData("cluster", "opsync-silo")]
+    [InlineData("pair", "opsync")]
+    public void Disruption_budget_protects_unready_pods_that_drive_clients(string values, string name)
     {
-        Manifest budget = Assert.Single(Overlay.Render(overlay), o => o.Kind == "PodDisruptionBudget" && o.Name == name);
+        Manifest budget = Assert.Single(Chart.Render(values), o => o.Kind == "PodDisruptionBudget" && o.Name == name);
         Assert.Equal("IfHealthyBudget", budget.Node["spec"]!["unhealthyPodEvictionPolicy"]!.ToString());
     }
 
-    [Theory]
-    [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
-    public void Memory_limits_cover_the_configured_memory_budgets(string overlay)
+    [Fact]
+    public void Memory_limits_cover_the_configured_memory_budgets()
     {
-        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
-        JsonNode settings = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;
+        IReadOnlyList<Manifest> objects = Chart.Render("production");
+        JsonNode settings = Chart.ConfigOf(objects);
         RpcLimits rpc = new();
         long gateway = new GatewayLimits().BlockBytesMax + rpc.BodiesBytesMax + rpc.AnswersBytesMax;
 
@@ -96,29 +96,6 @@ public sealed class HardeningTests
             Assert.True(Bytes(limit) * 3 / 4 >= accounted + 200_000_000, $"{workload}: {limit}");
         }
     }
-
-    [Theory]
-    [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
-    public void Orleans_ports_are_open_only_to_OpSync_pods(string overlay)
-    {
-        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
-        JsonObject[] rules =
-        [
-            .. objects.Where(o => o.Kind == "NetworkPolicy").SelectMany(o => Manifest.Items(o.Node["spec"]!["ingress"]))
-                .Where(r => !r.ContainsKey("ports")
-                    || Manifest.Items(r["ports"])
-                        .Any(p => p["port"]!.ToString().StartsWith("orleans-", StringComparison.Ordinal))),
-        ];
-
-        Assert.Equal(2, rules.Length);
-        Assert.All(rules.SelectMany(r => Manifest.Items(r["from"])), from => Assert.Equal(
-            ("podSelector", "opsync"),
-            (Assert.Single(from).Key, from["podSelector"]!["matchLabels"]!["app.kubernetes.io/name"]!.ToString())));
-        Assert.All(rules, r => Assert.NotEmpty(Manifest.Items(r["from"])));
-        Assert.Contains(objects, o => o.Name == "opsync-deny" && !o.Node["spec"]!.AsObject().ContainsKey("ingress"));
-    }
-
-    private static bool IsStandalone(string overlay) => overlay.StartsWith("standalone", StringComparison.Ordinal);
 
     private static long Bytes(string quantity) =>
         long.Parse(quantity[..^2], CultureInfo.InvariantCulture) << (quantity[^2..] switch

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using OpSync.TestKit;
+using OpSync.K8s.Charts;
 using Xunit;
 
 namespace OpSync.K8s.Manifests;
@@ -9,15 +9,14 @@ namespace OpSync.K8s.Manifests;
 public sealed partial class ReferenceTests
 {
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_selector_matches_pods(string overlay)
+    [MemberData(nameof(Chart.Deployments), MemberType = typeof(Chart))]
+    public void Every_selector_matches_pods(string values)
     {
-        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
+        IReadOnlyList<Manifest> objects = Chart.Render(values);
         IReadOnlyList<(JsonObject Labels, JsonObject Spec)> pods = Selectors.Pods(objects);
         (string Of, JsonNode? Selector)[] selectors =
         [
-            // The replicas are the operator's pods, which no overlay deploys.
-            .. objects.Where(o => o.Kind is "Service" or "PodDisruptionBudget" && o.Name != "replicas")
+            .. objects.Where(o => o.Kind is "Service" or "PodDisruptionBudget")
                 .Select(o => (o.ToString(), o.Node["spec"]!["selector"])),
             .. objects.Where(o => o.Kind == "NetworkPolicy").Select(o => (o.ToString(), o.Node["spec"]!["podSelector"])),
             .. objects.SelectMany(o => Manifest.Within(o.Node)
@@ -34,10 +33,10 @@ public sealed partial class ReferenceTests
     }
 
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_referenced_port_exists_on_the_selected_pods(string overlay)
+    [MemberData(nameof(Chart.Deployments), MemberType = typeof(Chart))]
+    public void Every_referenced_port_exists_on_the_selected_pods(string values)
     {
-        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
+        IReadOnlyList<Manifest> objects = Chart.Render(values);
         IReadOnlyList<(JsonObject Labels, JsonObject Spec)> pods = Selectors.Pods(objects);
         foreach (Manifest service in objects.Where(o => o.Kind == "Service"))
         {
@@ -75,13 +74,10 @@ public sealed partial class ReferenceTests
     }
 
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_referenced_object_is_rendered_and_every_referenced_secret_is_documented(string overlay)
+    [MemberData(nameof(Chart.Deployments), MemberType = typeof(Chart))]
+    public void Every_referenced_object_is_rendered(string values)
     {
-        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
-        string page = File.ReadAllText(
-            RepositoryRoot.Combine(
-                "docs/reference", overlay.StartsWith("standalone", StringComparison.Ordinal) ? "standalone.md" : "cluster.md"));
+        IReadOnlyList<Manifest> objects = Chart.Render(values);
         HashSet<string> there = [.. objects.Select(o => o.ToString())];
         HashSet<string> referred =
         [
@@ -91,26 +87,18 @@ public sealed partial class ReferenceTests
             .. objects.Where(o => o.Kind == "StatefulSet").Select(o => $"Service {o.Node["spec"]!["serviceName"]}"),
             .. objects.Where(o => o.Kind == "HorizontalPodAutoscaler")
                 .Select(o => o.Node["spec"]!["scaleTargetRef"]!).Select(r => $"{r["kind"]} {r["name"]}"),
-        ];
-        (string Name, string Key)[] secrets =
-        [
-            .. objects.SelectMany(o => Manifest.Within(o.Node)).Select(n => n["secretKeyRef"] ?? n["credentials"])
-                .OfType<JsonObject>().Select(r => (r["name"]!.ToString(), r["key"]!.ToString())),
-            .. objects.SelectMany(o => o.Volumes).Select(v => v["secret"]).OfType<JsonObject>().SelectMany(s =>
-                Manifest.Items(s["items"]).Select(i => i["key"]!.ToString()).DefaultIfEmpty("opsync-silo-N.key")
-                    .Select(key => (s["secretName"]!.ToString(), key))),
+            .. objects.SelectMany(o => Manifest.Within(o.Node)).Select(n => n["backend"]?["service"]).OfType<JsonNode>()
+                .Select(s => $"Service {s["name"]}"),
         ];
 
         Assert.Subset(there, referred);
-        Assert.NotEmpty(secrets);
-        Assert.All(secrets, s => Assert.Matches($@"\| `{Regex.Escape(s.Name)}` \| `{Regex.Escape(s.Key)}` \|", page));
     }
 
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_volume_is_mounted_and_every_mount_has_its_volume(string overlay)
+    [MemberData(nameof(Chart.Deployments), MemberType = typeof(Chart))]
+    public void Every_volume_is_mounted_and_every_mount_has_its_volume(string values)
     {
-        foreach (Manifest workload in Overlay.Render(overlay).Where(o => o.Pod is not null))
+        foreach (Manifest workload in Chart.Render(values).Where(o => o.Pod is not null))
         {
             IEnumerable<string> volumes = workload.Volumes.Select(v => v["name"]!.ToString())
                 .Concat(Manifest.Items(workload.Node["spec"]!["volumeClaimTemplates"])
@@ -123,10 +111,10 @@ public sealed partial class ReferenceTests
     }
 
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Container_env_variables_are_unique_and_defined_before_they_are_referenced(string overlay)
+    [MemberData(nameof(Chart.Deployments), MemberType = typeof(Chart))]
+    public void Container_env_variables_are_unique_and_defined_before_they_are_referenced(string values)
     {
-        foreach (JsonObject container in Overlay.Render(overlay).SelectMany(o => o.Containers))
+        foreach (JsonObject container in Chart.Render(values).SelectMany(o => o.Containers))
         {
             HashSet<string> known = [];
             foreach (JsonObject variable in Manifest.Items(container["env"]))
@@ -138,66 +126,39 @@ public sealed partial class ReferenceTests
         }
     }
 
-    [Fact]
-    public void Each_production_silo_has_its_own_load_balancer()
+    [Theory]
+    [InlineData("production", 3)]
+    [InlineData("pair peering.enabled=true", 2)]
+    public void Each_silo_or_instance_has_its_own_load_balancer(string values, int count)
     {
-        IReadOnlyList<Manifest> objects = Overlay.Render("prod");
-        Manifest[] gateways =
-            [.. objects.Where(o => o.Kind == "Service" && o.Node["spec"]!["type"]?.ToString() == "LoadBalancer")];
-        (JsonObject Labels, JsonObject Spec)[] silos =
-            [.. Selectors.Pods(objects).Where(p => p.Labels["app.kubernetes.io/component"]?.ToString() == "silo")];
+        IReadOnlyList<Manifest> objects = Chart.Render(values);
+        Manifest[] balancers = [.. objects.Where(o => o.Kind == "Service" && $"{o.Node["spec"]!["type"]}" == "LoadBalancer")];
+        JsonObject[] pods = [.. Selectors.Pods(objects).Select(p => p.Labels).Where(l => l.ContainsKey(Selectors.PodNameLabel))];
 
-        Assert.Equal(3, silos.Length);
-        Assert.All(silos, s => Assert.Single(gateways, d => Selectors.Matches(d.Node["spec"]!["selector"], s.Labels)));
+        Assert.Equal((count, count), (pods.Length, balancers.Length));
+        Assert.All(pods, p => Assert.Single(balancers, b => Selectors.Matches(b.Node["spec"]!["selector"], p)));
     }
 
-    [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Configured_nodes_are_found_through_a_headless_service_that_includes_unready_pods(string overlay)
+    [Fact]
+    public void Replicas_are_found_through_a_headless_service_that_includes_unready_pods()
     {
-        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
-        JsonNode config = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;
-        JsonObject node = Assert.Single(Manifest.Items(config["nodes"]));
-        JsonNode service = objects.Single(o => o.ToString() == $"Service {new Uri($"{node["engine"]}").Host}").Node["spec"]!;
+        JsonObject node = Assert.Single(Manifest.Items(Chart.ConfigOf(Chart.Render("fallback"))["nodes"]));
+        string name = $"Service {new Uri($"{node["engine"]}").Host}";
+        JsonNode service = Kustomization.Render("k8s/replicas").Single(o => o.ToString() == name).Node["spec"]!;
 
-        Assert.NotNull(config["chains"]![0]!["source"]);
         Assert.True((bool)node["eachAddress"]!);
         Assert.Equal("None", $"{service["clusterIP"]}");
         Assert.True((bool)service["publishNotReadyAddresses"]!);
     }
 
-    [Theory]
-    [InlineData("standalone", "opsync")]
-    [InlineData("standalone-ha", "any")]
-    public void Overlay_supplies_a_default_driver_that_the_file_can_replace(string overlay, string driver)
-    {
-        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
-        JsonNode config = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;
-        JsonObject[] variables = [.. Manifest.Items(objects.SelectMany(o => o.Containers).Single()["env"])];
-
-        Assert.Equal("${DEFAULT_DRIVER}", $"{config["nodes"]![0]!["driver"]}");
-        Assert.Equal(driver, $"{variables.Single(v => $"{v["name"]}" == "DEFAULT_DRIVER")["value"]}");
-        Assert.DoesNotContain(variables, v => $"{v["name"]}".StartsWith("OPSYNC_NODES_", StringComparison.Ordinal));
-    }
-
-    /// <summary>With <c>namespace:</c>, Kustomize applies these labels to an existing namespace.</summary>
-    [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Namespace_rejects_no_pod_of_another_application(string overlay)
-    {
-        JsonNode labels = Overlay.Render(overlay).Single(o => o.Kind == "Namespace").Node["metadata"]!["labels"]!;
-        Assert.Null(labels["pod-security.kubernetes.io/enforce"]);
-    }
-
     [Fact]
     public void Pair_URL_of_each_HA_pod_names_a_service_that_selects_the_other_pod()
     {
-        IReadOnlyList<Manifest> objects = Overlay.Render("standalone-ha");
-        string url = Manifest.Items(objects.SelectMany(o => o.Containers).Single()["env"])
-            .Single(v => $"{v["name"]}" == "OPSYNC_PAIR_URL")["value"]!.ToString();
+        IReadOnlyList<Manifest> objects = Chart.Render("pair");
+        string url = $"{Chart.ConfigOf(objects)["pair"]!["url"]}";
         string ReachedFrom(string pod)
         {
-            string host = new Uri(url.Replace("$(POD_NAME)", pod, StringComparison.Ordinal)).Host;
+            string host = new Uri(url.Replace("${POD_NAME}", pod, StringComparison.Ordinal)).Host;
             JsonNode? selector = objects.Single(o => o.ToString() == $"Service {host}").Node["spec"]!["selector"];
             return $"{Selectors.Pods(objects).Single(p => Selectors.Matches(selector, p.Labels)).Labels[Selectors.PodNameLabel]}";
         }

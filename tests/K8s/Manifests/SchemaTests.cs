@@ -10,13 +10,11 @@ namespace OpSync.K8s.Manifests;
 public sealed class SchemaTests
 {
     [Fact]
-    public async Task Rendered_objects_conform_to_the_schemas() =>
-        Assert.Empty(await FaultsAsync(
-            new[] { "dev", Overlay.Monitored, "standalone-ha", Overlay.Replicas, "../replicas" }.SelectMany(Overlay.Render)));
+    public async Task Replicas_conform_to_the_schemas() =>
+        Assert.Empty(await FaultsAsync(new[] { Kustomization.Replicas, "k8s/replicas" }.SelectMany(Kustomization.Render)));
 
     [Theory]
-    [InlineData("canary pair monitoring")]
-    [InlineData("cluster canary monitoring cluster.postgres.trial.enabled=true cluster.tls.secretName=\"tls\"")]
+    [MemberData(nameof(Chart.Deployments), MemberType = typeof(Chart))]
     public async Task Objects_of_the_chart_conform_to_the_schemas(string values) =>
         Assert.Empty(await FaultsAsync(Chart.Render(values)));
 

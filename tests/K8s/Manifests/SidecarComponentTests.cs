@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using OpSync.K8s.Charts;
 using OpSync.TestKit;
 using Xunit;
 
@@ -9,7 +10,7 @@ public sealed class SidecarComponentTests
     [Fact]
     public void Component_adds_a_readiness_probe_and_nothing_that_restarts_the_client()
     {
-        IReadOnlyList<Manifest> objects = Overlay.Render(Overlay.Replicas);
+        IReadOnlyList<Manifest> objects = Kustomization.Render(Kustomization.Replicas);
         JsonObject[] containers = [.. objects.SelectMany(static o => o.Containers)];
         Assert.Equal(["op-reth", "opsync-sidecar"], containers.Select(static c => $"{c["name"]}"));
         Assert.All(containers, static c => Assert.Null(c["livenessProbe"]));
@@ -27,13 +28,26 @@ public sealed class SidecarComponentTests
     [Fact]
     public void Workload_without_both_labels_gets_an_annotation_that_names_them()
     {
-        IReadOnlyList<Manifest> skipped = Overlay.Render("../../tests/K8s/Manifests/unlabeled");
+        IReadOnlyList<Manifest> skipped = Kustomization.Render("tests/K8s/Manifests/unlabeled");
 
         Assert.Equal(2, skipped.Count);
         Assert.All(skipped, static o => Assert.Contains("component=replica", NoteOf(o), StringComparison.Ordinal));
-        Assert.All(Overlay.Render(Overlay.Replicas), static o => Assert.Null(NoteOf(o)));
+        Assert.All(Kustomization.Render(Kustomization.Replicas), static o => Assert.Null(NoteOf(o)));
 
         static string? NoteOf(Manifest o) => o.Node["metadata"]!["annotations"]?["opsync/sidecar"]?.ToString();
+    }
+
+    [Fact]
+    public void Example_for_charts_has_the_probe_and_security_settings_of_the_component_and_the_image_of_the_chart()
+    {
+        string text = File.ReadAllText(Chart.PathOf("examples", "replicas", "sidecar.yaml"));
+        JsonNode example = Yaml.Read(text, "sidecar.yaml")["extraContainers"]![0]!;
+        JsonObject component = Kustomization.Render(Kustomization.Replicas).SelectMany(static o => o.Containers).Last();
+
+        Assert.All(
+            ["name", "volumeMounts", "readinessProbe", "securityContext", "resources"],
+            field => Assert.True(JsonNode.DeepEquals(component[field], example[field]), field));
+        Assert.Equal($"{Chart.Workload("", "opsync").Containers.Single()["image"]}", $"{example["image"]}");
     }
 
     /// <summary>op-reth's image has no curl.</summary>

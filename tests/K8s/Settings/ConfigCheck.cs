@@ -57,7 +57,7 @@ internal static partial class ConfigCheck
     ];
 
     /// <summary>Runs <c>opsync</c> without inheriting the test's OPSYNC_ environment variables.</summary>
-    public static async Task<(int ExitCode, string Output, string Error)> OpsyncAsync(
+    private static async Task<(int ExitCode, string Output, string Error)> OpsyncAsync(
         string[] arguments, IReadOnlyDictionary<string, string> variables, string directory)
     {
         ProcessStartInfo start = new("dotnet", ["exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll"), .. arguments])

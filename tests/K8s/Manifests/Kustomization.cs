@@ -6,14 +6,11 @@ using Xunit;
 
 namespace OpSync.K8s.Manifests;
 
-/// <summary>The overlays of this repository, rendered by <c>kubectl kustomize</c>.</summary>
-internal static class Overlay
+/// <summary>The kustomizations of this repository, rendered by <c>kubectl kustomize</c>.</summary>
+internal static class Kustomization
 {
-    /// <summary>Production with metrics and alerts.</summary>
-    public const string Monitored = "prod-monitoring";
-
-    /// <summary>An operator's replicas with the sidecar component, relative to the overlays.</summary>
-    public const string Replicas = "../../tests/K8s/Manifests/replicas";
+    /// <summary>An operator's replicas with the sidecar component.</summary>
+    public const string Replicas = "tests/K8s/Manifests/replicas";
 
     private static readonly ConcurrentDictionary<string, Lazy<string>> Rendered = new();
 
@@ -21,18 +18,12 @@ internal static class Overlay
         && JsonNode.Parse(Kubectl("version", "--client", "-o", "json"))!["kustomizeVersion"]?.ToString() is ['v', .. var version]
         && int.Parse(version.Split('.')[0]) >= 5);
 
-    /// <summary>The overlays that deploy silos and gateways.</summary>
-    public static TheoryData<string> Clusters { get; } = ["dev", "prod", Monitored];
-
-    public static TheoryData<string> Names { get; } = ["dev", "prod", Monitored, "standalone", "standalone-ha"];
-
-    /// <summary>Renders an overlay. Skips the calling test if kubectl is missing or too old.</summary>
-    public static IReadOnlyList<Manifest> Render(string name)
+    /// <summary>Renders a directory of the repository. Skips the calling test if kubectl is missing or too old.</summary>
+    public static IReadOnlyList<Manifest> Render(string path)
     {
         Skip.Unless(HasKustomize.Value, "kubectl 1.27 or later, which includes Kustomize 5, is not installed.");
-        string yaml = Rendered.GetOrAdd(
-            name, static n => new(() => Kubectl("kustomize", RepositoryRoot.Combine("k8s", "overlays", n)))).Value;
-        return [.. Yaml.ReadAll(yaml, name).Select(static n => new Manifest(n.AsObject()))];
+        string yaml = Rendered.GetOrAdd(path, static p => new(() => Kubectl("kustomize", RepositoryRoot.Combine(p)))).Value;
+        return [.. Yaml.ReadAll(yaml, path).Select(static n => new Manifest(n.AsObject()))];
     }
 
     private static string Kubectl(params string[] arguments)

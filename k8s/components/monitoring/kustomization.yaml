@@ -1,7 +1,0 @@
-# Requires the Prometheus Operator.
-apiVersion: kustomize.config.k8s.io/v1alpha1
-kind: Component
-resources:
-  - monitor.yaml
-  - alerts.yaml
-  - alerts-kubernetes.yaml
