@@ -42,6 +42,31 @@ public sealed class SecretBoxTests
     }
 
     [Fact]
+    public void Reencryption_moves_each_version_of_the_previous_key_and_retains_everything_else()
+    {
+        SecretBox previous = new([First]);
+        SecretBox current = new([s_second]);
+        SecretBox lost = new([new byte[32]]);
+        byte[] publicPart = "{}"u8.ToArray();
+        UnreadVersions unread = new();
+        unread.Read(lost, "node/a", previous.Encrypt("node/a", Json));
+        byte[] shadowed = unread.AddTo(lost.Encrypt("node/a", "{}"u8.ToArray(), publicPart));
+
+        foreach (byte[] stored in (byte[][])[previous.Encrypt("node/a", Json, publicPart), shadowed])
+        {
+            byte[] moved = current.Reencrypt("node/a", stored, previous)!;
+
+            Assert.Equal(Json, new UnreadVersions().Read(current, "node/a", moved));
+            Assert.Equal(publicPart, SecretBox.FindPublicPart(moved));
+            Assert.Null(new UnreadVersions().Read(previous, "node/a", moved));
+            Assert.Null(current.Reencrypt("node/a", moved, previous));
+        }
+
+        Assert.True(lost.TryDecrypt("node/a", current.Reencrypt("node/a", shadowed, previous)!, out _));
+        Assert.Null(current.Reencrypt("node/a", Json, previous));
+    }
+
+    [Fact]
     public void Unencrypted_document_of_an_older_version_is_read_and_encryption_without_keys_fails()
     {
         Assert.True(new SecretBox([First]).TryDecrypt("node/a", Json, out byte[]? json));
