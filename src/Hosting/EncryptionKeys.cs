@@ -2,26 +2,21 @@ using System.Security.Cryptography;
 using System.Text;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Identity;
+using OpSync.Silo.Hosting;
 
 namespace OpSync.Hosting;
 
-/// <summary>The keys of a process for stored secrets.</summary>
-/// <param name="Current">Encrypts. A silo derives it from <c>cluster.secret</c>, and <c>opsync up</c> from its identity.</param>
-/// <param name="Previous">Only decrypt: those of a silo's <c>cluster.previousSecret</c> and of its key directory.</param>
+/// <summary>The keys of a silo for stored secrets.</summary>
+/// <param name="Current">The key of <c>cluster.secret</c>, which encrypts.</param>
+/// <param name="Previous">Only decrypt: those of <c>cluster.previousSecret</c> and of the key directory.</param>
 internal sealed record EncryptionKeys(byte[] Current, IReadOnlyList<byte[]> Previous)
 {
-    /// <summary>The HKDF label. Stored data depends on it.</summary>
-    private const string Label = "opsync stored secrets";
-
     private const int KeySize = 32;
 
-    /// <summary>Derives the keys of a silo or of <c>opsync up</c>.</summary>
-    /// <param name="own">Needed only outside a cluster.</param>
     /// <exception cref="IOException">The key directory cannot be read.</exception>
     /// <exception cref="UsageException">A file in the key directory is not a key.</exception>
-    public static EncryptionKeys Of(ServiceConfig config, PeerIdentity? own)
+    public static EncryptionKeys Of(ServiceConfig config)
     {
-        if (config.Role == Role.Up) return new EncryptionKeys(own!.DeriveKey(Label), []);
         List<byte[]> previous = [];
         if (config.PreviousSecret is { } secret && secret.Reveal() != config.ClusterSecret!.Reveal())
             previous.Add(Derive(secret));
@@ -30,7 +25,7 @@ internal sealed record EncryptionKeys(byte[] Current, IReadOnlyList<byte[]> Prev
         foreach (string path in config.HasKeyDir ? ListKeyFiles(config) : [])
         {
             using PeerIdentity identity = IdentityFile.Load(path);
-            previous.Add(identity.DeriveKey(Label));
+            previous.Add(identity.DeriveKey(StoredSecrets.KeyLabel));
         }
 
         return new EncryptionKeys(Derive(config.ClusterSecret!), previous);
@@ -40,5 +35,6 @@ internal sealed record EncryptionKeys(byte[] Current, IReadOnlyList<byte[]> Prev
         Directory.GetFiles(Path.GetDirectoryName(config.KeyFile)!, "opsync-silo-*.key");
 
     private static byte[] Derive(Secret secret) => HKDF.DeriveKey(
-        HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret.Reveal()), KeySize, info: Encoding.UTF8.GetBytes(Label));
+        HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret.Reveal()), KeySize,
+        info: Encoding.UTF8.GetBytes(StoredSecrets.KeyLabel));
 }

@@ -190,7 +190,7 @@ internal static class ServerHost
                 State = stores.State,
                 Database = stores.Database,
                 Identity = identity!,
-                SecretKeys = [EncryptionKeys.Of(config, identity).Current],
+                SecretKey = config.Role == Role.Silo ? EncryptionKeys.Of(config).Current : null,
             });
         }
 

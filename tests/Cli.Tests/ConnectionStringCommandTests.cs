@@ -48,8 +48,14 @@ public sealed class ConnectionStringCommandTests : IDisposable
         Opsync.Result refused = (await CheckAsync($"sslmode=require&sslrootcert={wrong.Authority}")).ExpectExit(1);
         Assert.Contains("TLS handshake", refused.Output, StringComparison.Ordinal);
 
-        Task<Opsync.Result> CheckAsync(string query) =>
-            Opsync.RunAsync(
-                "upgrade-check", "--json", "--postgres", $"postgresql://postgres:p@127.0.0.1:{server.Port}/postgres?{query}");
+        // A member's check reports both causes at once.
+        string[] gateway = ["--role", "gateway", "--network", "op-mainnet", "--cluster-secret", "x"];
+        Opsync.Result member = (await CheckAsync($"sslmode=require&sslrootcert={wrong.Authority}", gateway)).ExpectExit(1);
+        Assert.Matches("at least 32 characters.*TLS handshake", member.Output);
+
+        Task<Opsync.Result> CheckAsync(string query, params string[] more) => Opsync.RunAsync(
+        [
+            "upgrade-check", "--json", "--postgres", $"postgresql://postgres:p@127.0.0.1:{server.Port}/postgres?{query}", .. more,
+        ]);
     }
 }

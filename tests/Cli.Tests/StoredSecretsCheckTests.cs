@@ -1,10 +1,12 @@
 using System.Text;
+using System.Text.Json;
 using OpSync.Cli.Diagnostics;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
 using OpSync.Hosting;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Stores;
 using OpSync.Model;
 using OpSync.ProcessKit;
 using OpSync.Storage;
@@ -28,7 +30,10 @@ public sealed class StoredSecretsCheckTests
         Assert.Empty(await StoredSecretsCheck.FindUnencryptedAsync(options, Severity.Warning, Token));
         await using PostgresDatabase database = await PostgresDatabase.OpenAsync(options, null, Token);
         ServiceConfig replaced = ParseSilo(ClusterSecrets.Second, previous: ClusterSecrets.First);
-        SecretBox before = new([EncryptionKeys.Of(ParseSilo(ClusterSecrets.First, ""), own: null).Current]);
+        byte[] previousKey = EncryptionKeys.Of(ParseSilo(ClusterSecrets.First, "")).Current;
+        SecretBox before = new([previousKey]);
+        await LastValidChains.SaveAsync(
+            replaced.Silo with { Database = database, SecretKey = previousKey }, replaced.Chains, Token);
         await StoreAsync("exposed", 1, """{"ChainId":10,"Url":"http://a:8551/","JwtSecret":"AQID"}""");
         await StoreAsync("plain", 1, """{"ChainId":10,"Url":"http://b:9545/"}""");
         await StoreAsync("damaged", 2, "{");
@@ -44,6 +49,9 @@ public sealed class StoredSecretsCheckTests
 
         await FindAsync(replaced, "No stored secret needs cluster.previousSecret");
         await FindAsync(ParseSilo(ClusterSecrets.Second, "typo"), "settings of damaged.");
+        SavedChains chains = JsonSerializer.Deserialize(
+            await PostgresStateRows.ReadAsync(options, LastValidChains.Key, Token), SavedChainsJson.Default.SavedChains)!;
+        Assert.True(new SecretBox([EncryptionKeys.Of(replaced).Current]).TryDecrypt("chains", chains.Encrypted!, out _));
 
         async Task<CheckResult> FindAsync(ServiceConfig config, string text) => Assert.Single(
             await DatabaseChecks.RunAsync(options, config, Token), c => c.Text.Contains(text, StringComparison.Ordinal));

@@ -64,19 +64,6 @@ public sealed class NodeDriverTests
     }
 
     [Fact]
-    public async Task Post_of_a_secret_without_an_encryption_key_is_refused_and_names_the_setting()
-    {
-        await using TestGateway gateway = await TestGateway.OpenAsync(world: new WorldOptions { SecretKey = null });
-        JsonObject node = new() { ["name"] = "n", ["chain"] = TestGateway.ChainName, ["jwtSecret"] = new string('a', 64) };
-        node["engine"] = $"http://127.0.0.1:{FreePort.Find()}";
-
-        JsonNode problem = await gateway.PostAsync("/v1/nodes", node.ToJsonString(), HttpStatusCode.Conflict);
-
-        Assert.Contains("cluster.secret", problem.ToJsonString(), StringComparison.Ordinal);
-        Assert.Empty(await gateway.World.Grains.GetNodeRegistry().List());
-    }
-
-    [Fact]
     public async Task Delete_completes_an_interrupted_removal()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();

@@ -60,7 +60,7 @@ public sealed class ClusterSecretTests : IDisposable
         Assert.Empty(KeysOf(Secrets(ClusterSecrets.First, ClusterSecrets.First)).Previous);
 
         EncryptionKeys KeysOf(string cluster, string more = "") =>
-            EncryptionKeys.Of(Parse(Role.Silo, cluster, out _, more)!, own: null);
+            EncryptionKeys.Of(Parse(Role.Silo, cluster, out _, more)!);
     }
 
     [Fact]

@@ -271,7 +271,7 @@ internal sealed class SiloWorld : IAsyncDisposable
             State = State,
             Database = Database,
             Identity = _identity,
-            SecretKeys = _options.SecretKey is { } key ? [key] : [],
+            SecretKey = _options.SecretKey,
             Peers = _options.Peers,
             Ranges = _options.Ranges with { CallTimeout = GrainCallTimeout },
             Writer = _options.Writer,
@@ -318,8 +318,8 @@ internal sealed record WorldOptions
     /// <summary>Measures the retry time of PostgreSQL calls; null for the system clock.</summary>
     public TimeProvider? PostgresRetryClock { get; init; }
 
-    /// <summary>Key that encrypts stored secrets; null for none.</summary>
-    public byte[]? SecretKey { get; init; } = new byte[32];
+    /// <summary>Key that encrypts stored secrets.</summary>
+    public byte[] SecretKey { get; init; } = new byte[32];
 
     /// <summary>Registers additional services in each silo.</summary>
     public Action<IServiceCollection>? Services { get; init; }

@@ -34,7 +34,7 @@ internal static class StoredSecretsCheck
         EncryptionKeys keys;
         try
         {
-            keys = EncryptionKeys.Of(silo, own: null);
+            keys = EncryptionKeys.Of(silo);
         }
         catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException)
         {

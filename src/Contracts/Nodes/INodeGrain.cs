@@ -13,7 +13,6 @@ public interface INodeGrain : IGrainWithStringKey
 {
     /// <summary>Sets the node's address and driver settings, and starts driving it. Persisted before it returns.</summary>
     /// <exception cref="System.Data.DBConcurrencyException"><see cref="NodeSetup.Expected"/> is outdated.</exception>
-    /// <exception cref="NoSecretKeyException">The settings have a new secret, and the silo has no key.</exception>
     [Alias("configure")]
     Task<NodeReport> Configure(NodeSetup setup);
 

@@ -75,11 +75,6 @@ public sealed class NodeCatalog(IGrainFactory grains)
             {
                 // Decide again, with the settings that the other request stored.
             }
-            catch (NoSecretKeyException)
-            {
-                await RemoveIfUndefinedAsync(name);
-                return new NodeChangeResult(NodeChangeOutcome.NoSecretKey, current);
-            }
         }
     }
 

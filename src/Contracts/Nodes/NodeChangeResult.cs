@@ -26,7 +26,4 @@ public enum NodeChangeOutcome
 
     /// <summary>The limit of nodes is reached.</summary>
     Full,
-
-    /// <inheritdoc cref="NoSecretKeyException"/>
-    NoSecretKey,
 }

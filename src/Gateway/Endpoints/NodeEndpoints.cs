@@ -113,8 +113,6 @@ internal static class NodeEndpoints
                 NodeChangeOutcome.NotFound or NodeChangeOutcome.Skipped => NoNode(node),
                 NodeChangeOutcome.Full =>
                     Problem.Conflict("too-many", $"The limit of {INodeRegistryGrain.NodesMax} nodes is reached."),
-                NodeChangeOutcome.NoSecretKey =>
-                    Problem.Conflict("no-secret-key", $"Failed to store the node. {NoSecretKeyException.Text}"),
             };
         }
         catch (DBConcurrencyException)

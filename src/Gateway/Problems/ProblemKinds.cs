@@ -65,7 +65,6 @@ internal static class ProblemKinds
         new(409, "blocked-full", Retry: false, "The blocklist is full"),
         new(409, "history-conflict", Retry: false, "A source's hash for an old block conflicts with other trusted blocks"),
         new(409, "no-pair", Retry: false, "This instance is not part of an HA pair"),
-        new(409, "no-secret-key", Retry: false, "The cluster has no key to encrypt the node's secrets"),
         new(409, "node-configured", Retry: false, "The node can be changed only in the configuration"),
         new(409, "peer-configured", Retry: false, "The peer can be removed only in the configuration"),
         new(409, "range-ended", Retry: false, "The range has already ended"),

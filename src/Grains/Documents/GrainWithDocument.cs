@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts;
-using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Sync.Storing;
 using Orleans.Storage;
@@ -49,7 +48,6 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     private Task _writing = Task.CompletedTask;
     private Task _updatingReminder = Task.CompletedTask;
     private StateBlob _stored = new();   // as last read or written
-    private string[] _unencryptedSecrets = [];   // of the stored document
     private WriteFailureTracker? _failures;
     private bool _isClosed;
     private bool? _hasReminder;   // null if unknown: a previous activation may have left a reminder
@@ -81,7 +79,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     protected bool IsLocked { get; private set; }
 
     /// <summary>True if the stored document has secrets that an earlier release wrote without a key.</summary>
-    protected bool HasUnencryptedSecrets => _unencryptedSecrets.Length > 0;
+    protected bool HasUnencryptedSecrets { get; private set; }
 
     /// <summary>True if the last write failed, so the stored document may be out of date.</summary>
     protected bool HasFailedWrite => _writing.IsFaulted;
@@ -103,7 +101,6 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
     /// <summary>Writes the document after all earlier writes have completed, with its content at that time.</summary>
     /// <exception cref="OrleansException">The write failed. If another activation has written, this one deactivates.</exception>
-    /// <exception cref="NoSecretKeyException">See <see cref="ThrowIfSecretsLackKey"/>.</exception>
     protected Task WriteAsync()
     {
         return _writing = WriteAfterAsync(_writing);
@@ -113,13 +110,11 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (_isClosed)
                 throw new OrleansException($"This activation of {this.GetGrainId()} has ended and can no longer write.");
-            ThrowIfSecretsLackKey(Document);
-            string[] unencryptedSecrets = Box is { HasKeys: true } ? [] : [.. Document.GetSecrets()];
             if (epoch.Value == 0) Document.Epoch++;
             byte[] json = JsonSerializer.SerializeToUtf8Bytes(Document, Json);
 
             // An unencrypted document keeps its version number, so that older versions can read it.
-            StateBlob next = Box is { HasKeys: true } box
+            StateBlob next = Box is { } box
                 ? new StateBlob { Version = T.CurrentVersion + 1, Json = box.Encrypt(Name, json, SerializePublicPart()) }
                 : new StateBlob { Version = T.CurrentVersion, Json = json };
             next.Json = _unread.AddTo(next.Json);
@@ -142,7 +137,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
             _failures?.OnSuccess(WriteFailureTracker.GrainState);
             _stored = next;
-            _unencryptedSecrets = unencryptedSecrets;
+            HasUnencryptedSecrets = false;
             IsLocked = false;
             epoch.OnWritten(Document.Epoch);
             if (_isClosed || !_updatingReminder.IsCompleted) return;
@@ -151,16 +146,6 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             _updatingReminder = TryAsync(UpdateReminderAsync());
             await _updatingReminder.WaitAtMostAsync(ReminderTimeout, epoch.Time);
         }
-    }
-
-    /// <summary>
-    /// Refuses a document that would add an unencrypted secret to the store. Those that are already there may be written again,
-    /// because their grain must still record its epoch and its pauses.
-    /// </summary>
-    protected void ThrowIfSecretsLackKey(T document)
-    {
-        if (Box is not { HasKeys: true } && document.GetSecrets().Except(_unencryptedSecrets).Any())
-            throw new NoSecretKeyException();
     }
 
     /// <summary>Awaits a write and suppresses transient failures, which Orleans logs.</summary>
@@ -262,7 +247,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
         byte[]? json = Box is { } box ? _unread.Read(box, Name, state.State.Json) : state.State.Json;
         IsLocked = json is null;
         if (json is not null) Document = Parse(json);
-        if (state.State.Version <= T.CurrentVersion) _unencryptedSecrets = [.. Document.GetSecrets()];
+        HasUnencryptedSecrets = state.State.Version <= T.CurrentVersion && Document.GetSecrets().Any();
         if (Box is not null && SecretBox.FindPublicPart(state.State.Json) is { } part) RestorePublicPart(Parse(part));
         return Task.CompletedTask;
 

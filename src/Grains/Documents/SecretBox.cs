@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Documents;
 
@@ -15,7 +14,7 @@ namespace OpSync.Grains.Documents;
 /// encrypted = nonce, 12 bytes | tag, 16 | AES-256-GCM</code>
 /// The grain's name is authenticated too, so one document cannot be substituted for another.
 /// </remarks>
-/// <param name="keys">32-byte keys shared by all silos; empty if they share none.</param>
+/// <param name="keys">32-byte keys. Encrypting needs at least one.</param>
 public sealed class SecretBox(IReadOnlyList<byte[]> keys)
 {
     private const int KeySize = 32;
@@ -23,15 +22,11 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
     private const int TagSize = 16;
     private const int HeadSize = NonceSize + TagSize;
 
-    /// <summary>False if nothing can be encrypted.</summary>
-    public bool HasKeys => keys.Count > 0;
-
     /// <summary>Returns the document in its encrypted form.</summary>
     /// <param name="publicPart">Stored unencrypted beside the document; or null.</param>
-    /// <exception cref="NoSecretKeyException">There are no keys.</exception>
     public byte[] Encrypt(string name, byte[] json, byte[]? publicPart = null)
     {
-        if (!HasKeys) throw new NoSecretKeyException();
+        if (keys.Count == 0) throw new InvalidOperationException("A document that is encrypted with no key would be lost.");
         byte[] dataKey = RandomNumberGenerator.GetBytes(KeySize);
         return JsonSerializer.SerializeToUtf8Bytes(
             new SealedDocument(

@@ -33,7 +33,7 @@ internal static class MemberAdmission
         ServiceConfig config, PostgresDatabase database, CancellationToken cancellationToken)
     {
         await PostgresMembers.PrepareJoinAsync(database, cancellationToken);
-        EncryptionKeys keys = EncryptionKeys.Of(config, own: null);
+        EncryptionKeys keys = EncryptionKeys.Of(config);
         if (keys.Previous.Count == 0) return 0;
         await LastValidChains.ReencryptAsync(config.Postgres!, database, keys, cancellationToken);
         return await StoredNodes.ReencryptAsync(config.Postgres!, database, keys.Current, keys.Previous, cancellationToken);

@@ -112,10 +112,6 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
 
         if (change.Outcome == NodeChangeOutcome.Full)
             LogMessages.Warning(log, $"Node {name} was skipped: the limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
-
-        // A silo needs a restart to get a key, and then applies its configuration again.
-        if (change.Outcome == NodeChangeOutcome.NoSecretKey)
-            LogMessages.Warning(log, $"Failed to store node {name}. {NoSecretKeyException.Text}");
     });
 
     /// <summary>Reconfigures a node from the configuration if it is rejecting requests.</summary>

@@ -44,7 +44,7 @@ internal sealed class KeyFileMonitor(Func<string?> check, TimeProvider time)
         try
         {
             IdentityFile.Load(config.KeyFile).Dispose();
-            _ = EncryptionKeys.Of(config, own: null);
+            _ = EncryptionKeys.Of(config);
             return null;
         }
         catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException)

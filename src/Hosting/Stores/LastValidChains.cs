@@ -36,7 +36,8 @@ internal static class LastValidChains
     /// <exception cref="IOException">The store is unavailable.</exception>
     public static async Task SaveAsync(SiloSettings silo, IEnumerable<ChainConfig> chains, CancellationToken cancellationToken)
     {
-        byte[] json = Encode([.. chains.Select(static c => c.Entry).OfType<ChainEntry>()], new StoredSecrets(silo.SecretKeys));
+        StoredSecrets secrets = new([StoredSecrets.KeyOf(silo)]);
+        byte[] json = Encode([.. chains.Select(static c => c.Entry).OfType<ChainEntry>()], secrets);
         if (silo.State is { } state)
         {
             StateRow? row = await state.ReadAsync(Key, cancellationToken);
@@ -73,18 +74,18 @@ internal static class LastValidChains
     {
         if (config.Role == Role.Silo)
         {
-            EncryptionKeys keys = EncryptionKeys.Of(config, own: null);
+            EncryptionKeys keys = EncryptionKeys.Of(config);
             return new StoredSecrets([keys.Current, .. keys.Previous]);
         }
 
         if (config.Role != Role.Up || !File.Exists(config.KeyFile)) return new StoredSecrets([]);
         using PeerIdentity identity = IdentityFile.Load(config.KeyFile);
-        return new StoredSecrets([EncryptionKeys.Of(config, identity).Current]);
+        return new StoredSecrets([identity.DeriveKey(StoredSecrets.KeyLabel)]);
     }
 
     private static byte[] Encode(ChainEntry[] entries, StoredSecrets secrets)
     {
-        byte[]? encrypted =
+        byte[] encrypted =
             secrets.Encrypt(Key.Name, JsonSerializer.SerializeToUtf8Bytes(entries, SavedChainsJson.Default.ChainEntryArray));
         return JsonSerializer.SerializeToUtf8Bytes(
             new SavedChains(Version, [.. entries.Select(static e => e.WithoutSecrets())], encrypted),
@@ -109,7 +110,7 @@ internal static class LastValidChains
 }
 
 /// <param name="Chains">The entries without secrets, for a process that has no key, such as a gateway.</param>
-/// <param name="Encrypted">The complete entries; null if the silo has no key.</param>
+/// <param name="Encrypted">The complete entries; null if an earlier release had no key.</param>
 internal sealed record SavedChains(int Version, ChainEntry[] Chains, byte[]? Encrypted);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

@@ -8,10 +8,6 @@ internal static partial class Log
     [LoggerMessage(3090, LogLevel.Error, "Prevented an inconsistent forkchoice update of node {Node}; report this bug: {Reason}")]
     public static partial void ForkchoiceViolation(ILogger logger, string node, string reason);
 
-    [LoggerMessage(3144, LogLevel.Warning,
-        "Node {Node} has an unencrypted secret in the database. Set the same cluster.secret on all silos to encrypt it")]
-    public static partial void UnencryptedSecret(ILogger logger, string node);
-
     [LoggerMessage(5023, LogLevel.Debug, "Failed to refresh the nodes that serve blocks: {Reason}")]
     public static partial void NodeSourcesNotRefreshed(ILogger logger, string reason);
 

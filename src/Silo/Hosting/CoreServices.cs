@@ -73,7 +73,7 @@ internal static class CoreServices
         services.AddSingleton<IBlockStores>(chains);
         services.AddSingleton<DiskForecast>();
         services.AddSingleton<ITrieStores>(chains);
-        services.AddSingleton(new SecretBox(settings.SecretKeys));
+        services.AddSingleton(_ => new SecretBox([StoredSecrets.KeyOf(settings)]));
         services.AddSingleton<IByteBudget>(new ByteBudget(settings.MemoryBudget));
         services.AddSingleton(CreateAccessList);
         services.AddSingleton<SwarmBlocklist>();

@@ -66,8 +66,8 @@ public sealed record SiloSettings
     /// <summary>Authentication headers for RPC endpoints, trusted sources, L1 and nodes.</summary>
     public ServerHeaders Keys { get; init; } = ServerHeaders.None;
 
-    /// <summary>Keys shared by all silos to encrypt secrets before storing them; empty if none are shared.</summary>
-    public IReadOnlyList<byte[]> SecretKeys { get; init; } = [];
+    /// <summary>The key that a cluster's silos share for stored secrets; null to derive one from the identity.</summary>
+    public byte[]? SecretKey { get; init; }
 
     /// <summary>Limits of a range.</summary>
     public RangeSyncOptions Ranges { get; init; } = new();

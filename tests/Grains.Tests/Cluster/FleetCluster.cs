@@ -166,7 +166,7 @@ internal sealed class FleetCluster : IAsyncDisposable
             Chains = [new ServedChain(_chain.Spec, faults.Store.Wrap(Store)) { Options = options }, .. OtherChains],
             State = faults.Store.Wrap<IStateStore>(_data.State),
             Identity = PeerIdentity.Create(KeyType.Ed25519),
-            SecretKeys = [new byte[32]],
+            SecretKey = new byte[32],
             Listen = [Multiaddr.FromEndPoint(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0))],
             Writer = new() { QueueMax = 2 },   // a short outage overflows the queue and leaves a gap
             Sources = new() { SignerDoubtPeriod = TimeSpan.FromSeconds(1) },

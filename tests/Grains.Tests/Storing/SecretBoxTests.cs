@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using OpSync.Contracts.Nodes;
 using OpSync.Grains.Documents;
 using Xunit;
 
@@ -22,7 +21,7 @@ public sealed class SecretBoxTests
             UnreadVersions unread = new();
             unread.Read(wrong, "node/a", stored);
             byte[] empty = "{}"u8.ToArray();
-            stored = unread.AddTo(wrong.HasKeys ? wrong.Encrypt("node/a", empty) : empty);
+            stored = unread.AddTo(start % 10 == 0 ? empty : wrong.Encrypt("node/a", empty));
 
             Assert.Equal(Json, new UnreadVersions().Read(new SecretBox([First]), "node/a", stored));
             Assert.InRange(stored.Length, 1, 4_000);
@@ -71,6 +70,6 @@ public sealed class SecretBoxTests
     {
         Assert.True(new SecretBox([First]).TryDecrypt("node/a", Json, out byte[]? json));
         Assert.Equal(Json, json);
-        Assert.Throws<NoSecretKeyException>(static () => new SecretBox([]).Encrypt("node/a", Json));
+        Assert.Throws<InvalidOperationException>(static () => new SecretBox([]).Encrypt("node/a", Json));
     }
 }

@@ -208,7 +208,6 @@ internal sealed class DnsNodeDiscovery(
     private async Task PutAsync(string node, Func<NodeSetup?, NodeSetup?> define)
     {
         NodeChangeResult change = await _catalog.PutAsync(node, NodeOrigin.Dns, define).ConfigureAwait(false);
-        if (change.Outcome == NodeChangeOutcome.NoSecretKey) throw new IOException(NoSecretKeyException.Text);
         if (change.Outcome == NodeChangeOutcome.Full)
             throw new IOException($"There are {INodeRegistryGrain.NodesMax} nodes already.");
     }

@@ -34,7 +34,6 @@ internal sealed class NodeGrain
 
     private readonly INodePlacement _placement;
     private readonly TimeProvider _time;
-    private readonly ILogger _log;
     private readonly NodeProgressWriter _writer;
     private readonly NodeSession _session;
     private readonly NodeReportBuilder _reports;
@@ -58,7 +57,6 @@ internal sealed class NodeGrain
         _observe = observe;
         _placement = silo.Placement;
         _time = silo.Time;
-        _log = log;
         _writer = new NodeProgressWriter(Epoch, TryWriteProgressAsync, () => _placement.IsDatabaseDown, _time);
         _session = new NodeSession(this.GetPrimaryKeyString(), GrainContext, silo, _writer, log);
         _reports = new NodeReportBuilder(_session, silo);
@@ -85,7 +83,6 @@ internal sealed class NodeGrain
             if (handoff.Report.IsSilent || handoff.Report.HasSlowCall) _relocator.DelayReturn();
         }
 
-        if (HasUnencryptedSecrets && Box is { HasKeys: false }) Log.UnencryptedSecret(_log, _session.Name);
         Start(wasActive: _handoff is { WasActive: true });
         if (_session.IsRunning && Document.Head is not null)
         {
@@ -131,9 +128,6 @@ internal sealed class NodeGrain
         // While the service observes, a command cannot start to drive a node: removing the setting must not cause first writes.
         bool wasDriven = Document.Exists && (Document.OverriddenDriver is not null || !Document.ToSetup().IsReadOnly);
         if (IsServiceObserving && !wasDriven && !setup.IsReplicated) setup = setup.AsReadOnly();
-
-        // A refusal must not count as a failed write, which would put an edit of the file into effect.
-        ThrowIfSecretsLackKey(Change(Document));
 
         // The file itself preserves an edit, such as a rotated secret, so it applies even if its caller must retry the write.
         bool isFileEdit = setup.IsConfigured && Document.IsConfigured && (_isInDoubt || Change(Document) != Document);
@@ -311,8 +305,7 @@ internal sealed class NodeGrain
         Document = ApplyObserveMode(stored);
         bool isChanged = Document != stored;
         _session.Start(Document, wasActive);
-        bool needsEncryption = HasUnencryptedSecrets && Box is { HasKeys: true };
-        if (isChanged || needsEncryption) _writer.RequestWrite();
+        if (isChanged || HasUnencryptedSecrets) _writer.RequestWrite();
         if (!Document.Exists) return;
         NodePauseState pause = Document.Pause;
         _individualPause.Restore(pause.Individual.At, pause.Individual.IsPaused ? pause.Individual.Until : null);
