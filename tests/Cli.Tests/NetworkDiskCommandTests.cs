@@ -40,6 +40,12 @@ public sealed class NetworkDiskCommandTests : IDisposable
             refused.ExpectExit(2);
         }
 
+        foreach (string[] target in (string[][])[["--data-dir", data], ["--role", "up", .. store]])
+        {
+            Opsync.Result check = (await RunAsync(["upgrade-check", "--json", .. target])).ExpectExit(1);
+            Assert.Contains("set allowNetworkDisk", check.Output, StringComparison.Ordinal);
+        }
+
         Assert.False(Directory.Exists(_temp["nfs/restored"]));
         Opsync.Result allowed = (await RunAsync(restore, "OPSYNC_ALLOW_NETWORK_DISK=true")).ExpectExit(0);
         Assert.Contains("network file system (nfs4)", allowed.Error, StringComparison.Ordinal);

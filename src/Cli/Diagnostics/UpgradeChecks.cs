@@ -75,9 +75,13 @@ internal sealed class UpgradeChecks(SettingValues values, CancellationToken canc
 
     private IEnumerable<CheckResult> CheckDisks(string directory)
     {
-        Severity level = values.Get(Settings.AllowNetworkDisk) ? Severity.Notice : Severity.Critical;
-        return DataPaths.Read(directory).All.Select(static d => NetworkDisk.Warning(d)).OfType<string>().Select(
-            warning => new CheckResult("disk", level, warning, $"OpSync starts only with {Settings.AllowNetworkDisk.Path}."));
+        bool isAllowed = values.Get(Settings.AllowNetworkDisk);
+        foreach (string warning in DataPaths.Read(directory).All.Select(new MountCheck().FindNetworkDisk).OfType<string>())
+        {
+            yield return isAllowed
+                ? new CheckResult("disk", Severity.Notice, warning)
+                : new CheckResult("disk", Severity.Critical, warning, NetworkDisk.Override);
+        }
     }
 
     /// <param name="config">Null if there is none, or if it is invalid.</param>

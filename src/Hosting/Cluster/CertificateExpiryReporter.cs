@@ -9,7 +9,7 @@ namespace OpSync.Hosting.Cluster;
 /// <summary>
 /// Reports expiring certificates to the health monitor: this process's own and those of the servers that it calls.
 /// </summary>
-/// <param name="tls">The credentials of <c>cluster.tls</c>, or null. The member key does not expire.</param>
+/// <param name="tls">The credentials of <c>cluster.tls</c>, or null. The derived key does not expire.</param>
 internal sealed class CertificateExpiryReporter(
     ClusterTls? tls, CertificateExpiryTracker tracker, IGrainFactory grains,
     TimeProvider time, ILogger<CertificateExpiryReporter> log)
