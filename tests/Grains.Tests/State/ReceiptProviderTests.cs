@@ -9,6 +9,7 @@ using OpSync.Contracts.Receipts;
 using OpSync.Modules.State.Receipts;
 using OpSync.Silo.Chains;
 using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using OpSync.Storage;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
@@ -77,6 +78,24 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Old_receipts_are_served_but_only_new_ones_are_stored_while_disk_space_is_reserved_for_the_tip()
+    {
+        await StoreAsync(TestChain.Right, 1, 100);
+        IBlockStore store = StubProxy.Over<IBlockStore>(
+            _directory.Blocks,
+            static (call, _) => call.Name == nameof(IBlockStore.CheckCallerSpaceAsync) ? new ValueTask<string?>("Low.") : null);
+        ReceiptProvider provider = Open(RetentionPolicy.Day, store);
+
+        Assert.Equal([ListOf(3)], (await ReadAsync(provider, 3)).Lists);
+        Assert.Equal([ListOf(100)], (await ReadAsync(provider, 100)).Lists);
+
+        BlockId[] blocks = [TestChain.Right.IdAt(3), TestChain.Right.IdAt(100)];
+        IReadOnlyList<byte[]?> stored = await TestTime.UntilAsync(
+            async () => await _directory.Blocks.Receipts.ReadAsync(blocks, long.MaxValue, Token), static l => l[1] is not null);
+        Assert.Null(stored[0]);
+    }
+
+    [Fact]
     public async Task Prefetch_continues_past_blocks_with_unavailable_receipts_and_retries_only_those()
     {
         await StoreAsync(TestChain.Right, 200, 310);
@@ -131,8 +150,9 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         return Keccak256.Hash(payload.Transactions[payload.Transactions.Count - 1]);
     }
 
-    private ReceiptProvider Open(RetentionPolicy rule) => new(
-        new ChainRegistry([new ServedChain(TestChain.Right.Spec, _directory.Blocks) { Options = new() { Receipts = rule } }]),
+    private ReceiptProvider Open(RetentionPolicy rule, IBlockStore? store = null) => new(
+        new ChainRegistry(
+            [new ServedChain(TestChain.Right.Spec, store ?? _directory.Blocks) { Options = new() { Receipts = rule } }]),
         new ReceiptCache(1 << 20), NullLogger<ReceiptProvider>.Instance);
 
     private Task<ReceiptsPage> ReadAsync(ReceiptProvider desk, params ulong[] numbers) => desk.ReadAsync(
