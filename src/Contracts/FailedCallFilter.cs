@@ -1,7 +1,7 @@
 namespace OpSync.Contracts;
 
 /// <summary>
-/// Reports a grain call that failed in the cluster as an <see cref="OrleansException"/>, which all releases retry. Callers would
+/// Reports a grain call that failed in the cluster as an <see cref="OrleansException"/>, which is retried. Callers would
 /// otherwise mistake some failures for their own cancellation, or for a bug.
 /// </summary>
 public sealed class FailedCallFilter : IOutgoingGrainCallFilter

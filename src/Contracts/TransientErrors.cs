@@ -7,14 +7,8 @@ public static class TransientErrors
 {
     private const string NewerDocument = "Run a newer version of OpSync";
 
-    /// <summary>
-    /// The messages of a silo that lacks a chain or has not started. They have no exception type, because silos of the previous
-    /// release neither throw nor catch one.
-    /// </summary>
-    private static readonly string[] SiloMessages = ["This silo has no store for chain", "The silo's swarm has not started"];
-
     /// <summary>True for timeouts, exceptions of Orleans, disks and databases, and a silo that cannot serve a call.</summary>
-    /// <remarks>During an upgrade, an old silo cannot even forward a new call, and fails to load its type.</remarks>
+    /// <remarks>During a rolling upgrade, a member fails to load a type that only the other release has.</remarks>
     public static bool IsTransient(Exception e) => e switch
     {
         TimeoutException or OrleansException or IOException or DbException or TypeLoadException => true,
@@ -24,13 +18,8 @@ public static class TransientErrors
         _ => false,
     };
 
-    /// <summary>True if all silos are older than the called interface. Orleans has no exception type for this.</summary>
-    public static bool IsVersionMismatch(Exception e) =>
-        e.GetBaseException().Message.Contains("No active nodes are compatible", StringComparison.Ordinal);
-
     /// <summary>Calls get these through <see cref="FailedCallFilter"/>, but a silo's own code can also get them.</summary>
-    internal static bool IsSiloFailure(InvalidOperationException e) =>
-        IsFromOrleans(e) || SiloMessages.Any(m => e.Message.Contains(m, StringComparison.Ordinal));
+    internal static bool IsSiloFailure(InvalidOperationException e) => e is SiloNotReadyException || IsFromOrleans(e);
 
     /// <summary>
     /// Orleans throws an invalid operation for an ended activation or a stopping directory. Only the stack trace shows that

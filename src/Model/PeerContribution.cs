@@ -9,7 +9,7 @@ namespace OpSync.Model;
 public readonly record struct PeerContribution([property: JsonPropertyName("peerId")] PeerKey Peer, long Blocks, long Bytes)
 {
     /// <summary>
-    /// The silo that last sent the peer a request of this open range. Absent outside a cluster, and if a silo runs 0.6.0.
+    /// The silo that last sent the peer a request of this open range. Absent outside a cluster.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
 }

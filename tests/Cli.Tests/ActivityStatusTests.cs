@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary><c>opsync status</c> shows the work of a cluster, and shows as unknown what a member of 0.6.0 omits.</summary>
+/// <summary><c>opsync status</c> shows the work of a cluster, and shows as unknown what a member has not reported.</summary>
 public sealed class ActivityStatusTests
 {
     private static readonly SiloReport Silo = new() { Name = "silo-1", Address = "10.0.0.1:11111" };

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
-using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.SiloKit;
@@ -124,16 +123,6 @@ public sealed class UnavailableDataTests : IAsyncDisposable
             if (method.Name == nameof(IBlockReaderGrain.GetRank)) Interlocked.Increment(ref checks);
             return null;
         });
-    }
-
-    /// <summary>A silo of release 3a1ee15b returns null both for an unknown transaction and after a failed call.</summary>
-    [Fact]
-    public async Task Null_transaction_lookup_result_from_an_older_silo_is_an_error_instead_of_not_found()
-    {
-        IReceiptReaderGrain older = StubProxy.Of<IReceiptReaderGrain>(static (_, _) => Task.FromResult<Hash32?>(null));
-        await _host.StartAsync(Last, ShortScan, grains => StubProxy.Over(
-            grains, (method, _) => method.ReturnType == typeof(IReceiptReaderGrain) ? older : null));
-        Assert.Equal(-32603, (await _host.Rpc.ErrorAsync(Chain, "eth_getTransactionReceipt", Report(inBlock: 3))).Code);
     }
 
     [Fact]

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OpSync.Contracts.Heads;
-using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
@@ -152,19 +151,6 @@ public sealed class ChainStreamTests
                 if (record["waitsFor"] is not null) return (reader, record);
             }
         }
-    }
-
-    [Fact]
-    public async Task Fetching_is_a_503_while_a_silo_of_the_previous_release_has_the_chain()
-    {
-        ChainReport report = new(TestChain.Id, [new Anchor(TestChain.Right.IdAt(9), TrustRank.Configured)], [], [], [], [], []);
-        IChainGrain chain = StubProxy.Of<IChainGrain>((_, _) => Task.FromResult(report));
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(
-            inner, (method, _) => method.ReturnType == typeof(IChainGrain) ? chain : null));
-
-        JsonNode problem = await gateway.GetAsync($"{Route}?from=5", HttpStatusCode.ServiceUnavailable);
-
-        Assert.Contains("previous release", (string)problem["detail"]!, StringComparison.Ordinal);
     }
 
     private static async Task<JsonNode[]> ReadAllAsync(HttpClient client, string query) =>

@@ -13,7 +13,6 @@ public sealed class NodeHealthCheckerTests
     private readonly Dictionary<string, NodeReport> _reports = [];
     private readonly NodeHealthChecker _checker;
     private NodeReport? _polled;
-    private bool _isSiloOld;
     private string[] _drained = [];
 
     public NodeHealthCheckerTests()
@@ -22,8 +21,7 @@ public sealed class NodeHealthCheckerTests
         {
             nameof(INodeGrain) => StubProxy.Of<INodeGrain>((_, _) => _reports.TryGetValue((string)keys[0]!, out var report)
                 ? Task.FromResult(report) : Task.FromException<NodeReport>(new TimeoutException())),
-            nameof(INodeReaderGrain) => StubProxy.Of<INodeReaderGrain>((_, _) => _isSiloOld
-                ? Task.FromException<NodeReport?>(new TypeLoadException()) : Task.FromResult(_polled)),
+            nameof(INodeReaderGrain) => StubProxy.Of<INodeReaderGrain>((_, _) => Task.FromResult(_polled)),
             nameof(IFleetGrain) =>
                 StubProxy.Of<IFleetGrain>((_, _) => Task.FromResult(new RollingRestartReport { Drained = _drained })),
             _ => StubProxy.Of<INodeRegistryGrain>(static (_, _) => Task.FromResult<string[]>(["a", "b", "c"])),
@@ -45,13 +43,6 @@ public sealed class NodeHealthCheckerTests
         _polled = null;
         _drained = ["a"];
         Assert.Equal(ServingStatus.Drained, await CheckAsync("a"));
-    }
-
-    [Fact]
-    public async Task Status_is_unknown_if_the_poll_reaches_a_silo_of_an_older_version()
-    {
-        _isSiloOld = true;
-        Assert.Equal(ServingStatus.Unknown, await CheckAsync("a"));
     }
 
     [Fact]

@@ -48,7 +48,7 @@ public sealed class OutageMonitorTests : IDisposable
     public async Task Gateway_that_alone_has_lost_the_database_fails_reads_fast_until_it_returns()
     {
         PayloadSource payloads = new(new OwnReader(this), _outages, _time);
-        BlockPageQuery query = new(1, 1, 1, 1, TimeSpan.Zero);
+        BlockPageQuery query = new(1, 1, 1, 1);
         _ownRead = Task.FromException<ServedPage>(new IOException("connection refused"));
         await _monitor.ProbeAsync();
         await _monitor.ProbeAsync();
@@ -72,7 +72,7 @@ public sealed class OutageMonitorTests : IDisposable
         Task probe = _monitor.ProbeAsync();
 
         _ownRead = Task.FromResult(ServedPage.Empty);
-        if (isQueueMoving) await payloads.ReadAsync(1, new(1, 1, 1, 1, TimeSpan.Zero));
+        if (isQueueMoving) await payloads.ReadAsync(1, new(1, 1, 1, 1));
         _time.Advance(TimeSpan.FromSeconds(3));
         await probe;
 
@@ -83,7 +83,7 @@ public sealed class OutageMonitorTests : IDisposable
     public async Task Read_that_the_database_never_answers_times_out()
     {
         _ownRead = new TaskCompletionSource<ServedPage>().Task;
-        Task reading = new PayloadSource(new OwnReader(this), _outages, _time).ReadAsync(1, new(1, 1, 1, 1, TimeSpan.Zero));
+        Task reading = new PayloadSource(new OwnReader(this), _outages, _time).ReadAsync(1, new(1, 1, 1, 1));
 
         _time.Advance(TimeSpan.FromSeconds(30));
 

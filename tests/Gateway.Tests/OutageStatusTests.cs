@@ -160,20 +160,6 @@ public sealed class OutageStatusTests
     }
 
     [Fact]
-    public async Task Gateway_is_not_ready_for_reads_while_all_silos_are_older()
-    {
-        OrleansException error = new("No active nodes are compatible with grain turn and interface opsync.ITurnGrain version 3.");
-        IFleetGrain fleet = StubProxy.Of<IFleetGrain>((_, _) => Task.FromException<RollingRestartReport>(error));
-        await using TestGateway gateway = await TestGateway.OpenAsync(
-            grains: inner => StubProxy.Over(inner, (method, _) => method.ReturnType == typeof(IFleetGrain) ? fleet : null));
-        await gateway.GetAsync("/readyz/reads", HttpStatusCode.ServiceUnavailable);
-
-        error = new OrleansException("The grain state is unreadable.");
-
-        await gateway.GetAsync("/readyz/reads");
-    }
-
-    [Fact]
     public async Task Command_that_times_out_reports_that_its_outcome_is_unknown()
     {
         await using TestGateway gateway = await OpenAsync();

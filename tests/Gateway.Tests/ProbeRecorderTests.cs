@@ -17,14 +17,16 @@ public sealed class ProbeRecorderTests
     public async Task Unknown_node_and_revoked_token_are_reported_with_the_fingerprint_that_was_accepted()
     {
         ConcurrentQueue<ProbeReport> reports = new();
-        IProbeMonitorGrain monitor = StubProxy.Of<IProbeMonitorGrain>((_, arguments) =>
+        IHealthMonitorGrain Record(IHealthMonitorGrain monitor) => StubProxy.Over(monitor, (_, arguments) =>
         {
-            reports.Enqueue((ProbeReport)arguments[0]!);
+            if (arguments is not [ProbeReport report]) return null;
+            reports.Enqueue(report);
             return Task.CompletedTask;
         });
         ShiftedTime time = new(PatientTime.ForAllWaits);
         await using TestGateway gateway = await TestGateway.OpenAsync(
-            grains: inner => StubProxy.Over(inner, (m, _) => m.ReturnType == typeof(IProbeMonitorGrain) ? monitor : null),
+            grains: inner => StubProxy.Over(
+                inner, (m, _) => m.ReturnType == typeof(IHealthMonitorGrain) ? Record(inner.GetHealthMonitor()) : null),
             time: time);
         using HttpClient sidecar = gateway.NewClient(TestGateway.Reader);
 

@@ -1,9 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
-using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.SimulationKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -28,12 +26,10 @@ public sealed class RangeOwnerTests
         Assert.Equal(("cancelled", "ended"), await CancelAsync(gateway.Client, await PostAsync(syncer, 60)));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Owner_of_a_shared_range_cannot_pause_it_and_learns_that_it_only_withdrew(bool hasPreviousSilo)
+    [Fact]
+    public async Task Owner_of_a_shared_range_cannot_pause_it_and_learns_that_it_only_withdrew()
     {
-        await using TestGateway gateway = await OpenAsync(hasPreviousSilo);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
         string path = await PostAsync(gateway.Client, 50);
         Assert.Equal(path, await PostAsync(syncer, 50));
@@ -43,12 +39,10 @@ public sealed class RangeOwnerTests
         Assert.Equal(("cancelled", "ended"), await CancelAsync(syncer, path));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Only_an_administrator_stops_a_shared_range_with_force(bool hasPreviousSilo)
+    [Fact]
+    public async Task Only_an_administrator_stops_a_shared_range_with_force()
     {
-        await using TestGateway gateway = await OpenAsync(hasPreviousSilo);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
         string path = await PostAsync(gateway.Client, 50);
         await PostAsync(syncer, 50);
@@ -79,15 +73,6 @@ public sealed class RangeOwnerTests
         Assert.Equal("[\"syncer\"]", await PostedByAsync());
 
         async Task<string?> PostedByAsync() => (await gateway.GetAsync(path))["postedBy"]?.ToJsonString();
-    }
-
-    /// <param name="hasPreviousSilo">True if a silo of 0.6.0 forwards the calls, and fails those that it does not know.</param>
-    private static Task<TestGateway> OpenAsync(bool hasPreviousSilo)
-    {
-        IRangeCommandGrain unknown = StubProxy.Of<IRangeCommandGrain>(
-            static (_, _) => Task.FromException<RangeCommandResult>(new TypeLoadException()));
-        return TestGateway.OpenAsync(grains: inner => StubProxy.Over(
-            inner, (method, _) => hasPreviousSilo && method.ReturnType == typeof(IRangeCommandGrain) ? unknown : null));
     }
 
     /// <returns>The path of the range.</returns>

@@ -39,7 +39,9 @@ public sealed class RetryTests
     {
         HeadsReport heads = HeadsReport.Of(TestChain.Id, 1, FollowState.Off);
         await using TestGateway gateway = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, _) =>
-            method.ReturnType != typeof(IHeadGrain) ? null : StubProxy.Of<IHeadGrain>((_, _) => Task.FromResult(heads))));
+            method.ReturnType != typeof(IHeadGrain) ? null : StubProxy.Over(
+                inner.GetHeads(TestChain.Id),
+                (call, _) => call.Name == nameof(IHeadGrain.FindAnchor) ? null : Task.FromResult(heads))));
         JsonNode permanent = await gateway.PostAsync(path, body, HttpStatusCode.UnprocessableEntity);
         Assert.Equal((code, false), ((string)permanent["code"]!, (bool)permanent["retry"]!));
 

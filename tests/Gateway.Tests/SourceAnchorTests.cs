@@ -121,25 +121,15 @@ public sealed class SourceAnchorTests
         }
     }
 
-    [Fact]
-    public async Task Stream_does_not_use_an_anchor_from_a_silo_of_the_previous_release()
-    {
-        await using TestGateway gateway = await OpenAsync(static number => new(TestChain.Wrong.IdAt(number), null));
-        await gateway.FillAsync(281, 290);
-
-        JsonNode problem = await gateway.GetAsync("/v1/chains/samples/stream?from=101", HttpStatusCode.ServiceUnavailable);
-
-        Assert.Contains("previous release", (string)problem["detail"]!, StringComparison.Ordinal);
-    }
-
     private static Task<TestGateway> OpenWithSourceAsync(TestChain chain) =>
-        OpenAsync(number => new SourceAnchorResult(chain.IdAt(number), null) { IsChecked = true });
+        OpenAsync(number => new SourceAnchorResult(chain.IdAt(number), null));
 
     private static Task<TestGateway> OpenAsync(Func<ulong, SourceAnchorResult> find)
     {
-        ISourceAnchorGrain source =
-            StubProxy.Of<ISourceAnchorGrain>((_, arguments) => Task.FromResult(find((ulong)arguments[0]!)));
         return TestGateway.OpenAsync(grains: inner => StubProxy.Over(
-            inner, (method, _) => method.ReturnType == typeof(ISourceAnchorGrain) ? source : null));
+            inner, (method, _) => method.ReturnType == typeof(IHeadGrain) ? WithSource(inner.GetHeads(TestChain.Id)) : null));
+
+        IHeadGrain WithSource(IHeadGrain heads) => StubProxy.Over(heads, (method, arguments) =>
+            method.Name == nameof(IHeadGrain.FindAnchor) ? Task.FromResult(find((ulong)arguments[0]!)) : null);
     }
 }

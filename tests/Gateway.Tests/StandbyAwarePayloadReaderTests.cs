@@ -1,7 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Payloads;
-using OpSync.Gateway.Problems;
 using OpSync.Hosting.Stores;
 using Xunit;
 
@@ -12,7 +11,7 @@ public sealed class StandbyAwarePayloadReaderTests
 {
     private static readonly ServedBlock OfDatabase = new(new BlockId(5, default), default, 1, default, null);
     private static readonly ServedBlock OfSilos = OfDatabase with { Timestamp = 2 };
-    private static readonly BlockPageQuery Query = new(5, 5, 1, 1, TimeSpan.Zero);
+    private static readonly BlockPageQuery Query = new(5, 5, 1, 1);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -27,7 +26,7 @@ public sealed class StandbyAwarePayloadReaderTests
     }
 
     [Fact]
-    public async Task Ancestors_are_taken_from_a_standby_but_their_absence_is_an_error()
+    public async Task Ancestors_are_taken_from_a_standby_and_requested_from_the_silos_if_it_lacks_them()
     {
         BlockPageQuery linked = Query with { Descendant = new BlockId(9, default) };
 
@@ -35,8 +34,8 @@ public sealed class StandbyAwarePayloadReaderTests
 
         Assert.Same(OfDatabase, Assert.Single(page.Blocks));
         Assert.Empty((await Create(null, isStandby: false).ReadAsync(1, linked, isPooled: false, Token)).Blocks);
-        await Assert.ThrowsAsync<OutageException>(
-            () => Create(null, isStandby: true).ReadAsync(1, linked, isPooled: false, Token));
+        ServedPage lacking = await Create(null, isStandby: true).ReadAsync(1, linked, isPooled: false, Token);
+        Assert.Same(OfSilos, Assert.Single(lacking.Blocks));
     }
 
     [Fact]

@@ -26,8 +26,7 @@ internal sealed class SimChains(GrainWorld world) : IBlockStores, IHeadSourcePol
     (ChainSpec Spec, FollowOptions Following)? IHeadSourcePoller.Find(ulong chainId) =>
         SpecOf(chainId) is { } spec && world.Plan.Following is { } following ? (spec, following) : null;
 
-    public void KeepPolling(
-        ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false)
+    public void KeepPolling(ulong chainId, bool isSignerInDoubt = false)
     {
     }
 

@@ -40,9 +40,14 @@ internal sealed class FakeHeads
     }
 
     /// <summary>Wraps a grain factory so that it returns this fake for the chain's head grain.</summary>
-    public IGrainFactory Over(IGrainFactory inner) =>
-        StubProxy.Over(inner, (method, arguments) =>
-            method.ReturnType == typeof(IHeadGrain) && (long)arguments[0]! == (long)_report.ChainId ? Grain : null);
+    /// <remarks>The fake has no trusted source to query, so the real grain responds to requests for anchors.</remarks>
+    public IGrainFactory Over(IGrainFactory inner)
+    {
+        IHeadGrain heads = StubProxy.Over(Grain, (method, arguments) => method.Name == nameof(IHeadGrain.FindAnchor)
+            ? inner.GetHeads(_report.ChainId).FindAnchor((ulong)arguments[0]!) : null);
+        return StubProxy.Over(inner, (method, arguments) =>
+            method.ReturnType == typeof(IHeadGrain) && (long)arguments[0]! == (long)_report.ChainId ? heads : null);
+    }
 
     private object? Answer(MethodInfo method, object?[] arguments)
     {

@@ -120,18 +120,16 @@ public sealed record HeadsReport
     /// </summary>
     [Id(83)] public BlockId[]? PersistedExclusions { get; init; }
 
-    /// <summary>True if the safe head is held above the sources' reports, as during their restart; false up to 0.4.0.</summary>
+    /// <summary>True if the safe head is held above the sources' reports, as during their restart.</summary>
     [Id(84)] public bool IsSafeHeld { get; init; }
 
-    /// <summary>How far the sources have derived, for the hold of a client's safe head; null up to 0.5.0.</summary>
+    /// <summary>How far the sources have derived, for the hold of a client's safe head; null if unknown.</summary>
     [Id(95)] public SourceProgress[]? SourceProgress { get; init; }
 
-    /// <summary>
-    /// True if the store had <see cref="Safe"/> and <see cref="Finalized"/> with their ranks in the last 3 s; false up to 0.4.0.
-    /// </summary>
+    /// <summary>True if the store had <see cref="Safe"/> and <see cref="Finalized"/> with their ranks in the last 3 s.</summary>
     [Id(85)] public bool AreRanksConfirmed { get; init; }
 
-    /// <summary>True while fork choice cannot store its result, so the heads may be outdated; false up to 0.4.0.</summary>
+    /// <summary>True while fork choice cannot store its result, so the heads may be outdated.</summary>
     [Id(86)] public bool HasStoreFailure { get; init; }
 
     /// <summary>Describes the condition for which the finalized head waits, and what ends the wait; or null.</summary>

@@ -26,9 +26,12 @@ public interface IHeadGrain : IGrainWithIntegerKey
     [Alias("signer-read")]
     Task ReportSigner(SignerUpdate update);
 
-    /// <summary>Supplies a gateway's trusted sources, for silos that have none. Only gateways of 0.6.0 call it.</summary>
-    [Alias("offer-source")]
-    Task OfferSource(GatewaySourceConfig offer);
+    /// <summary>
+    /// Returns the block of a trusted source that reports the height as finalized, and whose safe head is on OpSync's chain. No
+    /// stored blocks link it to that chain, so it has only a caller's rank.
+    /// </summary>
+    [Alias("find-anchor")]
+    Task<SourceAnchorResult> FindAnchor(ulong number);
 
     /// <summary>
     /// Reports that the chain is complete up to a trusted block. The block becomes the unsafe head, unless the head is higher.
@@ -90,10 +93,10 @@ public sealed record GossipedBlocks(
     /// <summary>The silo's peers; null if not reported.</summary>
     [Id(6)] public GossipPeerCounts? Peers { get; init; }
 
-    /// <summary>Blocks that the silo will write unless another silo has stored them. Null up to 0.4.0.</summary>
+    /// <summary>Blocks that the silo will write unless another silo has stored them; or null.</summary>
     [Id(7)] public BlockId[]? Deferred { get; init; }
 
-    /// <summary>The new signer of a rotation, once the silo has accepted one of its blocks. Null up to 0.5.0.</summary>
+    /// <summary>The new signer of a rotation, once the silo has accepted one of its blocks; otherwise null.</summary>
     [Id(8)] public string? ConfirmedSigner { get; init; }
 
     /// <summary>A sample of the new blocks that other keys have signed, while the signer is the built-in one.</summary>
@@ -143,10 +146,10 @@ public sealed record SignerSet(
     /// <summary>The lowest rejected blocks. Null if none is known.</summary>
     [Id(3)] public BlockId[]? Excluded { get; init; }
 
-    /// <summary>The <see cref="GossipedBlocks.Deferred"/> blocks that are stored. Null up to 0.4.0.</summary>
+    /// <summary>The <see cref="GossipedBlocks.Deferred"/> blocks that are stored; null if none were looked up.</summary>
     [Id(4)] public BlockId[]? Stored { get; init; }
 
-    /// <summary>The previous signer, while only other nodes may still accept it; or null. Null up to 0.5.0.</summary>
+    /// <summary>The previous signer, while only other nodes may still accept it; or null.</summary>
     [Id(5)] public string? Retired { get; init; }
 
     /// <summary>
@@ -158,22 +161,7 @@ public sealed record SignerSet(
 /// <summary>Result of reading the signer from the L1 endpoint.</summary>
 /// <param name="Signer">Address in hex, or null if the read failed.</param>
 /// <param name="Problem">Human-readable reason for the failure.</param>
-/// <param name="L1Time">Timestamp of the L1 block at which the signer was read. Null up to 0.5.0.</param>
+/// <param name="L1Time">Timestamp of the L1 block at which the signer was read; null after a failure.</param>
 [GenerateSerializer, Immutable, Alias("opsync.signer-news")]
 public sealed record SignerUpdate(
     [property: Id(0)] string? Signer, [property: Id(1)] string? Problem = null, [property: Id(2)] DateTimeOffset? L1Time = null);
-
-/// <summary>Trusted sources from a gateway's configuration.</summary>
-/// <param name="Url">HTTP JSON-RPC endpoint; empty if the gateway withdraws its sources.</param>
-/// <param name="Kind">The <c>SourceKind</c> of the endpoint.</param>
-/// <param name="Headers">Alternating header names and values.</param>
-/// <param name="IsKindInferred">True if the kind was not configured, so <paramref name="Kind"/> is a guess.</param>
-/// <param name="Others">Additional trusted sources of the chain.</param>
-/// <param name="DuplicateOf">
-/// URL of an earlier source that this one duplicates and shares a vote with; null if there is none.
-/// </param>
-[GenerateSerializer, Immutable, Alias("opsync.source-offer")]
-public sealed record GatewaySourceConfig(
-    [property: Id(0)] string Url, [property: Id(1)] SourceKind Kind, [property: Id(2)] string[] Headers,
-    [property: Id(3)] bool IsKindInferred = false, [property: Id(4)] GatewaySourceConfig[]? Others = null,
-    [property: Id(5)] string? DuplicateOf = null);

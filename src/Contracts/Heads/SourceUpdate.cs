@@ -50,8 +50,8 @@ public sealed record SourceUpdate(
     /// <summary>Unix time of its finalized L1 block, or of ours for an execution client; 0 if unknown.</summary>
     [Id(17)] public ulong L1FinalizedTime { get; init; }
 
-    /// <summary>True if it may derive batches without checking their parent hash; null from older silos.</summary>
-    [Id(18)] public bool? SkipsParentCheck { get; init; }
+    /// <summary>True if it may derive batches without checking their parent hash.</summary>
+    [Id(18)] public bool SkipsParentCheck { get; init; }
 
     /// <summary>True if its dependency set has several chains, or it has activated interop that our config withdraws.</summary>
     [Id(19)] public bool HasInterop { get; init; }
@@ -68,7 +68,7 @@ public sealed record SourceUpdate(
     /// <summary>Height of its finalized L1 block; 0 if not reported.</summary>
     [Id(42)] public ulong L1Finalized { get; init; }
 
-    /// <summary>True if its own derivation pipeline has reached its safe head; false from older silos.</summary>
+    /// <summary>True if its own derivation pipeline has reached its safe head.</summary>
     [Id(43)] public bool HasDerivedSafe { get; init; }
 
     /// <summary>The L1 block of its <c>optimism_safeHeadAtL1Block</c> at a finalized height; null if it serves none.</summary>
@@ -83,9 +83,9 @@ public sealed record SourceUpdate(
     /// <summary>Why it has no proof although it may have a safe head database; or null.</summary>
     [Id(47)] public string? ProofProblem { get; init; }
 
-    /// <summary>True for a consensus client that never reports L1 blocks; false up to 0.5.0.</summary>
+    /// <summary>True for a consensus client that never reports L1 blocks.</summary>
     [Id(48)] public bool OmitsL1 { get; init; }
 
-    /// <summary>Height of its pending safe head; 0 if not reported, and up to 0.5.0.</summary>
+    /// <summary>Height of its pending safe head; 0 if not reported.</summary>
     [Id(60)] public ulong PendingSafe { get; init; }
 }

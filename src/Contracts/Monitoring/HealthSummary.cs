@@ -62,10 +62,7 @@ public sealed record HealthSummary
     /// <summary>The silos, by name; null outside a cluster.</summary>
     [Id(4), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public SiloReport[]? Silos { get; init; }
 
-    /// <summary>
-    /// The gateways that have reported in the last seconds, by name. Those of 0.6.0 do not report. Null if none is known, and
-    /// outside a cluster.
-    /// </summary>
+    /// <summary>The gateways that have reported in the last seconds, by name. Null if none has, and outside a cluster.</summary>
     [Id(50), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public GatewayReport[]? Gateways { get; init; }
 
     /// <summary>True if only the responding gateway is listed, because the others' reports are not known yet.</summary>

@@ -30,6 +30,18 @@ public interface IHealthMonitorGrain : IGrainWithIntegerKey
     /// </summary>
     [Alias("configuration")]
     Task ReportConfiguration(ConfigReloadStatus status);
+
+    /// <summary>Reports the health requests that a gateway has received since its last report.</summary>
+    [Alias("probes")]
+    Task ReportProbes(ProbeReport report);
+
+    /// <summary>Reports that DNS discovery has removed a node.</summary>
+    [Alias("dns-removal")]
+    Task ReportDnsRemoval(string node, ulong chainId);
+
+    /// <summary>Reports a gateway's own status. Each gateway of a cluster calls this periodically.</summary>
+    [Alias("gateway")]
+    Task ReportGateway(GatewayReport report);
 }
 
 /// <summary>Result of a configuration reload.</summary>
@@ -93,9 +105,6 @@ public static class MonitoringGrainKey
 {
     /// <summary>Returns the health monitor grain.</summary>
     public static IHealthMonitorGrain GetHealthMonitor(this IGrainFactory grains) => grains.GetGrain<IHealthMonitorGrain>(0);
-
-    /// <summary>Returns the health monitor grain's interface for health requests.</summary>
-    public static IProbeMonitorGrain GetProbeMonitor(this IGrainFactory grains) => grains.GetGrain<IProbeMonitorGrain>(0);
 
     /// <summary>The history of a chain.</summary>
     public static IHistoryGrain GetHistory(this IGrainFactory grains, ulong chainId) =>

@@ -31,7 +31,7 @@ public sealed record Incident
     [Id(10)] public string? Peer { get; init; }
 
     /// <summary>
-    /// Groups incidents with the same cause: the id of the first of them. Null if reported by a version without this field.
+    /// Groups incidents with the same cause: the id of the first of them. Null in an incident that was stored without it.
     /// </summary>
     [Id(11)] public long? Cause { get; init; }
 

@@ -33,7 +33,7 @@ public sealed record SiloReport
     /// <summary>IP address and port for gateways.</summary>
     [Id(6), JsonIgnore] public string? GatewayAddress { get; init; }
 
-    /// <summary>The silo's work. Absent if unknown: the silo is not a responding member, or a silo runs 0.6.0.</summary>
+    /// <summary>The silo's work. Absent if unknown, as when the silo is not a responding member.</summary>
     [Id(50), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public SiloActivity? Activity { get; init; }
 }
 

@@ -4,10 +4,6 @@ using Orleans.Concurrency;
 namespace OpSync.Contracts.Nodes;
 
 /// <summary>Keeps one execution client or op-node at the tip of its chain. Keyed by the node's name.</summary>
-/// <remarks>
-/// Version 1 silos cannot read an encrypted node document, version 2 silos do not expire pauses, and version 3 silos treat a
-/// fleet-wide pause as an individual one. The interface version routes calls away from them.
-/// </remarks>
 [Alias("opsync.INodeGrain"), Version(4)]
 public interface INodeGrain : IGrainWithStringKey
 {

@@ -124,7 +124,7 @@ public sealed record NodeReport
     /// <summary>The node's resolved IP address and port; null if unknown. Two names may resolve to the same node.</summary>
     [Id(17), JsonIgnore] public string? Server { get; init; }
 
-    /// <summary>Opaque keys of the node's ports, which two nodes of one client share. Null from 0.4.0 or older.</summary>
+    /// <summary>Opaque keys of the node's ports, which two nodes of one client share. Null if unknown.</summary>
     [Id(160), JsonIgnore] public string[]? EndpointKeys { get; init; }
 
     /// <summary>Client implementation and version; null if not reported.</summary>
@@ -184,7 +184,7 @@ public sealed record NodeReport
     /// <summary>True if another program changes the client's heads, although OpSync is configured as its only driver.</summary>
     [Id(112), JsonIgnore] public bool HasSecondDriver { get; init; }
 
-    /// <summary>True if this instance is part of an HA pair. Silos before 0.5.0 do not set it.</summary>
+    /// <summary>True if this instance is part of an HA pair.</summary>
     [Id(113), JsonIgnore] public bool IsPaired { get; init; }
 
     /// <summary>Name of the silo that drives the node; null outside a cluster.</summary>
@@ -196,7 +196,7 @@ public sealed record NodeReport
     /// <summary>True if the node is in observe mode.</summary>
     [JsonIgnore] public bool IsObserved => Driver == NodeSetup.Observe;
 
-    /// <summary>Changes whenever the node's settings may have changed. Null from a silo of 0.3.0 or older.</summary>
+    /// <summary>Changes whenever the node's settings may have changed. Null if they cannot be read.</summary>
     [Id(130), JsonIgnore] public Guid? SettingsRevision { get; init; }
 
     /// <summary>The latest stall of an observed client; or null.</summary>

@@ -74,9 +74,7 @@ public sealed record NodeSetup
     [Id(160), JsonIgnore] public bool IsReplicated { get; init; }
 
     /// <summary>The <c>driver</c> setting; null for standby and failover.</summary>
-    /// <remarks>
-    /// Observe mode sets both flags. Stored documents and the messages of a 0.6.0 pair instance encode it that way.
-    /// </remarks>
+    /// <remarks>Observe mode sets both flags. Stored documents and the pair's messages encode it that way.</remarks>
     [JsonIgnore]
     public string? Driver => (HasSupernode, IsSoleDriver) switch
     {

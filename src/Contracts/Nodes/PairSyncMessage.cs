@@ -4,10 +4,7 @@ using System.Text.Json.Serialization;
 namespace OpSync.Contracts.Nodes;
 
 /// <summary>A sync message between the two instances of an HA pair.</summary>
-/// <remarks>
-/// Sent between grains and serialized to JSON unchanged. Unknown members are skipped. Versions up to 0.4.0 reject them in a
-/// request, so a request cannot get new members while those versions can be the other instance.
-/// </remarks>
+/// <remarks>Sent between grains and serialized to JSON unchanged. Unknown members are skipped.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.pair-news")]
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
 public sealed record PairSyncMessage
@@ -33,13 +30,10 @@ public sealed record PairSyncMessage
     /// <summary>The sender's human-readable health status.</summary>
     [Id(4), JsonRequired] public string Verdict { get; init; } = "";
 
-    /// <summary>
-    /// Nodes that were resumed during the fleet-wide pause. Only in a response, because version 0.1.0 rejects unknown members in
-    /// a request. Null from that version.
-    /// </summary>
+    /// <summary>Nodes that were resumed during the fleet-wide pause. Only in a response.</summary>
     [Id(5), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public PauseExemptions? Exemptions { get; init; }
 
-    /// <summary>The settings that both instances must share, by chain id. Only in a response; null up to version 0.3.0.</summary>
+    /// <summary>The settings that both instances must share, by chain id. Only in a response.</summary>
     [Id(110), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Dictionary<string, Dictionary<string, string>>? Chains { get; init; }
 }
@@ -108,7 +102,7 @@ public sealed record RemoteRestarts
     /// <summary>True if the instance has priority when both start a rolling restart at the same time.</summary>
     [Id(4)] public bool IsFirst { get; init; }
 
-    /// <summary>The chains to which the rolling restarts are limited; null if they are not, or up to version 0.4.0.</summary>
+    /// <summary>The chains to which the rolling restarts are limited; null if they are not.</summary>
     [Id(5), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public ulong[]? Chains { get; init; }
 
     /// <summary>Returns the restarts without the rolling restarts of other chains.</summary>

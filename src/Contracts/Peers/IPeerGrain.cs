@@ -126,9 +126,7 @@ public sealed record PeerSetup(
 /// <summary>A batch of requests from one range to one peer.</summary>
 /// <param name="Range">The range that receives the outcomes.</param>
 /// <param name="Items">Most urgent first, at most 64.</param>
-/// <param name="Priority">
-/// Priority of the range between silos of which one runs 0.6.0. Otherwise <see cref="Claim"/> has it.
-/// </param>
+/// <param name="Priority">Higher is more urgent; see <see cref="RangePriority"/>.</param>
 /// <param name="Rank">
 /// Rank of the range's anchor. If an item specifies its block hash, the block is stored with this rank.
 /// </param>
@@ -137,15 +135,9 @@ public sealed record FetchBatch(
     [property: Id(0)] RangeKey Range, [property: Id(1)] BlockRequest[] Items,
     [property: Id(2)] int Priority = 0, [property: Id(3)] TrustRank Rank = TrustRank.None)
 {
-    /// <summary>Determines the range's share when demand exceeds the peer's capacity. Null up to 0.6.0.</summary>
-    [Id(4)] public FetchClaim? Claim { get; init; }
+    /// <summary>The caller whose share the range uses when demand exceeds the peer's capacity.</summary>
+    [Id(4)] public string Caller { get; init; } = "";
 }
-
-/// <summary>A range's claim to a share of a peer's requests.</summary>
-/// <param name="Caller">The caller whose share the range uses.</param>
-/// <param name="Priority">Higher is more urgent; see <see cref="RangePriority"/>.</param>
-[GenerateSerializer, Immutable, Alias("opsync.fetch-claim")]
-public sealed record FetchClaim([property: Id(0)] string Caller, [property: Id(1)] int Priority);
 
 /// <summary>How many leading items of a <see cref="FetchBatch"/> were accepted.</summary>
 /// <param name="Accepted">Number of items now in flight; the rest were rejected.</param>
@@ -157,27 +149,27 @@ public sealed record FetchBatchResult(
     [property: Id(1)] TimeSpan RetryAfter,
     [property: Id(2)] RefusalReason Reason)
 {
-    /// <summary>The silo that sends the requests; null outside a cluster, and up to 0.6.0.</summary>
+    /// <summary>The silo that sends the requests; null outside a cluster.</summary>
     [Id(50)] public string? Silo { get; init; }
 }
 
 /// <summary>Completed requests of one peer.</summary>
 /// <param name="Items">At most 64, in completion order.</param>
-/// <param name="Sender">Identifies the silo process for its lifetime. If empty, batches are not deduplicated.</param>
+/// <param name="Sender">Identifies the silo process for its lifetime.</param>
 /// <param name="Sequence">
 /// Increases with each batch from a sender to a peer. A resent batch keeps its number and is applied once.
 /// </param>
 [GenerateSerializer, Immutable, Alias("opsync.outcomes")]
 public sealed record OutcomeBatch(
     [property: Id(0)] CompletedRequest[] Items,
-    [property: Id(1)] Guid Sender = default,
-    [property: Id(2)] long Sequence = 0);
+    [property: Id(1)] Guid Sender,
+    [property: Id(2)] long Sequence);
 
 /// <summary>One completed request.</summary>
 /// <param name="Elapsed">Time from opening the stream to the end of the response, excluding local waits for memory.</param>
 /// <param name="FirstByteAfter">Time from opening the stream to the first response byte; zero if none arrived.</param>
 /// <param name="Late">True if the response arrived after the request was reported as timed out.</param>
-/// <param name="ChainId">Chain of the requested block; 0 from a silo that does not report it.</param>
+/// <param name="ChainId">Chain of the requested block.</param>
 /// <param name="RulesMismatch">
 /// For a malformed response, evidence that the configured chain rules are wrong and the peer is not at fault. Otherwise null.
 /// </param>

@@ -53,15 +53,12 @@ public sealed record SiloProbeReport(
     /// <summary>True if the latest probe of the database failed. <see cref="HasStore"/> tolerates one failure.</summary>
     [Id(6)] public bool HasMissedStoreProbe { get; init; }
 
-    /// <summary>Always true. Without it, a silo of 0.6.0 does not rebalance the grains of chains to this one.</summary>
-    [Id(20)] public bool AcceptsChains { get; init; }
+    /// <summary>True if the silo has <c>alerts.heartbeat</c>.</summary>
+    [Id(21)] public bool HasHeartbeat { get; init; }
 
-    /// <summary>Whether the silo has <c>alerts.heartbeat</c>; null up to 0.5.0.</summary>
-    [Id(21)] public bool? HasHeartbeat { get; init; }
-
-    /// <summary>Null if the silo takes over no peers: up to 0.6.0, and before it has counted its own.</summary>
+    /// <summary>Null until the silo has counted its peers. It takes over no peers before that.</summary>
     [Id(40)] public HostedPeerCounts? HostedPeers { get; init; }
 
-    /// <summary>The silo's work; null before its first measurement, and up to 0.6.0.</summary>
+    /// <summary>The silo's work; null before its first measurement.</summary>
     [Id(50)] public SiloActivity? Activity { get; init; }
 }

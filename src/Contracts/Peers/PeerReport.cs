@@ -130,7 +130,7 @@ public sealed record PeerReport
     /// <summary>True if the peer gossips new blocks but serves no old ones, like op-node from v1.20.</summary>
     [Id(27), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool GossipOnly { get; init; }
 
-    /// <summary>The silo that runs the peer's grain. Absent outside a cluster, and if that silo runs 0.6.0.</summary>
+    /// <summary>The silo that runs the peer's grain. Absent outside a cluster.</summary>
     [Id(50), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
 }
 

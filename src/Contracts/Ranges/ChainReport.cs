@@ -6,17 +6,6 @@ namespace OpSync.Contracts.Ranges;
 /// <param name="UsablePeerIds">Peers that can currently take requests.</param>
 /// <param name="BannedPeerIds">Peers last reported as banned or blocked.</param>
 /// <param name="EndedRangeIds">Recently ended user-requested ranges, oldest first, at most 256.</param>
-/// <param name="SiloPeerIds">
-/// Identities of the silos that serve or have served the chain. They never receive requests, even if they are added as peers.
-/// </param>
-/// <param name="AvailablePeers">The available peers and their properties; null from a silo that does not report them.</param>
-/// <param name="PeerProblems">
-/// Unusable or rate-limited peers with the last reported reason, the operator's unusable peers first, at most 8; null from a silo
-/// that does not report them.
-/// </param>
-/// <param name="InternalRangeIds">
-/// Open internal ranges, except the chunks of streams; null from a silo that lists them together with the user-requested ones.
-/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.chain-report")]
 public sealed record ChainReport(
     [property: Id(0)] ulong ChainId,
@@ -25,36 +14,39 @@ public sealed record ChainReport(
     [property: Id(3)] string[] PeerIds,
     [property: Id(4)] string[] UsablePeerIds,
     [property: Id(5)] string[] BannedPeerIds,
-    [property: Id(6)] string[] EndedRangeIds,
-    [property: Id(7)] string[]? SiloPeerIds = null,
-    [property: Id(8)] AvailablePeer[]? AvailablePeers = null,
-    [property: Id(9)] PeerProblem[]? PeerProblems = null,
-    [property: Id(10)] string[]? InternalRangeIds = null)
+    [property: Id(6)] string[] EndedRangeIds)
 {
+    /// <summary>
+    /// Identities of the silos that serve or have served the chain. They never receive requests, even if they are added as peers.
+    /// </summary>
+    [Id(7)] public string[] SiloPeerIds { get; init; } = [];
+
+    /// <summary>The available peers and their properties.</summary>
+    [Id(8)] public AvailablePeer[] AvailablePeers { get; init; } = [];
+
+    /// <summary>
+    /// Unusable or rate-limited peers with the last reported reason, the operator's unusable peers first, at most 8.
+    /// </summary>
+    [Id(9)] public PeerProblem[] PeerProblems { get; init; } = [];
+
+    /// <summary>Open internal ranges, except the chunks of streams.</summary>
+    [Id(10)] public string[] InternalRangeIds { get; init; } = [];
+
     /// <summary>Healthy peers that gossip new blocks but serve no old ones.</summary>
     [Id(11)] public string[] GossipOnlyPeerIds { get; init; } = [];
 
     /// <summary>The fleet's nodes that are data sources.</summary>
     [Id(12)] public string[] NodeSourceIds { get; init; } = [];
 
-    /// <summary>Always true. Without it, a pruner of 0.6.0 ignores <see cref="IReadHoldGrain"/>.</summary>
-    [Id(13)] public bool HasReadHolds { get; init; }
-
-    /// <summary>Always true. Without it, a gateway of 0.6.0 cancels a shared range for all its owners.</summary>
-    [Id(14)] public bool HasRangeOwners { get; init; }
-
-    /// <summary>True if the grain implements <see cref="IRangeCommandGrain"/>. False up to 0.6.0.</summary>
-    [Id(15)] public bool HasRangeCommands { get; init; }
-
-    /// <summary>Number of open streams on all gateways. Null up to 0.6.0, which lacks <see cref="IStreamLeaseGrain"/>.</summary>
-    [Id(20)] public int? OpenStreams { get; init; }
+    /// <summary>Number of open streams on all gateways.</summary>
+    [Id(20)] public int OpenStreams { get; init; }
 
     /// <summary>All data sources: peers, endpoints and nodes.</summary>
     public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds);
 
     /// <summary>The nodes that can currently take requests.</summary>
-    public IEnumerable<string> UsableNodeIds => (AvailablePeers ?? []).Select(static p => p.Peer.Value).Where(NodeSourceKey.Is);
+    public IEnumerable<string> UsableNodeIds => AvailablePeers.Select(static p => p.Peer.Value).Where(NodeSourceKey.Is);
 
     /// <summary>All ranges that have not ended.</summary>
-    public IEnumerable<string> OpenRangeIds => RangeIds.Concat(InternalRangeIds ?? []);
+    public IEnumerable<string> OpenRangeIds => RangeIds.Concat(InternalRangeIds);
 }

@@ -51,7 +51,7 @@ public static class BlockGrainKey
 /// <param name="Timestamp">Unix time in seconds.</param>
 /// <param name="Wire">The success response of payload_by_number. Exact size, never modified, never pooled.</param>
 /// <param name="Signature">The signer's 65-byte signature, if it was received with the block and verified.</param>
-/// <param name="Header">The RLP-encoded header, stored alongside the block; null from older silos.</param>
+/// <param name="Header">The RLP-encoded header, stored alongside the block; null for a submitted block.</param>
 [GenerateSerializer, Immutable, Alias("opsync.held-payload")]
 public sealed record HeldPayload(
     [property: Id(0)] Hash32 Hash,

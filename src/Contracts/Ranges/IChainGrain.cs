@@ -5,7 +5,8 @@ using Orleans.Concurrency;
 
 namespace OpSync.Contracts.Ranges;
 
-/// <summary>Anchors, open ranges and peers of one chain. Keyed by chain id.</summary>
+/// <summary>Anchors, open ranges, open streams and peers of one chain. Keyed by chain id.</summary>
+/// <remarks>Every call for a stream is idempotent.</remarks>
 [Alias("opsync.IChainGrain"), Version(2)]
 public interface IChainGrain : IGrainWithIntegerKey
 {
@@ -31,13 +32,43 @@ public interface IChainGrain : IGrainWithIntegerKey
     [Alias("lower-rank")]
     Task LowerRank(BlockRange range, TrustRank maxRank);
 
-    /// <summary>Pauses or resumes a range. Ranges that were waiting for a paused range's blocks fetch them themselves.</summary>
-    [Alias("pause-range")]
-    Task<bool> PauseRange(string rangeId, bool on);
+    /// <summary>Pauses, resumes or cancels a range, if the caller is permitted to.</summary>
+    [Alias("execute-range-command")]
+    Task<RangeCommandResult> ExecuteRangeCommand(RangeCommand command);
 
-    /// <summary>Cancels a range.</summary>
+    /// <summary>Cancels a range for all its owners. For ranges that OpSync has posted itself.</summary>
     [Alias("cancel-range")]
     Task<bool> CancelRange(string rangeId);
+
+    /// <summary>Reserves the heights that no range needs for pruning. New ranges that need them wait until it ends.</summary>
+    /// <param name="due">The heights that are due for pruning, from the lowest stored one.</param>
+    /// <returns>The height below which blocks may be pruned.</returns>
+    [Alias("reserve-pruning")]
+    Task<ulong> ReservePruning(BlockRange due);
+
+    /// <summary>Renews the reservation, which is necessary every minute, or releases it.</summary>
+    [Alias("report-pruning")]
+    Task ReportPruning(bool isRunning);
+
+    /// <summary>Registers a stream, or renews its lease and that of its chunks. A lease lasts 45 s.</summary>
+    [Alias("renew-stream")]
+    Task RenewStream(string streamId);
+
+    /// <summary>Replaces the chunks that a stream needs, and starts those that the limits allow.</summary>
+    /// <returns>The status of the first chunk.</returns>
+    [Alias("request-chunks")]
+    Task<ChunkStatus> RequestChunks(ChunkDemand demand);
+
+    /// <summary>Long poll that waits until the range of a requested chunk has ended.</summary>
+    /// <param name="wait">The timeout, up to 1 s.</param>
+    /// <returns>True if the range has ended without a failure.</returns>
+    [Alias("wait-for-chunk"), AlwaysInterleave]
+    Task<bool> WaitForChunk(ChunkRequest request, TimeSpan wait);
+
+    /// <summary>Releases a stream's chunks. Those that no other stream needs end.</summary>
+    /// <param name="isClosed">True if the stream has ended.</param>
+    [Alias("release-chunks")]
+    Task ReleaseChunks(string streamId, bool isClosed);
 
     /// <summary>Registers a silo as serving this chain.</summary>
     /// <param name="peerId">The silo's libp2p identity.</param>
@@ -146,10 +177,10 @@ public sealed record RangePostResult(
     [property: Id(1)] bool Existing,
     [property: Id(2)] string? Refusal)
 {
-    /// <summary>True if it was rejected because neither the request nor the chain has an anchor. False up to 0.5.0.</summary>
+    /// <summary>True if it was rejected because neither the request nor the chain has an anchor.</summary>
     [Id(3)] public bool LacksAnchor { get; init; }
 
-    /// <summary>True if it was rejected for a cause that ends by itself. False up to 0.6.0.</summary>
+    /// <summary>True if it was rejected for a cause that ends by itself.</summary>
     [Id(10)] public bool IsTemporary { get; init; }
 }
 
@@ -194,8 +225,7 @@ public sealed record RangeStateChange(
 /// <param name="Headers">True if it serves headers of the chain.</param>
 /// <param name="Problem">Human-readable reason why it is unusable and what happens next; empty if it is usable.</param>
 /// <param name="Sequence">
-/// Increases with each update for a peer. Starts at the activation time of the peer's grain, in Unix milliseconds. 0 if the
-/// sender provides none.
+/// Increases with each update for a peer. Starts at the activation time of the peer's grain, in Unix milliseconds.
 /// </param>
 /// <param name="Site">The subnet it is connected from, as a string; null if unknown.</param>
 /// <param name="IsOperators">True if the operator configured or protects it.</param>

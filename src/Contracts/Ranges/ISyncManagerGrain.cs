@@ -53,7 +53,7 @@ public sealed record TargetPost(
 [GenerateSerializer, Immutable, Alias("opsync.target-posted")]
 public sealed record TargetPostResult([property: Id(0)] TargetReport? Report, [property: Id(1)] string? Refusal = null)
 {
-    /// <summary>True if it was rejected for a cause that ends by itself. False up to 0.6.0.</summary>
+    /// <summary>True if it was rejected for a cause that ends by itself.</summary>
     [Id(2)] public bool IsTemporary { get; init; }
 }
 

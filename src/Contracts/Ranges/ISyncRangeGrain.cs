@@ -125,8 +125,8 @@ public sealed record RangeContext(
     /// <summary>True if the range must not start yet, because its heights are about to be pruned.</summary>
     [Id(8)] public bool AwaitsPruning { get; init; }
 
-    /// <summary>The caller whose share of each peer the range uses. Null up to 0.6.0.</summary>
-    [Id(20)] public string? Caller { get; init; }
+    /// <summary>The caller whose share of each peer the range uses.</summary>
+    [Id(20)] public string Caller { get; init; } = "";
 
     /// <inheritdoc cref="RangePost.IsConfirmed"/>
     [Id(21)] public bool IsConfirmed { get; init; }

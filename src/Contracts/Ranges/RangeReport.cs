@@ -45,8 +45,7 @@ public sealed record RangeReport
     [JsonRequired] public ulong Total { get => Last - First + 1; init { } }
 
     /// <summary>
-    /// The number of heights in each stage, which add up to the total. Absent if unknown: the range has not started on its silo,
-    /// or that silo runs 0.6.0.
+    /// The number of heights in each stage, which add up to the total. Absent until the range has started on its silo.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RangeStagesReport? Stages
@@ -67,11 +66,11 @@ public sealed record RangeReport
 
     /// <summary>
     /// Names of the tokens that posted the range and have not withdrawn; an empty name for a caller without a token. Absent for
-    /// an automatic range, and if the callers were not recorded, as up to 0.6.0.
+    /// an automatic range, and if the callers were not recorded.
     /// </summary>
     [Id(52), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string[]? PostedBy { get; init; }
 
-    /// <summary>The silo that runs an open range. Absent outside a cluster, and if that silo runs 0.6.0.</summary>
+    /// <summary>The silo that runs an open range. Absent outside a cluster.</summary>
     [Id(53), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
 
     /// <summary>Payload bytes received by the current activation, or by the last one if the range has ended.</summary>
@@ -117,7 +116,7 @@ public sealed record RangeReport
     [JsonRequired]
     public double BlocksPerSecond
     {
-        get => HasNoRate ? 0 : Math.Round(RecentBlocksPerSecond ?? SmoothedBlocksPerSecond, 1);
+        get => HasNoRate ? 0 : Math.Round(RecentBlocksPerSecond, 1);
         init
         {
             RecentBlocksPerSecond = value;
@@ -125,8 +124,8 @@ public sealed record RangeReport
         }
     }
 
-    /// <summary>The same rate, also during a stall. Null if the silo runs 0.6.0, which reports only the smoothed rate.</summary>
-    [Id(54), JsonIgnore] public double? RecentBlocksPerSecond { get; init; }
+    /// <summary>The same rate, also during a stall.</summary>
+    [Id(54), JsonIgnore] public double RecentBlocksPerSecond { get; init; }
 
     /// <summary>A moving average of that rate. Health rules use it, so that a momentary stall opens no incident.</summary>
     [Id(14), JsonIgnore]
@@ -172,7 +171,7 @@ public sealed record RangeReport
     [Id(31), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public DateTimeOffset? ReadableUntil { get; init; }
 
     /// <summary>
-    /// False if the range's anchor has a caller's rank, so that its blocks are readable only with range=ID. Absent up to 0.6.0.
+    /// False if the range's anchor has a caller's rank, so that its blocks are readable only with range=ID. Absent if unknown.
     /// </summary>
     [Id(40), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public bool? VisibleToAll { get; init; }
 
@@ -236,8 +235,7 @@ public sealed record RangeReport
     };
 
     /// <summary>
-    /// True while the range is paused or stalled. Its smoothed rate takes a minute to decay, and would suggest progress. The
-    /// getters apply this rule, so that it also covers the reports of 0.6.0.
+    /// True while the range is paused or stalled. Its smoothed rate takes a minute to decay, and would suggest progress.
     /// </summary>
     private bool IsHalted => State == RangeState.Paused || IsStalled;
 

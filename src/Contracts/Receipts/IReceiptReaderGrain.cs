@@ -23,12 +23,9 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
     [Alias("find"), ResponseTimeout("00:00:30")]
     Task<LogCandidateBlocks> Find(LogQuery query);
 
-    /// <summary>
-    /// Queries the RPC endpoints for the hash of the block that contains a transaction. Use <see cref="LocateResult.Decode"/> to
-    /// read the result.
-    /// </summary>
+    /// <summary>Queries the RPC endpoints for the hash of the block that contains a transaction.</summary>
     [Alias("locate"), ResponseTimeout("00:00:30")]
-    Task<Hash32?> Locate(Hash32 transaction);
+    Task<LocateResult> Locate(Hash32 transaction);
 
     /// <summary>
     /// Returns the hash of the canonical block that contains a transaction, among blocks with stored receipts; null if there is
@@ -38,23 +35,11 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
     Task<Hash32?> LocateStored(Hash32 transaction);
 }
 
-/// <summary>Converts between a lookup and the result of <see cref="IReceiptReaderGrain.Locate"/>.</summary>
-/// <remarks>
-/// Null means unavailable, and the zero hash means absent. Silos and gateways of 0.6.0 use the same encoding.
-/// </remarks>
-public static class LocateResult
-{
-    /// <summary>Returns the value that a silo sends.</summary>
-    public static Hash32? Encode(LookupResult<Hash32> lookup) => lookup.IsAbsent ? default(Hash32) : lookup.Value;
-
-    /// <summary>Interprets the value that a silo has sent.</summary>
-    public static LookupResult<Hash32> Decode(Hash32? result) => result switch
-    {
-        null => LookupResult.Unavailable<Hash32>("an RPC endpoint of this chain failed or is unreachable"),
-        { IsZero: true } => LookupResult.Absent<Hash32>(),
-        { } block => LookupResult.Found(block),
-    };
-}
+/// <summary>Result of <see cref="IReceiptReaderGrain.Locate"/>. Both members are null if the transaction is absent.</summary>
+/// <param name="Block">Hash of the block that contains the transaction, or null.</param>
+/// <param name="Problem">Human-readable reason why it is unknown whether the transaction exists, or null.</param>
+[GenerateSerializer, Immutable, Alias("opsync.locate-result")]
+public sealed record LocateResult([property: Id(0)] Hash32? Block, [property: Id(1)] string? Problem);
 
 /// <summary>Builds references to readers: the key is the chain id.</summary>
 public static class ReceiptReaderKey

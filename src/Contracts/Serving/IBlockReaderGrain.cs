@@ -8,8 +8,7 @@ namespace OpSync.Contracts.Serving;
 [Alias("opsync.IBlockReaderGrain"), Version(1)]
 public interface IBlockReaderGrain : IGrainWithIntegerKey
 {
-    /// <summary>Canonical blocks in ascending order, ending at the first absent height or a limit. If even the first height is
-    /// absent, waits for it up to <see cref="BlockPageQuery.Wait"/>, which only gateways of 0.6.0 set.</summary>
+    /// <summary>Canonical blocks in ascending order, ending at the first absent height or a limit.</summary>
     [Alias("read")]
     Task<BlockPage> Read(BlockPageQuery query);
 
@@ -51,7 +50,6 @@ public static class ReaderGrainKey
 /// <summary>Selects the blocks to read.</summary>
 /// <param name="CountMax">Maximum number of blocks, 1 to 1,024.</param>
 /// <param name="BytesMax">Maximum wire bytes, up to 4 MiB; at least one block is returned.</param>
-/// <param name="Wait">How long to wait for the first block, up to 20 s.</param>
 /// <param name="IncludeCallers">
 /// True to include blocks backed only by a caller's anchor. For readers that supplied that anchor themselves.
 /// </param>
@@ -61,7 +59,6 @@ public sealed record BlockPageQuery(
     [property: Id(1)] ulong Last,
     [property: Id(2)] int CountMax,
     [property: Id(3)] int BytesMax,
-    [property: Id(4)] TimeSpan Wait,
     [property: Id(5)] bool IncludeCallers = false)
 {
     /// <summary>If set, the page is empty unless stored blocks link it to this block, which must not be below it.</summary>

@@ -57,6 +57,6 @@ public static class StateSyncGrainKey
 [GenerateSerializer, Immutable, Alias("opsync.state-posted")]
 public sealed record StateSyncPostResult([property: Id(0)] StateReport? Report, [property: Id(1)] string? Refusal = null)
 {
-    /// <summary>True if it was rejected for a cause that ends by itself. False up to 0.6.0.</summary>
+    /// <summary>True if it was rejected for a cause that ends by itself.</summary>
     [Id(2)] public bool IsTemporary { get; init; }
 }

@@ -108,7 +108,6 @@ internal readonly record struct AvailablePeerSurrogate(
     [property: Id(3)] string? Site,
     [property: Id(4)] bool IsOperators,
     [property: Id(5)] long Pardons,
-    [property: Id(6)] ulong Unused,   // older versions expect this field and always sent 0
     [property: Id(7)] PeerPreference Order = PeerPreference.Usual);
 
 [RegisterConverter]
@@ -124,7 +123,7 @@ internal sealed class AvailablePeerConverter : IConverter<AvailablePeer, Availab
 
     public AvailablePeerSurrogate ConvertToSurrogate(in AvailablePeer value) => new(
         value.Peer.Value, value.InFlightMax, value.Headers, value.Origin.Site, value.Origin.IsOperatorConfigured, value.Pardons,
-        Unused: 0, value.Order);
+        value.Order);
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.fetch-item")]

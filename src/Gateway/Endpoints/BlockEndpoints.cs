@@ -79,7 +79,7 @@ internal static class BlockEndpoints
         {
             if (!ulong.TryParse(block, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
                 return Problem.Bad("bad-block", "Invalid block. Expected a decimal height or a hash.");
-            BlockPageQuery query = new(number, number, 1, int.MaxValue, TimeSpan.Zero);
+            BlockPageQuery query = new(number, number, 1, int.MaxValue);
             if (range is not null)
             {
                 if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
@@ -192,7 +192,7 @@ internal static class BlockEndpoints
         if (from > range.Last) return null;   // a caller resumes after the last block, and nothing is missing
 
         // The status may be seconds old, and pruning may have left the range's upper part.
-        BlockPageQuery first = new BlockPageQuery(from, from, 1, 1, TimeSpan.Zero).Within(range);
+        BlockPageQuery first = new BlockPageQuery(from, from, 1, 1).Within(range);
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(
             Caller.Of(context), BlockFormat.Wire,
             async () => await payloads.ReadAsync(range.ChainId, first) is [{ } one] ? one : null,

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting;
 using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
-using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
 using OpSync.Contracts.Storing;
@@ -92,38 +91,22 @@ internal static class HealthEndpoints
         Outages outages) =>
         ToResult(outages.Current is { What: UnavailableComponent.Silos, IsConfirmed: true } outage
             ? [outage.Text]
-            : await probes.Reads.GetAsync(() => ProbeReadsAsync(probes, chains, grains, time, lifetime, outages)));
+            : await probes.Reads.GetAsync(() => ProbeReadsAsync(chains, grains, time, lifetime, outages)));
 
     private static async Task<string[]> ProbeReadsAsync(
-        HealthProbes probes, GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime,
-        Outages outages)
+        GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime, Outages outages)
     {
         string[] stopping = Stopping(lifetime);
         if (chains.All is []) return stopping;
         OutageFilter.IsProbe = true;   // bypass the filter that rejects reads during a database outage
 
         string? failure = await ProbeAsync(() => AnyAsync(chains, CallAsync), ReadyTimeout, time);
-        if (failure is null && outages.Current is null) failure = await ProbeVersionAsync(probes, grains, time);
         return [.. stopping, .. failure is null ? [] : new[] { $"the silos: {failure}" }];
 
         // If the head grain's silo is lost during a database outage, no other silo can activate it.
         Task CallAsync(ulong chain) => outages.Current is { What: UnavailableComponent.Database }
             ? grains.GetReader(chain).Ping()
             : Task.WhenAll(grains.GetReader(chain).Ping(), grains.GetHeads(chain).GetReport());
-    }
-
-    /// <summary>
-    /// During an upgrade, a gateway is usable once a silo supports its calls. The fleet grain has the newest interface. Its other
-    /// failures do not affect reads.
-    /// </summary>
-    private static async Task<string?> ProbeVersionAsync(HealthProbes probes, IGrainFactory grains, TimeProvider time)
-    {
-        if (probes.HasCompatibleSilo) return null;
-        Task call = grains.GetFleet().GetReport();
-        call.Ignore();
-        await call.WaitAsync(ChainResponseExpected, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        probes.HasCompatibleSilo = call.IsCompletedSuccessfully;
-        return call.Exception is { } e && TransientErrors.IsVersionMismatch(e) ? "older than this gateway; upgrade them" : null;
     }
 
     /// <summary>
@@ -195,7 +178,4 @@ internal sealed class HealthProbes(TimeProvider time)
 
     /// <summary>The calls of the readiness probe, which may outlast it.</summary>
     public PendingCalls Calls { get; } = new();
-
-    /// <summary>True once a silo has responded to a call of the newest grain interface.</summary>
-    public bool HasCompatibleSilo { get; set; }
 }

@@ -40,7 +40,6 @@ internal static class MonitoringEndpoints
             .WithMetadata(new DisableRequestTimeoutAttribute()).WithProblems(409).WithTags("status").WithName("runChecks")
             .WithSummary("Checks the configuration and connections of one silo, within a minute. Changes nothing.");
 
-        // A separate route, because version 0.5.0 rejects unknown members in the pair's messages.
         routes.MapGet("/fleet/pair/fingerprints", ShowFingerprints).RequireAuthorization(Policies.Admin)
             .Produces<PairFingerprints>().WithTags("nodes").WithName("showFingerprints")
             .WithSummary("Returns short hashes of the settings that the other instance of an HA pair compares with its own.");

@@ -113,8 +113,8 @@ internal static class RangeEndpoints
     {
         try
         {
-            Task<SourceAnchorResult> finding = grains.GetSourceAnchors(chainId).FindAnchor(anchor.Number);
-            return await finding.WaitAsync(ConfirmationTimeout, time) is { IsChecked: true } found && found.Block == anchor;
+            Task<SourceAnchorResult> finding = grains.GetHeads(chainId).FindAnchor(anchor.Number);
+            return (await finding.WaitAsync(ConfirmationTimeout, time)).Block == anchor;
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
@@ -129,12 +129,12 @@ internal static class RangeEndpoints
         RangePostResult posted = await grains.GetChain(chainId).PostRange(post);
         if (posted.LacksAnchor)
         {
-            SourceAnchorResult found = await grains.GetSourceAnchors(chainId).FindAnchor(post.Last);
+            SourceAnchorResult found = await grains.GetHeads(chainId).FindAnchor(post.Last);
             if (found.Block is not { } anchor) return NoAnchor(post.Last, posted, found);
 
             // The response of one source must not reach clients or penalize peers, even if an administrator posted the range.
             posted = await grains.GetChain(chainId).PostRange(
-                post with { Anchor = anchor, AnchorRank = TrustRank.Caller, IsConfirmed = found.IsChecked });
+                post with { Anchor = anchor, AnchorRank = TrustRank.Caller, IsConfirmed = true });
         }
 
         if (posted.RangeId is not { } id)
@@ -165,7 +165,7 @@ internal static class RangeEndpoints
         foreach (GatewayChain one in chain is null ? chains.All : [chains.Find(chain)!])
         {
             ChainReport report = await grains.GetChain(one.ChainId).GetReport();
-            string[] open = own == true ? report.InternalRangeIds ?? [] : report.RangeIds;
+            string[] open = own == true ? report.InternalRangeIds : report.RangeIds;
             if (state != "ended") all.AddRange(open.Select(r => (one.ChainId, r)));
             if (state != "open" && own != true) all.AddRange(report.EndedRangeIds.Select(r => (one.ChainId, r)));
         }
@@ -195,7 +195,7 @@ internal static class RangeEndpoints
         if (await FindAsync(id, chains, grains) is not { } before) return NoRange(id);
         RangeCommand command =
             new(before.RangeId, action, Caller.NameOf(context), Caller.May(context.User, Policies.Admin), isForced);
-        RangeCommandResult result = await RangeCommandSender.SendAsync(grains, before.ChainId, command);
+        RangeCommandResult result = await grains.GetChain(before.ChainId).ExecuteRangeCommand(command);
         RangeReport after = await grains.GetRange(before.ChainId, before.RangeId).GetReport();
         return result switch
         {
@@ -205,7 +205,7 @@ internal static class RangeEndpoints
                 Problem.Conflict("range-ended", $"The range has ended: {EnumText<RangeState>.Of(after.State)}."),
             _ when action != RangeAction.Cancel => TypedResults.Ok(after),
 
-            // The state decides, because a silo of 0.6.0 reports a withdrawal as done, and the range may have ended since.
+            // The state decides, because the range may have ended since the withdrawal.
             _ => TypedResults.Ok(
                 after with { Outcome = after.State >= RangeState.Complete ? CancelOutcomes.Ended : CancelOutcomes.Withdrawn }),
         };

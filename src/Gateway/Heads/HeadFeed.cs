@@ -203,7 +203,7 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
         List<(BlockId Block, BlockId Below, byte[] Header)> found = [];
         for (ulong next = first; next <= last.Number;)
         {
-            BlockPageQuery query = new(next, last.Number, PageCount, PageBytes, TimeSpan.Zero);
+            BlockPageQuery query = new(next, last.Number, PageCount, PageBytes);
             ServedBlock[] page = await blocks.Payloads.ReadAsync(chain.ChainId, query);
             if (page is []) return null;
             foreach (ServedBlock block in page)

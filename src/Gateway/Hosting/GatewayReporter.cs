@@ -18,8 +18,7 @@ internal sealed class GatewayReporter(LocalGateway local, IGrainFactory grains, 
         try
         {
             // A call to a lost silo must not delay the next report until Orleans' timeout.
-            await grains.GetProbeMonitor().ReportProbes(new ProbeReport([], [], []) { Gateway = self })
-                .WaitAsync(GatewayReport.Period, time, stop);
+            await grains.GetHealthMonitor().ReportGateway(self).WaitAsync(GatewayReport.Period, time, stop);
         }
         catch (Exception e) when (TransientErrors.IsTransient(e) || e is ArgumentException)
         {

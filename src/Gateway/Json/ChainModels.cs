@@ -38,7 +38,7 @@ internal sealed record ChainJson
 
     [JsonRequired] public int OpenRanges { get; init; }
 
-    /// <summary>Open requests to the route /stream, on all gateways; absent if unknown, as from a silo of 0.6.0.</summary>
+    /// <summary>Open requests to the route /stream, on all gateways; absent if unknown.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public int? OpenStreams { get; init; }
 
     [JsonRequired] public int Peers { get; init; }

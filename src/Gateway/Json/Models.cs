@@ -20,7 +20,7 @@ internal sealed record ProblemJson
     /// <summary>Human-readable description of the error and its fix.</summary>
     public required string Detail { get; init; }
 
-    /// <summary>True if the same request can succeed later. Absent up to 0.6.0.</summary>
+    /// <summary>True if the same request can succeed later.</summary>
     public bool Retry { get; init; }
 }
 
@@ -109,7 +109,7 @@ internal sealed record StatusJson
     [AllowedValues("none", "read", "sync", "all")]
     public required string Anonymous { get; init; }
 
-    /// <summary>What the caller of this request may do. Absent up to 0.6.0.</summary>
+    /// <summary>What the caller of this request may do.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public AccessJson? Access { get; init; }
 
     public required ChainJson[] Chains { get; init; }

@@ -76,7 +76,7 @@ internal sealed class OutageMonitor(
 
     private async Task<bool> CanReadAsync(GatewayChain chain)
     {
-        BlockPageQuery query = new(chain.Spec.Genesis.Number, chain.Spec.Genesis.Number, 1, 1, TimeSpan.Zero);
+        BlockPageQuery query = new(chain.Spec.Genesis.Number, chain.Spec.Genesis.Number, 1, 1);
         if (!await RespondsAsync(() => grains.GetReader(chain.ChainId).Read(query))) return false;
         if (payloads is null) return true;
         using CancellationTokenSource done = new();

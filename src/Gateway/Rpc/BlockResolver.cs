@@ -142,7 +142,7 @@ internal sealed class BlockResolver(
     {
         if (name.Number is { } number)
         {
-            ServedBlock[] page = await payloads.ReadAsync(chainId, new BlockPageQuery(number, number, 1, 1, TimeSpan.Zero));
+            ServedBlock[] page = await payloads.ReadAsync(chainId, new BlockPageQuery(number, number, 1, 1));
             ServedBlock? only = page is [{ } read] ? read : null;
             if (only is not null) _cache.Add(only.Block.Hash, only);
             return name.Hash is { } expected && only?.Block.Hash != expected

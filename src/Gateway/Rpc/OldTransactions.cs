@@ -66,12 +66,12 @@ internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks
     public async Task<LookupResult<TransactionLocation>> FindRemoteAsync(RpcCall call, Hash32 transaction)
     {
         if (!TryTake()) throw new RpcException(RpcError.Busy("lookups of old transactions"));
-        LookupResult<Hash32> reported = LocateResult.Decode(await grains.GetReceipts(call.Chain.ChainId).Locate(transaction));
-        if (reported.IsAbsent) return LookupResult.Absent<TransactionLocation>();
-        return reported.Value is { } hash && await FindInBlockAsync(call, BlockSelector.Of(hash), transaction) is { } location
+        LocateResult reported = await grains.GetReceipts(call.Chain.ChainId).Locate(transaction);
+        if (reported is { Block: null, Problem: null }) return LookupResult.Absent<TransactionLocation>();
+        return reported.Block is { } hash && await FindInBlockAsync(call, BlockSelector.Of(hash), transaction) is { } location
             ? LookupResult.Found(location)
             : LookupResult.Unavailable<TransactionLocation>(
-                reported.Problem ?? $"an RPC endpoint reports it in block {reported.Value}, which no stored block confirms");
+                reported.Problem ?? $"an RPC endpoint reports it in block {reported.Block}, which no stored block confirms");
     }
 
     /// <summary>Records that a transaction is neither in a block nor in its ancestors.</summary>

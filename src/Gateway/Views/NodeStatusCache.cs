@@ -100,9 +100,9 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
             Reading<NodeReport?> polled = await entry.GetAsync(() => NextReader().Read(name));
             return polled.Value is null || polled.StaleFor > ReportAgeMax ? null : polled;
         }
-        catch (Exception e) when (TransientErrors.IsTransient(e) || e is ArgumentException)
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            return null;   // older silos do not have this grain
+            return null;
         }
     }
 
@@ -114,9 +114,9 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
             (NodeReport[]? nodes, TimeSpan? staleFor) = await _pairNodes.GetAsync(ReadPairAsync);
             return staleFor > PairReportAgeMax ? null : FindSame(node, nodes);
         }
-        catch (Exception e) when (TransientErrors.IsTransient(e) || e is ArgumentException)
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            return null;   // older silos do not have this grain
+            return null;
         }
     }
 

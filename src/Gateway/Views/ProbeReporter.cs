@@ -76,6 +76,6 @@ internal sealed class ProbeReporter(IGrainFactory grains, TimeProvider time)
         _unknownNodes.Clear();
     }
 
-    /// <summary>If all silos are older, even creating the reference throws. That must fail only the task.</summary>
-    private async Task SendAsync(ProbeReport report) => await grains.GetProbeMonitor().ReportProbes(report);
+    /// <summary>Creating the reference throws while no known silo has the grain type. That must fail only the task.</summary>
+    private async Task SendAsync(ProbeReport report) => await grains.GetHealthMonitor().ReportProbes(report);
 }

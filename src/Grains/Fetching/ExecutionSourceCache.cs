@@ -20,7 +20,7 @@ internal sealed class ExecutionSourceCache(IGrainFactory grains, ulong chainId, 
         _refreshedAt = time.GetTimestamp();
         return _clients =
         [
-            .. (chain.AvailablePeers ?? []).Where(static o => IsExecution(o.Peer.Value))
+            .. chain.AvailablePeers.Where(static o => IsExecution(o.Peer.Value))
                 .OrderBy(static o => o.Order switch { PeerPreference.First => 0, PeerPreference.Usual => 1, _ => 2 })
                 .Select(static o => o.Peer),
         ];

@@ -20,7 +20,7 @@ internal sealed class PeerDispatcher(PeerKey peer, IPeerLinks links, IPeerReques
     public FetchBatchResult Fetch(FetchBatch fetch, LinkState link, PeerPolicy policy, TimeSpan now)
     {
         bool ready = link.Connected && PeerStatus.Serves(link, fetch.Range.ChainId);
-        PeerRequester requester = new(NameOf(fetch.Range), fetch.Claim?.Priority ?? fetch.Priority, fetch.Claim?.Caller ?? "");
+        PeerRequester requester = new(NameOf(fetch.Range), fetch.Priority, fetch.Caller);
         RequestGrant grant = Admit(policy, ready ? fetch.Items.Length : 0, requester, now);
         if (!ready && grant.Reason != RefusalReason.Banned)
             return link.Connected ? new(0, PeerStatusPublisher.Interval, RefusalReason.Unsupported) : NotConnected;

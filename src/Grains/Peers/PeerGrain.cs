@@ -164,7 +164,7 @@ internal sealed class PeerGrain(
     public async Task<FetchBatchResult> Fetch(FetchBatch fetch)
     {
         // A gap of the fleet delays the move instead, because this peer may be its only source.
-        if (IsMoving && !RangePriority.IsFleet(fetch.Claim?.Priority ?? fetch.Priority)) return Moving;
+        if (IsMoving && !RangePriority.IsFleet(fetch.Priority)) return Moving;
         return await ConfirmEpochAsync()
             ? _dispatcher.Fetch(fetch, _link, _policy, Now) with { Silo = silo.SiloName }
             : PeerDispatcher.NotConnected;
@@ -188,11 +188,8 @@ internal sealed class PeerGrain(
     public async Task Report(OutcomeBatch batch)
     {
         // A silo resends a batch if it got no response. Apply each batch only once.
-        if (batch.Sender != Guid.Empty)
-        {
-            if (batch.Sender == _lastBatch.Sender && batch.Sequence <= _lastBatch.Sequence) return;
-            _lastBatch = (batch.Sender, batch.Sequence);
-        }
+        if (batch.Sender == _lastBatch.Sender && batch.Sequence <= _lastBatch.Sequence) return;
+        _lastBatch = (batch.Sender, batch.Sequence);
 
         TimeSpan now = Now;
         DateTimeOffset wall = time.GetUtcNow();

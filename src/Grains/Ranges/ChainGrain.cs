@@ -26,8 +26,7 @@ internal sealed class ChainGrain(
     NextRangeId nextId,
     TimeProvider time,
     ILogger<ChainGrain> log)
-    : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IReadHoldGrain, IRangeCommandGrain,
-        IRangeOwnerGrain, IStreamLeaseGrain, IRemindable
+    : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IRemindable
 {
     /// <summary>Maximum number of recorded silos; the one that joined first is evicted first.</summary>
     private const int SilosMax = 256;
@@ -168,14 +167,6 @@ internal sealed class ChainGrain(
         return posted;
     }
 
-    public async Task<bool> PauseRange(string rangeId, bool on)
-    {
-        if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return false;
-        if (on) range.PausedBy = null;
-        await PauseAsync(range, on);
-        return true;
-    }
-
     public async Task<RangeCommandResult> ExecuteRangeCommand(RangeCommand command)
     {
         if (Document.Ranges.Find(r => r.Id == command.RangeId) is not { } range) return RangeCommandResult.Ended;
@@ -204,24 +195,6 @@ internal sealed class ChainGrain(
         }
 
         return result;
-    }
-
-    public Task<RangeCommandResult> PauseRangeAs(string rangeId, string caller) =>
-        ExecuteForPreviousGatewayAsync(new RangeCommand(rangeId, RangeAction.Pause, caller));
-
-    public Task<RangeCommandResult> CancelRangeAs(string rangeId, string caller) =>
-        ExecuteForPreviousGatewayAsync(new RangeCommand(rangeId, RangeAction.Cancel, caller));
-
-    /// <summary>Executes a call of <see cref="IRangeOwnerGrain"/>, with the results that a gateway of 0.6.0 knows.</summary>
-    private async Task<RangeCommandResult> ExecuteForPreviousGatewayAsync(RangeCommand command)
-    {
-        bool hasPosted = Document.Ranges.Exists(r => r.Id == command.RangeId && RangeOwners.Includes(r, command.Caller));
-        return await ExecuteRangeCommand(command with { IsAdministrator = !hasPosted, IsForced = !hasPosted }) switch
-        {
-            RangeCommandResult.Withdrawn => RangeCommandResult.Done,
-            RangeCommandResult.Forbidden => RangeCommandResult.Shared,
-            var result => result,
-        };
     }
 
     private async Task PauseAsync(ChainDocument.OpenRange range, bool on)
@@ -262,7 +235,7 @@ internal sealed class ChainGrain(
     public async Task<ChunkStatus> RequestChunks(ChunkDemand demand)
     {
         IBlockStore store =
-            stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
+            stores.Find(ChainId) ?? throw new SiloNotReadyException($"This silo has no store for chain {ChainId}.");
         _streams.Demand(demand.StreamId, demand.Chunks);
         await EndExpiredChunksAsync();
         return await _chunks.ProvideAsync(store, demand);
@@ -344,17 +317,14 @@ internal sealed class ChainGrain(
         PeerIds: [.. Document.Peers.Where(static id => !NodeSourceKey.Is(id))],
         UsablePeerIds: [.. _peers.Usable.Where(static id => !NodeSourceKey.Is(id))],
         BannedPeerIds: [.. Document.BannedPeers],
-        EndedRangeIds: [.. Document.Ended],
-        SiloPeerIds: [.. Document.Silos],
-        AvailablePeers: _peers.Available,
-        PeerProblems: [.. _peers.Problems],
-        InternalRangeIds: [.. Document.Ranges.Where(static r => !r.IsForCaller).Select(static r => r.Id)])
+        EndedRangeIds: [.. Document.Ended])
     {
+        SiloPeerIds = [.. Document.Silos],
+        AvailablePeers = _peers.Available,
+        PeerProblems = [.. _peers.Problems],
+        InternalRangeIds = [.. Document.Ranges.Where(static r => !r.IsForCaller).Select(static r => r.Id)],
         GossipOnlyPeerIds = [.. _peers.GossipOnly],
         NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
-        HasReadHolds = true,
-        HasRangeOwners = true,
-        HasRangeCommands = true,
         OpenStreams = _streams.Count,
     });
 

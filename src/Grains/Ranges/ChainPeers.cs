@@ -77,7 +77,7 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     public (bool IsDocumentChanged, bool IsContextChanged) Apply(PeerAvailabilityUpdate update)
     {
         (long last, long lastAt) = _lastUpdates.GetValueOrDefault(update.PeerId);
-        bool isLower = update.Sequence != 0 && update.Sequence < last && last - update.Sequence < ReorderWindowMs;
+        bool isLower = update.Sequence < last && last - update.Sequence < ReorderWindowMs;
         if (isLower && time.GetElapsedTime(lastAt) < UpdateLifetime) return default;
         _lastUpdates[update.PeerId] = (update.Sequence, time.GetTimestamp());
 

@@ -9,7 +9,7 @@ namespace OpSync.Grains.Ranges;
 /// </remarks>
 internal sealed class ChainStreams(ChainDocument document, TimeProvider time)
 {
-    /// <summary>After a rollback, 0.6.0 ends a range with a node's prefix. Any other would stay open and block pruning.</summary>
+    /// <summary>Identifies the ranges of chunks in stored documents, so it must not change.</summary>
     public const string PurposePrefix = NodeRangeLeases.PurposePrefix + "stream/";
 
     /// <summary>Maximum number of chunks. Look-ahead may use half, so that it does not make other streams wait.</summary>
@@ -99,7 +99,6 @@ internal sealed class ChainStreams(ChainDocument document, TimeProvider time)
         bool hasFailed = report is { State: RangeState.AnchorMismatch } or { State: RangeState.Complete, IsProven: false };
         chunk.RangeId = null;
         chunk.Failure = hasFailed ? report.StallText : null;
-        chunk.IsFailureTemporary = report.VisibleToAll is null;
         chunk.ProgressAt = time.GetTimestamp();
         chunk.Ended.TrySetResult();
     }
@@ -182,9 +181,6 @@ internal sealed class ChainStreams(ChainDocument document, TimeProvider time)
 
         /// <summary>Human-readable reason why the range has failed, or null.</summary>
         public string? Failure { get; set; }
-
-        /// <summary>True if the range ran on a silo of 0.6.0, which does not replace a caller's dead branch.</summary>
-        public bool IsFailureTemporary { get; set; }
 
         public bool Serves(ChunkRequest other) => request.SourceAnchor == other.SourceAnchor
             && request.Heights.Last == other.Heights.Last && request.Heights.First <= other.Heights.First;

@@ -49,8 +49,7 @@ internal sealed class ChunkProvider(
     private async Task<ChunkStatus> ProvideAsync(IBlockStore store, string caller, ChunkRequest request, bool isLookAhead)
     {
         ChainStreams.Chunk? chunk = streams.Find(request);
-        if (chunk is { Failure: { } failure })
-            return chunk.IsFailureTemporary ? new ChunkStatus(ChunkState.Waiting, failure) : Fail(request, failure);
+        if (chunk is { Failure: { } failure }) return Fail(request, failure);
         if (chunk is { RangeId: not null })
         {
             if (chunk.IsLookAhead && !isLookAhead) await postRange(ToPost(chunk.Request, chunk.Caller, isLookAhead: false));

@@ -43,9 +43,6 @@ internal static class RangeOwners
     public static bool IsAbandoned(ChainDocument.OpenRange range) =>
         range.Owners?.TrueForAll(static o => o.HasWithdrawn) == true;
 
-    /// <summary>Returns true if the caller has posted the range, even if it has withdrawn since.</summary>
-    public static bool Includes(ChainDocument.OpenRange range, string caller) => Find(range, caller) is not null;
-
     /// <summary>Returns true if an owner paused the range before another one joined it.</summary>
     public static bool MustResume(ChainDocument.OpenRange range) =>
         range is { Paused: true, PausedBy: { } owner } && IsNeededByOthers(range, owner);
@@ -72,6 +69,9 @@ internal static class RangeOwners
     /// <summary>Withdraws every owner.</summary>
     public static void WithdrawAll(ChainDocument.OpenRange range) =>
         range.Owners = range.Owners?.ConvertAll(static o => o with { HasWithdrawn = true });
+
+    /// <summary>Returns true if the caller has posted the range, even if it has withdrawn since.</summary>
+    private static bool Includes(ChainDocument.OpenRange range, string caller) => Find(range, caller) is not null;
 
     /// <summary>Returns true if an owner other than the caller still needs the range.</summary>
     private static bool IsNeededByOthers(ChainDocument.OpenRange range, string caller) =>

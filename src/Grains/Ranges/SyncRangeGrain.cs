@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
@@ -129,7 +130,7 @@ internal sealed class SyncRangeGrain(
         _contextAt = Now;
         _ending.ReadLimit = context.ReadLimit;
         _ending.IsConfirmed = context.IsConfirmed;
-        _caller = context.Caller ?? "";
+        _caller = context.Caller;
         if (IsOpen) Document.PostedBy = context.PostedBy ?? Document.PostedBy;   // persisted with the next write
         _runner?.Priority = context.Priority;
         _headers?.SetSources(context.Peers);
@@ -214,11 +215,8 @@ internal sealed class SyncRangeGrain(
             : Task.FromResult(report);
     }
 
-    void IRangeRunnerHost.RequestBlocks(PeerKey peer, BlockRequest[] items, int priority)
-    {
-        FetchBatch batch = new(_key, items, PeerRequester.ToPreviousRelease(priority), Document.AnchorRank);
-        _ = FetchAsync(peer, batch with { Claim = new FetchClaim(_caller, priority) });
-    }
+    void IRangeRunnerHost.RequestBlocks(PeerKey peer, BlockRequest[] items, int priority) =>
+        _ = FetchAsync(peer, new FetchBatch(_key, items, priority, Document.AnchorRank) { Caller = _caller });
 
     void IRangeRunnerHost.Promote(BlockId[] blocks) => _ = PromoteAsync(blocks);
 
@@ -260,7 +258,7 @@ internal sealed class SyncRangeGrain(
         RangeDocument document = Document;
         (ulong chainId, string rangeId) = RangeGrainKey.Parse(this);
         IBlockStore store = stores.Find(chainId)
-            ?? throw new InvalidOperationException(
+            ?? throw new SiloNotReadyException(
                 $"This silo has no store for chain {chainId}; add the chain to its configuration.");
         bool wasWaiting = _awaitsPruning;
         _awaitsPruning = context.AwaitsPruning;

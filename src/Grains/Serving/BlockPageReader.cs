@@ -10,7 +10,7 @@ internal static class BlockPageReader
     private const int CountMax = 1_024;
     private const int BytesMax = 4 << 20;
 
-    /// <summary>Reads once, whatever <see cref="BlockPageQuery.Wait"/> is.</summary>
+    /// <summary>Returns the blocks of one page.</summary>
     /// <param name="buffers">Provides the memory of the payloads; null to allocate it.</param>
     public static async Task<IReadOnlyList<StoredBlock>> ReadAsync(
         IBlockStore store, BlockPageQuery query, BlockBufferScope? buffers, CancellationToken cancellationToken)

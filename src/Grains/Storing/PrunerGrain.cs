@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
@@ -62,7 +63,7 @@ internal sealed class PrunerGrain(
     private string AppliedReceipts => Document.AppliedReceipts ?? $"{RetentionPolicy.Day}";
 
     private IBlockStore Store =>
-        stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
+        stores.Find(ChainId) ?? throw new SiloNotReadyException($"This silo has no store for chain {ChainId}.");
 
     public async Task<StoreReport> Reconcile()
     {
@@ -203,7 +204,7 @@ internal sealed class PrunerGrain(
             // Announce the held blocks too: their hold may end after the delay, or a few blocks at a time.
             _pendingBlocks = DescribePending(_blockDelay, "keep", $"{retention}", "blocks", span.First, end);
             if (allowed <= span.First || _pendingBlocks is not null) return;
-            IReadHoldGrain? holds = isFull ? null : GrainFactory.GetReadHolds(ChainId);
+            IChainGrain? holds = isFull ? null : GrainFactory.GetChain(ChainId);
             ulong reserved = holds is null ? allowed : await holds.ReservePruning(new BlockRange(span.First, allowed - 1));
             if (reserved <= span.First) return;
             await ApplyAsync(store, retention, span, reserved, holds);
@@ -221,7 +222,7 @@ internal sealed class PrunerGrain(
 
     /// <summary>Prunes the blocks below a height for a policy, and waits until they are deleted.</summary>
     /// <param name="holds">The grain that has reserved these heights, or null.</param>
-    private async Task ApplyAsync(IBlockStore store, RetentionPolicy retention, BlockRange span, ulong end, IReadHoldGrain? holds)
+    private async Task ApplyAsync(IBlockStore store, RetentionPolicy retention, BlockRange span, ulong end, IChainGrain? holds)
     {
         // The policy may have changed during the slow size calculation.
         if (stores.RetentionOf(ChainId) == retention)

@@ -1,7 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Payloads;
-using OpSync.Gateway.Problems;
 
 namespace OpSync.Hosting.Stores;
 
@@ -20,13 +19,7 @@ internal sealed class StandbyAwarePayloadReader(IPayloadReader database, IPayloa
         ServedPage page = await database.ReadAsync(chainId, query, isPooled, cancellationToken);
         if (!hasUsedStandby() || (query.Descendant is not null && page.Blocks.Length > 0)) return page;
         page.Dispose();
-
-        // A silo of 0.6.0 would ignore the descendant.
-        return query.Descendant is null
-            ? await silos.ReadAsync(chainId, query, isPooled, cancellationToken)
-            : throw new OutageException(
-                "This gateway reaches only a standby server of PostgreSQL, which may be behind. Try again later, or connect the "
-                    + "gateway to the primary.");
+        return await silos.ReadAsync(chainId, query, isPooled, cancellationToken);
     }
 
     public async Task<ServedBlock?> GetByHashAsync(ulong chainId, Hash32 hash, CancellationToken cancellationToken)

@@ -2,11 +2,7 @@ using Orleans.Runtime.Placement;
 
 namespace OpSync.Silo.Cluster;
 
-/// <summary>The strategy of <see cref="HealthySiloDirector"/>.</summary>
-/// <remarks>
-/// It is the silo's default, not a grain attribute. An attribute would enter the cluster manifest, where older silos could not
-/// resolve it.
-/// </remarks>
+/// <summary>The strategy of <see cref="HealthySiloDirector"/>. It is the silo's default, so grains need no attribute.</summary>
 internal sealed class HealthySiloPlacement : PlacementStrategy;
 
 /// <summary>

@@ -14,7 +14,6 @@ internal sealed class SiloProbeService(
 {
     public Task<SiloProbeReport> GetReport() => Task.FromResult(cluster.DescribeSelf() with
     {
-        AcceptsChains = true,
         HasHeartbeat = settings.CurrentValue.Webhooks.Heartbeat is not null,
         HostedPeers = rebalancer.Counts,
         Activity = activity.Measure(),

@@ -1,3 +1,4 @@
+using OpSync.Contracts;
 using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Silo.Peers;
@@ -8,7 +9,7 @@ internal sealed class SwarmHolder
     private Swarm? _swarm;
 
     /// <exception cref="InvalidOperationException">The silo has not started yet.</exception>
-    public Swarm Value => _swarm ?? throw new InvalidOperationException("The silo's swarm has not started yet.");
+    public Swarm Value => _swarm ?? throw new SiloNotReadyException("The silo's swarm has not started yet.");
 
     /// <summary>True once the swarm is set.</summary>
     public bool IsReady => _swarm is not null;

@@ -34,13 +34,6 @@ public readonly record struct PeerRequester(string Id, int Priority = 0, string 
     public static int UnproductivePriority(int priority) =>
         LowestPriority - FairShare.PriorityMax + Math.Clamp(priority, -FairShare.PriorityMax, FairShare.PriorityMax);
 
-    /// <summary>
-    /// Returns the priority for a peer grain of 0.6.0, which weighs each range alone, and limits priorities to 2. The fleet goes
-    /// first there only if all other ranges have the lowest weight.
-    /// </summary>
-    public static int ToPreviousRelease(int priority) =>
-        RangePriority.IsFleet(priority) ? priority : Math.Min(priority, -FairShare.PriorityMax);
-
     /// <summary>The requester for callers that do not share the peer.</summary>
     public static PeerRequester Sole => new("");
 }

@@ -19,10 +19,7 @@ internal static class CallTable
         ["ReceiptReaderGrain"] = (["IChainGrain", "IPeerGrain"], []),
         ["ReceiptPrefetchGrain"] = (["IHeadGrain", "IReceiptReaderGrain"], []),
         ["PrunerGrain"] = (
-        [
-            "INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IChainGrain", "IReadHoldGrain", "ISyncRangeGrain",
-            "IStateSyncGrain",
-        ], []),
+            ["INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IChainGrain", "ISyncRangeGrain", "IStateSyncGrain"], []),
         ["HealthMonitorGrain"] = (
         [
             "INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IPrunerGrain", "IStateSyncGrain", "IChainGrain",
@@ -68,7 +65,7 @@ internal static class CallTable
     }
 
     /// <summary>Returns the grain class that implements an interface.</summary>
-    private static string ClassOf(string contract) => contract == "IReadHoldGrain" ? "ChainGrain" : contract[1..];
+    private static string ClassOf(string contract) => contract[1..];
 
     private static IEnumerable<string> ForbiddenCalls(CallReader reader, GrainCall[] calls)
     {

@@ -96,7 +96,7 @@ function picture(now) {
   };
 }
 
-/** The same cluster while it is upgraded from 0.6.0, whose members omit their work, and after one silo was lost. */
+/** The same cluster after one silo was lost, before the work of the others is known. */
 function mixed(now) {
   const all = picture(now);
   const [open] = all.ranges;

@@ -59,7 +59,7 @@ public sealed class LongBackfillTests
 
     private static async Task<RangeReport?> FindLowestAsync(IGrainFactory grains, ChainSpec chain)
     {
-        string[] ids = (await grains.GetChain(chain.ChainId).GetReport()).InternalRangeIds ?? [];
+        string[] ids = (await grains.GetChain(chain.ChainId).GetReport()).InternalRangeIds;
         RangeReport[] ranges = await Task.WhenAll(ids.Select(id => grains.GetRange(chain.ChainId, id).GetReport()));
         return ranges.FirstOrDefault(static range => range.First == 1);
     }

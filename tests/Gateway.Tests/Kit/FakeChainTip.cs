@@ -15,7 +15,6 @@ internal sealed class FakeChainTip
     private readonly Lock _lock = new();
     private readonly SortedDictionary<ulong, TestChain> _stored = [];
     private readonly IBlockReaderGrain _reader;
-    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public FakeChainTip() => _reader = StubProxy.Of<IBlockReaderGrain>(Answer);
 
@@ -70,14 +69,10 @@ internal sealed class FakeChainTip
 
     private void Store(TestChain chain, ulong first, ulong last)
     {
-        TaskCompletionSource changed;
         lock (_lock)
         {
             for (ulong number = first; number <= last; number++) _stored[number] = chain;
-            (changed, _changed) = (_changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         }
-
-        changed.SetResult();
     }
 
     private object? Answer(MethodInfo method, object?[] arguments)
@@ -86,7 +81,7 @@ internal sealed class FakeChainTip
         {
             return method.Name switch
             {
-                nameof(IBlockReaderGrain.Read) => ReadAsync((BlockPageQuery)arguments[0]!),
+                nameof(IBlockReaderGrain.Read) => Task.FromResult(Read((BlockPageQuery)arguments[0]!)),
                 nameof(IBlockReaderGrain.GetHead) =>
                     Task.FromResult<BlockId?>(_stored.Count == 0 ? null : _stored.Last().Value.IdAt(_stored.Last().Key)),
                 nameof(IBlockReaderGrain.GetRank) =>
@@ -116,24 +111,16 @@ internal sealed class FakeChainTip
         return null;
     }
 
-    private async Task<BlockPage> ReadAsync(BlockPageQuery query)
+    private BlockPage Read(BlockPageQuery query)
     {
-        Task changed;
-        lock (_lock)
+        List<StoredPayload> found = [];
+        ulong last = Math.Min(query.Last, query.First + (ulong)query.CountMax - 1);
+        for (ulong number = query.First; number <= last && _stored.TryGetValue(number, out TestChain? chain); number++)
         {
-            List<StoredPayload> found = [];
-            ulong last = Math.Min(query.Last, query.First + (ulong)query.CountMax - 1);
-            for (ulong number = query.First; number <= last && _stored.TryGetValue(number, out TestChain? chain); number++)
-            {
-                BlockInfo block = chain[number];
-                found.Add(new StoredPayload(block.Id, block.ParentHash, block.Timestamp, chain.WireAt(number), null));
-            }
-
-            if (found.Count > 0 || query.Wait == TimeSpan.Zero) return new BlockPage([.. found]);
-            changed = _changed.Task;
+            BlockInfo block = chain[number];
+            found.Add(new StoredPayload(block.Id, block.ParentHash, block.Timestamp, chain.WireAt(number), null));
         }
 
-        await Task.WhenAny(changed, Task.Delay(query.Wait));
-        return await ReadAsync(query with { Wait = TimeSpan.Zero });
+        return new BlockPage([.. found]);
     }
 }

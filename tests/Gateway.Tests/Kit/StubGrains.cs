@@ -30,10 +30,8 @@ internal static class StubGrains
         grain == typeof(IChainGrain) ? Of<IChainGrain>(
             new ChainReport(
                 TestChain.Id, [new Anchor(Chain.IdAt(9), TrustRank.Finalized), new Anchor(Chain.IdAt(4), TrustRank.Configured)],
-                [Full], [Peer, Endpoint], [Peer], [], [Bare])
-            { HasRangeCommands = true },
-            true, new RangePostResult(Full, false, null), new AnchorPostResult(true, null), PeerOf(Peer))
-        : grain == typeof(IRangeCommandGrain) ? Of<IRangeCommandGrain>(RangeCommandResult.Done)
+                [Full], [Peer, Endpoint], [Peer], [], [Bare]),
+            RangeCommandResult.Done, new RangePostResult(Full, false, null), new AnchorPostResult(true, null), PeerOf(Peer))
         : grain == typeof(ISyncRangeGrain) ? Of<ISyncRangeGrain>(
             RangeOf(arguments.OfType<string>().Single().Contains(Full, StringComparison.Ordinal)))
         : grain == typeof(IPeerGrain) ? Of<IPeerGrain>(PeerOf((string)arguments[0]!), true)

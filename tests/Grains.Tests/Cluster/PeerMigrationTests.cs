@@ -30,7 +30,8 @@ public sealed class PeerMigrationTests
         ScriptedPeer peer = ScriptedPeer.Honest("peer").Held();
         await world.AddAsync(peer);
         IPeerGrain grain = world.Peer("peer");
-        await grain.Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Failed, 0, TimeSpan.FromMilliseconds(5))]));
+        await grain.Report(
+            new OutcomeBatch([new CompletedRequest(FetchOutcome.Failed, 0, TimeSpan.FromMilliseconds(5))], Guid.NewGuid(), 1));
         string range = await world.PostAsync(6, 8);
         await UntilAsync(() => world.ScriptedPeers.Log.Length == 3, "Not every block was requested.");
         IServiceProvider other = world.Silos.Services.Single(s => !Hosts(s));

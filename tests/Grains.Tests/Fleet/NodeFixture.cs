@@ -2,7 +2,9 @@ using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
+using OpSync.Grains.Tests.Heads;
 using OpSync.Modules.Heads.Tip;
+using OpSync.Silo.Chains;
 using OpSync.SiloKit;
 using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
@@ -42,7 +44,7 @@ internal static class NodeFixture
         TestChain of = chain ?? TestChain.Right;
         L2BlockRef Ref(ulong n) => new(of.IdAt(n), of[n].ParentHash, of[n].Timestamp, null, 0);
         IHeadGrain heads = world.Grains.GetHeads(TestChain.Id);
-        await heads.OfferSource(new GatewaySourceConfig("http://127.0.0.1:1", SourceKind.OpNode, []));
+        await ConfigureSourceAsync(world, heads);
         await heads.ReportSourceHeads(new SourceUpdate(Ref(tip), Ref(safe), Ref(finalized), null));
     }
 
@@ -67,4 +69,19 @@ internal static class NodeFixture
     /// <summary>The test chain is old, so a fully synced node may be in the waiting state.</summary>
     public static bool HasAll(NodeReport? node) =>
         node is { State: NodeState.AtTip or NodeState.Waiting, Head: not null } && node.Head == node.Top;
+
+    /// <summary>Adds a trusted source to the chain of a single silo unless it has one, and waits until it is in use.</summary>
+    private static Task ConfigureSourceAsync(SiloWorld world, IHeadGrain heads)
+    {
+        ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
+        if (chain.Options.Following is not { Source: null } following) return Task.CompletedTask;
+        chain.Reload(chain.Spec, chain.Options with { Following = following with { Sources = [SilentSource.Endpoint] } });
+        return SiloWorld.UntilAsync(
+            async () =>
+            {
+                await heads.Poke();
+                return (await heads.GetReport()).Source is not null;
+            },
+            "The source is not in use.");
+    }
 }

@@ -84,14 +84,13 @@ public sealed class NodeGrainTests
 
         // A recent report still counts, so simulate the outage by a restart, which keeps the heads and loses the reports.
         await world.Silos.DeactivateAsync(heads);
-        await heads.OfferSource(new GatewaySourceConfig("http://127.0.0.1:1", SourceKind.OpNode, []));
         await heads.ReportSourceHeads(new SourceUpdate(null, null, null, null));
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await FeedAsync(world, engine, "http");
         await SiloWorld.UntilAsync(
             async () =>
             {
-                // Repeat the report, because each failed poll of the offered URL replaces it.
+                // Repeat the report, because each failed poll of the source replaces it.
                 await heads.ReportSourceHeads(new SourceUpdate(null, null, null, null));
                 return engine.Head == 300 && engine.Model.Finalized == TestChain.Right.IdAt(100);
             },

@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Hosting;
 using OpSync.Codec.OpStack;
@@ -26,6 +24,8 @@ public sealed class HeadGrainTests
     private static readonly SampleSequencer Sequencer = new(TestChain.Id);
 
     private static readonly WorldOptions Signed = new() { Following = new FollowOptions { Signer = Sequencer.Address } };
+
+    private static readonly FollowOptions WithSource = Signed.Following with { Sources = [SilentSource.Endpoint] };
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -60,16 +60,10 @@ public sealed class HeadGrainTests
         await UntilStoredAsync(world, TestChain.Right.IdAt(101));
     }
 
-    /// <summary>In a single process, the gateway also offers the source that the silo is configured with.</summary>
     [Fact]
-    public async Task Only_source_is_dropped_when_a_reload_removes_it_even_if_a_gateway_offered_it()
+    public async Task Only_source_is_dropped_when_a_reload_removes_it()
     {
-        using TcpListener listener = new(IPAddress.Loopback, 0);
-        listener.Start();
-        SourceEndpoint source = new(new Uri($"http://{listener.LocalEndpoint}/"), SourceKind.OpNode, []);
-        await using SiloWorld world = await SiloWorld.StartAsync(
-            new WorldOptions { Following = Signed.Following with { Sources = [source] } });
-        await Heads(world).OfferSource(new GatewaySourceConfig(source.Url.AbsoluteUri, SourceKind.OpNode, []));
+        await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Following = WithSource });
         Assert.NotNull((await Heads(world).GetReport()).Source);
 
         ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
@@ -140,30 +134,14 @@ public sealed class HeadGrainTests
             "It waits on.");
     }
 
-    [Fact]
-    public async Task Migration_keeps_the_offered_source()
-    {
-        using TcpListener listener = new(IPAddress.Loopback, 0);
-        listener.Start();
-        await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Silos = 2 });
-        await Heads(world).OfferSource(new GatewaySourceConfig($"http://{listener.LocalEndpoint}/", SourceKind.OpNode, []));
-
-        await MigrateAsync(world);
-
-        Assert.NotNull((await Heads(world).GetReport()).Source);
-    }
-
     /// <summary>Only the first report shows that the source has derived block 280, which it finalizes in the second.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Evidence_of_finality_survives_a_migration_and_a_reload(bool migrates)
     {
-        using TcpListener listener = new(IPAddress.Loopback, 0);
-        listener.Start();
-        FollowOptions following = Signed.Following with { Finality = FinalityMode.Proven };
+        FollowOptions following = WithSource with { Finality = FinalityMode.Proven };
         await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Following = following, Silos = migrates ? 2 : 1 });
-        await Heads(world).OfferSource(new GatewaySourceConfig($"http://{listener.LocalEndpoint}/", SourceKind.OpNode, []));
         await ReportAsync(finalized: 260, l1Finalized: 270);
         HeadsReport before = await UntilAsync(world, static r => r.Sources is [{ Safe: not null }]);
 
@@ -196,14 +174,10 @@ public sealed class HeadGrainTests
     [Fact]
     public async Task Report_has_the_local_safe_head_and_the_L1_position_of_a_source()
     {
-        using TcpListener listener = new(IPAddress.Loopback, 0);
-        listener.Start();
-        await using SiloWorld world = await SiloWorld.StartAsync(Signed);
-        await Heads(world).OfferSource(new GatewaySourceConfig($"http://{listener.LocalEndpoint}/", SourceKind.OpNode, []));
+        await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Following = WithSource });
         L2BlockRef localSafe = RefOf(280);
         await Heads(world).ReportSourceHeads(new SourceUpdate(RefOf(300), RefOf(260), RefOf(200), null, LocalSafe: localSafe)
         {
-            SkipsParentCheck = false,
             L1Time = RefOf(300).Timestamp,
             L1DerivedTime = localSafe.Timestamp,
         });

@@ -20,6 +20,9 @@ namespace OpSync.Grains.Tests.Heads;
 /// <summary>The loop that polls a chain's trusted sources and L1 endpoint for the head grain.</summary>
 public sealed class HeadSourcePollerTests : IDisposable
 {
+    private static readonly SourceEndpoint Source = new(new Uri("http://source.example"), null, []);
+    private static readonly SourceEndpoint OpNode = Source with { Kind = SourceKind.OpNode };
+
     private readonly ScriptedSourceHandler _endpoint = new();
     private readonly JsonRpcClient _client;
 
@@ -47,8 +50,7 @@ public sealed class HeadSourcePollerTests : IDisposable
         DateTimeOffset lagoon = DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value);
         time.SkipWall(lagoon.AddDays(isBeforeLagoon ? -1 : 1) - time.GetUtcNow());
         using HeadSourcePoller watch = new(
-            _client, new ChainRegistry([new ServedChain(Networks.OpMainnet, null!)]), null!,
-            StubProxy.Of<IGrainFactory>((_, _) => heads),
+            _client, Follow(new FollowOptions { Sources = [Source] }), null!, StubProxy.Of<IGrainFactory>((_, _) => heads),
             new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(1) }, time, log);
 
         await SaysAsync("does not know its heads yet");
@@ -68,7 +70,7 @@ public sealed class HeadSourcePollerTests : IDisposable
         Task SaysAsync(string words, int times = 1) => SiloWorld.UntilAsync(
             () =>
             {
-                watch.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);
+                watch.KeepPolling(10);
                 return Task.FromResult(CountOf(words) >= times);
             },
             () => string.Join('\n', log.Messages()));
@@ -97,7 +99,7 @@ public sealed class HeadSourcePollerTests : IDisposable
             _client, new ChainRegistry([chain]), null!, StubProxy.Of<IGrainFactory>((_, _) => heads),
             new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(10) }, PatientTime.Instance,
             new FakeLogger<HeadSourcePoller>());
-        poller.KeepPolling(10, []);
+        poller.KeepPolling(10);
         await polled.Task.WaitAsync(Token);
         Assert.False(reloaded.Task.IsCompleted);
 
@@ -105,7 +107,7 @@ public sealed class HeadSourcePollerTests : IDisposable
         await TestTime.UntilAsync(
             () =>
             {
-                poller.KeepPolling(10, []);
+                poller.KeepPolling(10);
                 return Task.FromResult(reloaded.Task.IsCompleted);
             },
             static isDone => isDone, static _ => "The source is still polled with its previous settings.");
@@ -130,17 +132,15 @@ public sealed class HeadSourcePollerTests : IDisposable
             if (CountWarnings() > 0) Interlocked.Increment(ref pollsSince);
             return Task.CompletedTask;
         });
-        FollowOptions following = new() { L1 = new Uri("http://l1.example") };
+        FollowOptions following = new() { Sources = [OpNode], L1 = new Uri("http://l1.example") };
         using HeadSourcePoller poller = new(
-            _client,
-            new ChainRegistry([new ServedChain(Networks.OpMainnet, null!) { Options = new() { Following = following } }]), null!,
-            StubProxy.Of<IGrainFactory>((_, _) => heads),
+            _client, Follow(following), null!, StubProxy.Of<IGrainFactory>((_, _) => heads),
             new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(1) }, PatientTime.Instance, log);
 
         await SiloWorld.UntilAsync(
             () =>
             {
-                poller.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), SourceKind.OpNode, [])]);
+                poller.KeepPolling(10);
                 return Task.FromResult(Volatile.Read(ref pollsSince) >= 2);
             },
             () => string.Join('\n', log.Messages()));
@@ -162,12 +162,12 @@ public sealed class HeadSourcePollerTests : IDisposable
             return Task.CompletedTask;
         });
         string[] urls = ["http://127.0.0.1:9545/", "http://localhost:9545/?key=a", "http://localhost/"];
+        FollowOptions following = new() { Sources = [.. urls.Select(static u => OpNode with { Url = new Uri(u) })] };
         using HeadSourcePoller poller = new(
-            _client, new ChainRegistry([new ServedChain(Networks.OpMainnet, null!)]), null!,
-            StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(), PatientTime.Instance,
-            new FakeLogger<HeadSourcePoller>());
+            _client, Follow(following), null!, StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(),
+            PatientTime.Instance, new FakeLogger<HeadSourcePoller>());
 
-        poller.KeepPolling(10, [.. urls.Select(static u => new SourceEndpoint(new Uri(u), SourceKind.OpNode, []))]);
+        poller.KeepPolling(10);
         await TestTime.UntilAsync(() => Task.FromResult(servers.Count), count => count == urls.Length);
         await poller.StopAsync(Token);
 
@@ -184,14 +184,16 @@ public sealed class HeadSourcePollerTests : IDisposable
             firstCall.TrySetResult(method.Name);
             return Task.CompletedTask;
         });
-        FollowOptions following = new() { L1 = new Uri("http://l1.example"), SystemConfig = default(Address) };
+        FollowOptions following =
+            new() { Sources = [Source], L1 = new Uri("http://l1.example"), SystemConfig = default(Address) };
         using HeadSourcePoller poller = new(
-            _client,
-            new ChainRegistry([new ServedChain(Networks.OpMainnet, null!) { Options = new() { Following = following } }]), null!,
-            StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(), PatientTime.Instance,
-            new FakeLogger<HeadSourcePoller>());
-        poller.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);
+            _client, Follow(following), null!, StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(),
+            PatientTime.Instance, new FakeLogger<HeadSourcePoller>());
+        poller.KeepPolling(10);
         Assert.Equal(nameof(IHeadGrain.ReportSourceHeads), await firstCall.Task.WaitAsync(Token));
         await poller.StopAsync(Token);
     }
+
+    private static ChainRegistry Follow(FollowOptions following) =>
+        new([new ServedChain(Networks.OpMainnet, null!) { Options = new() { Following = following } }]);
 }

@@ -20,7 +20,6 @@ public sealed class HeadSourceStateTests
     private static readonly ulong Lagoon = Chain.Forks[Fork.Lagoon]!.Value;
     private static readonly SourceEndpoint First = new(new Uri("http://source-1.example/"), null, []);
     private static readonly SourceEndpoint Second = First with { Url = new Uri("http://source-2.example/") };
-    private static readonly GatewaySourceConfig Offer = new("http://offered.example/", SourceKind.OpNode, []);
 
     private readonly FakeTime _time = new(DateTimeOffset.FromUnixTimeSeconds((long)Lagoon - 1));
     private readonly SteadyTime _steady;
@@ -71,17 +70,6 @@ public sealed class HeadSourceStateTests
         sources.Apply(Update(Second, 2) with { Kind = SourceKind.OpNode });
         sources.Apply(Update(First, 1) with { Kind = SourceKind.Supernode });
         Assert.Equal((Block(1).Id, null), (Vote(signed: Block(1)), Vote(signed: Block(2))));
-    }
-
-    [Theory]
-    [InlineData(SourceKind.Supernode, SourceKind.Supernode)]
-    [InlineData(SourceKind.OpNode, null)]   // only a guess
-    public void Source_offered_by_a_gateway_keeps_its_detected_kind_only_if_it_is_a_supernode(
-        SourceKind offered, SourceKind? expected)
-    {
-        HeadSourceState sources = Create();
-        sources.Offer(new GatewaySourceConfig("http://source.example/", offered, [], IsKindInferred: true));
-        Assert.Equal(expected, Assert.Single(sources.Offered).Kind);
     }
 
     [Theory]
@@ -205,20 +193,9 @@ public sealed class HeadSourceStateTests
     [Fact]
     public void Source_without_L1_blocks_reaches_fork_choice_as_one_that_needs_the_timeout()
     {
-        Create(First).Apply(Update(First, 1) with { OmitsL1 = true, SkipsParentCheck = false });
+        Create(First).Apply(Update(First, 1) with { OmitsL1 = true });
 
         Assert.True(Choose(Block(1)).SourceProgress is [{ NeedsTimeout: true, ReadBefore: null }]);
-    }
-
-    [Fact]
-    public void Gateway_offered_source_is_dropped_when_withdrawn_and_ignored_if_one_is_configured()
-    {
-        HeadSourceState offered = Create(), configured = Create(First);
-        offered.Offer(Offer);
-        configured.Offer(Offer);
-        Assert.Equal((true, 0), (offered.HasSources, configured.Offered.Count));
-        offered.Offer(Offer with { Url = "" });
-        Assert.False(offered.HasSources);
     }
 
     [Theory]
@@ -247,15 +224,14 @@ public sealed class HeadSourceStateTests
     }
 
     [Fact]
-    public void Withdrawal_of_the_last_source_raises_sourceMissing_if_the_chain_has_nodes_and_a_finalized_head()
+    public void Removal_of_the_last_source_raises_sourceMissing_if_the_chain_has_nodes_and_a_finalized_head()
     {
-        HeadSourceState sources = Create();
+        HeadSourceState sources = Create(First);
         Head finalized = new(Block(1), HeadSource.TrustedSource, _time.GetUtcNow());
         NodeReport node = new() { Name = "n", ChainId = Chain.ChainId, Address = "http://node.example" };
-        sources.Offer(Offer);
         Assert.Empty(Codes(finalized, node));
 
-        sources.Offer(Offer with { Url = "" });
+        sources = Create();
         Assert.Equal(["sourceMissing"], Codes(finalized, node));
         Assert.Empty(Codes(finalized));
         Assert.Empty(Codes(null, node));

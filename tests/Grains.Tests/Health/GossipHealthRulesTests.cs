@@ -76,7 +76,7 @@ public sealed class GossipHealthRulesTests
     }
 
     [Fact]
-    public void Chain_without_gossip_or_on_an_older_silo_has_no_finding()
+    public void Chain_without_gossip_or_peer_counts_has_no_finding()
     {
         Assert.Empty(Evaluate(After(3_600, NoPeers with { Peers = new(IsConfigured: false, 0, [0]) })));
         Assert.Empty(Evaluate(After(3_600, NoPeers with { Peers = null })));

@@ -76,7 +76,7 @@ public sealed class MaintenanceTrackerTests
     [InlineData(RpcPortStatus.Responding, null)]
     public void Rpc_port_without_a_result_alerts_after_5_minutes(RpcPortStatus port, string? code)
     {
-        NodeReport node = AtTip with { Kind = NodeKind.Engine, HasRpc = true, RpcPort = port, SettingsRevision = Guid.Empty };
+        NodeReport node = AtTip with { Kind = NodeKind.Engine, HasRpc = true, RpcPort = port };
 
         (int Second, string Code)? alert = FindFirstAlert(_ => (node, Idle));
 

@@ -89,7 +89,8 @@ public sealed class PeerGrainTests
 
         // A fast first response, from which the peer's timeout is derived.
         await world.Peer("peer")
-            .Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 10, TimeSpan.FromMilliseconds(5))]));
+            .Report(new OutcomeBatch(
+                [new CompletedRequest(FetchOutcome.Good, 10, TimeSpan.FromMilliseconds(5))], Guid.NewGuid(), 1));
         string range = await world.PostAsync(6, 8);
         await SiloWorld.UntilAsync(() => Task.FromResult(world.ScriptedPeers.Log.Length == 3), "Not everything was asked.");
         await AdvanceUntilAsync(

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
 
-/// <summary>The members that a report derives, also from the message of a silo of 0.6.0.</summary>
+/// <summary>The members that a report derives.</summary>
 public sealed class RangeReportTests
 {
     private static readonly RangeReport Running = new()
@@ -33,11 +33,9 @@ public sealed class RangeReportTests
         Assert.Equal(new TimeLeftReport { LowSeconds = null, HighSeconds = null, Unknown = "The reason." }, halted.TimeLeft);
     }
 
-    [Theory]
-    [InlineData(0.0, 0)]
-    [InlineData(null, 100)]
-    public void Speed_is_the_recent_rate_if_the_silo_reports_one(double? recent, double expected) =>
-        Assert.Equal(expected, (Running with { RecentBlocksPerSecond = recent }).BlocksPerSecond);
+    [Fact]
+    public void Speed_is_the_recent_rate_instead_of_the_smoothed_one() =>
+        Assert.Equal(0, (Running with { RecentBlocksPerSecond = 0 }).BlocksPerSecond);
 
     [Theory]
     [InlineData(RangeState.Running, 10, 5, "60 10 5 25")]

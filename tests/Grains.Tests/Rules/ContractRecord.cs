@@ -1,9 +1,5 @@
 using System.Globalization;
 using System.Reflection;
-using OpSync.Codec.OpStack;
-using OpSync.Codec.StateTrie;
-using OpSync.Contracts.Monitoring;
-using OpSync.Contracts.Ranges;
 
 namespace OpSync.Grains.Tests.Rules;
 
@@ -18,36 +14,6 @@ internal static class ContractRecord
 
     /// <summary>Prefix of a line for a removed member whose ID or name must not be reused.</summary>
     private const string Retired = "retired ";
-
-    /// <summary>
-    /// Shared types that replaced messages and enums. Each is serialized like its predecessor and is recorded under its name.
-    /// </summary>
-    private static readonly Dictionary<Type, string> Successors = new()
-    {
-        [typeof(Anchor)] = "opsync.anchor",
-        [typeof(BlockRequest)] = "opsync.fetch-item",
-        [typeof(BlockRange)] = "opsync.span",
-        [typeof(HashConflict)] = "opsync.contradiction",
-        [typeof(FetchOutcome)] = "FetchVerdict",
-        [typeof(FetchReply)] = "opsync.reply",
-        [typeof(BlockRun)] = "opsync.island",
-        [typeof(AvailablePeer)] = "opsync.peer-offer",
-        [typeof(PeerContribution)] = "opsync.peer-share",
-        [typeof(RangeKey)] = "opsync.range-tag",
-        [typeof(RefusalReason)] = "FetchRefusal",
-        [typeof(StoreAck)] = "opsync.ack",
-        [typeof(TrustRank)] = "Byte",
-
-        // Types without an alias, recorded under their first names. Only their values are sent.
-        [typeof(PeerPreference)] = "AskOrder",
-        [typeof(StateItemKey)] = "PieceKey",
-        [typeof(BlockPostOutcome)] = "PostVerdict",
-        [typeof(Reorg)] = "Reorganisation",
-        [typeof(ChainRulesMismatch)] = "RulesGap",
-        [typeof(Severity)] = "TroubleLevel",
-        [typeof(RollingRestartStage)] = "TurnStage",
-        [typeof(HealthState)] = "VerdictState",
-    };
 
     /// <summary>Returns the sorted contract lines of an application's types.</summary>
     public static string[] Of(IEnumerable<Type> types)
@@ -111,7 +77,7 @@ internal static class ContractRecord
     private static string Name(Type type) =>
         type.IsArray ? $"{Name(type.GetElementType()!)}[]"
         : type.IsGenericType ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(Name))}>"
-        : AliasOf(type) ?? Successors.GetValueOrDefault(type) ?? type.Name;
+        : AliasOf(type) ?? type.Name;
 
     private static string Subject(string line) => line[..line.IndexOf(Is, StringComparison.Ordinal)];
 }

@@ -80,7 +80,7 @@ public sealed class ContractRecordTests
 
     /// <summary>
     /// During a rolling upgrade, a call that an old silo does not support must be routed to a new silo. Orleans does so only if
-    /// the interface has a higher version than the released one.
+    /// the interface has a higher version than the released one. OPSYNC_WRITE_DOCS=1 records the calls if their file is absent.
     /// </summary>
     [Fact]
     public async Task Interface_with_a_new_call_has_a_higher_version()
@@ -89,17 +89,28 @@ public sealed class ContractRecordTests
             Application.Where(ContractRecord.IsGrainInterface).ToDictionary(
                 static t => t.GetCustomAttribute<AliasAttribute>()!.Alias);
         string path = Path.Combine(Path.GetDirectoryName(s_path)!, "released-calls.txt");
-        foreach (string[] line in (await File.ReadAllLinesAsync(path, TestContext.Current.CancellationToken)).Select(
-            static l => l.Split(' ')))
+        if (!File.Exists(path) && Environment.GetEnvironmentVariable("OPSYNC_WRITE_DOCS") == "1")
         {
-            (string release, Type type, int version) =
-                (line[0], interfaces[line[1]], int.Parse(line[2], CultureInfo.InvariantCulture));
-            string[] calls = [.. type.GetMethods().Select(static m => m.GetCustomAttribute<AliasAttribute>()!.Alias).Except(
-                line[3..])];
-            Assert.True(
-                calls.Length == 0 || type.GetCustomAttribute<VersionAttribute>()!.Version > version,
-                $"{type.Name} needs a higher [Version] than {version}, for release {release} lacks {string.Join(", ", calls)}.");
+            IEnumerable<string> lines = interfaces.Select(
+                static i => $"{i.Key} {VersionOf(i.Value)} {string.Join(' ', CallsOf(i.Value))}");
+            await File.WriteAllLinesAsync(path, lines.Order(StringComparer.Ordinal), TestContext.Current.CancellationToken);
         }
+
+        foreach (string line in await File.ReadAllLinesAsync(path, TestContext.Current.CancellationToken))
+        {
+            string[] words = line.Split(' ');
+            Type type = interfaces[words[0]];
+            int version = int.Parse(words[1], CultureInfo.InvariantCulture);
+            string[] added = [.. CallsOf(type).Except(words[2..])];
+            Assert.True(
+                added.Length == 0 || VersionOf(type) > version,
+                $"{type.Name} needs a higher [Version] than {version}, which lacks {string.Join(", ", added)}.");
+        }
+
+        static int VersionOf(Type type) => type.GetCustomAttribute<VersionAttribute>()!.Version;
+
+        static IEnumerable<string> CallsOf(Type type) =>
+            type.GetMethods().Select(static m => m.GetCustomAttribute<AliasAttribute>()!.Alias).Order(StringComparer.Ordinal);
     }
 
     [Theory]

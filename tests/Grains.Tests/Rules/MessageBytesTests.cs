@@ -7,16 +7,13 @@ using Xunit;
 namespace OpSync.Grains.Tests.Rules;
 
 /// <summary>
-/// Messages and calls as serialized by an earlier version, with every member set. Matching names and IDs are not sufficient:
+/// Recorded messages and calls, which later versions must read. Matching names and IDs are not sufficient:
 /// Orleans serializes records and structs differently, and the formats are incompatible.
 /// </summary>
 public sealed class MessageBytesTests
 {
-    /// <summary>Messages with retired members, which only the sender used.</summary>
-    private static readonly string[] Shorter = ["opsync.IBlockGrain hold", "opsync.held-payload"];
-
     [Fact]
-    public async Task Messages_of_an_earlier_version_are_read_without_loss()
+    public async Task Recorded_messages_are_read_without_loss()
     {
         await using ServiceProvider services = new ServiceCollection()
             .AddSerializer(b => b.AddAssembly(typeof(StateBlob).Assembly)).BuildServiceProvider();
@@ -38,7 +35,7 @@ public sealed class MessageBytesTests
         try
         {
             byte[] again = serializer.SerializeToArray(serializer.Deserialize<object>(sent));
-            if (again.Length < sent.Length && !Shorter.Contains(parts[0])) loss = "loses a value";
+            if (again.Length < sent.Length) loss = "loses a value";
         }
         catch (Exception e)
         {

@@ -41,21 +41,6 @@ public sealed class BlockReaderTests
     }
 
     [Fact]
-    public async Task Waiting_readers_do_not_block_other_readers()
-    {
-        await using SiloWorld world = await FilledAsync(1, 20);
-        await FetchWithoutStoringAsync(world, 21, 21);
-        Task<BlockPage>[] waiting =
-            [.. Enumerable.Range(0, 50).Select(_ => world.Reader.Read(Query(21, 21) with { Wait = TimeSpan.FromSeconds(20) }))];
-
-        Assert.Equal(Numbers(1, 20), await ReadAsync(world, Query(1, 20)));
-        Assert.DoesNotContain(waiting, w => w.IsCompleted);
-
-        world.Store.Release();
-        foreach (BlockPage page in await Task.WhenAll(waiting)) Assert.Equal(21UL, Assert.Single(page.Blocks).Block.Number);
-    }
-
-    [Fact]
     public async Task Caller_rank_blocks_are_readable_only_by_hash_until_a_higher_ranked_range_covers_them()
     {
         await using SiloWorld world = await FilledAsync(41, 60, TrustRank.Caller);
@@ -90,18 +75,8 @@ public sealed class BlockReaderTests
         return world;
     }
 
-    /// <summary>
-    /// Fetches blocks but holds their commit until <see cref="TestStore.Release"/>, so that they can be stored before a waiting
-    /// read times out.
-    /// </summary>
-    private static async Task FetchWithoutStoringAsync(SiloWorld world, ulong first, ulong last)
-    {
-        world.Store.Hold();
-        await world.UntilAsync(await world.PostAsync(first, last), r => r.Cursor is null && world.Store.AppendsTried > 0);
-    }
-
     private static BlockPageQuery Query(ulong first, ulong last, int count = 1_000, int bytes = 1 << 20) =>
-        new(first, last, count, bytes, TimeSpan.Zero);
+        new(first, last, count, bytes);
 
     private static async Task<ulong[]> ReadAsync(SiloWorld world, BlockPageQuery query) =>
         [.. (await world.Reader.Read(query)).Blocks.Select(b => b.Block.Number)];

@@ -47,7 +47,7 @@ public sealed class StoreWriterTests
         RangeReport waiting = await world.UntilAsync(range, r => r.Cursor is null && world.Store.AppendsTried > 0);
 
         Assert.Equal((RangeState.Running, 0UL, 100), (waiting.State, waiting.Stored, waiting.Quarantined));
-        Assert.Empty((await world.Reader.Read(new BlockPageQuery(First, 100, 100, 1 << 20, TimeSpan.Zero))).Blocks);
+        Assert.Empty((await world.Reader.Read(new BlockPageQuery(First, 100, 100, 1 << 20))).Blocks);
         Assert.Equal(Enumerable.Range(1, 100).Sum(n => (long)TestChain.Right.WireAt((ulong)n).Length), world.BudgetUsed);
 
         world.Store.Release();

@@ -34,11 +34,6 @@ public sealed class StoredDocumentTests
         $$""","Taken":{{Block}},"At":"2026-10-01T08:00:00+00:00"}],"Refused":{"Roots":[{{Other}}],"Tips":[{{Block}}]""" +
         ""","Highest":5},"Signer":"0xaa","SignerChangedAt":"2026-10-01T08:00:00+00:00"}""";
 
-    /// <summary>A silo of 0.6.0 that takes over would otherwise finalize without a proof if the finality mode is unset.</summary>
-    [Fact]
-    public void Heads_document_marks_every_chain_as_live() =>
-        Assert.True(ForkChoiceStoreEntry.From(new ForkChoiceStore()).HasSeenLiveL1);
-
     [Fact]
     public void Heads_document_round_trips()
     {

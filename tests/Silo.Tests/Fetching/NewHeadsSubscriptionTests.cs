@@ -34,7 +34,11 @@ public sealed class NewHeadsSubscriptionTests
         IHeadGrain heads = StubProxy.Of<IHeadGrain>((_, args) => updates.Writer.WriteAsync((SourceUpdate)args![0]!).AsTask());
         ServedChain chain = new(spec, null!)
         {
-            Options = new ChainOptions { Endpoints = [new BlockEndpoint(node.SocketUrl, PeerPreference.Last, [])] },
+            Options = new ChainOptions
+            {
+                Endpoints = [new BlockEndpoint(node.SocketUrl, PeerPreference.Last, [])],
+                Following = new FollowOptions { Sources = [new SourceEndpoint(node.Url, SourceKind.Execution, [])] },
+            },
         };
         FakeTime time = new();
         using JsonRpcClient client = new(time);
@@ -42,7 +46,7 @@ public sealed class NewHeadsSubscriptionTests
             client, new ChainRegistry([chain]), null!, StubProxy.Of<IGrainFactory>((_, _) => heads),
             new HeadSourcePollerOptions(), time, NullLogger<HeadSourcePoller>.Instance);
 
-        poller.KeepPolling(spec.ChainId, [new SourceEndpoint(node.Url, SourceKind.Execution, [])]);
+        poller.KeepPolling(spec.ChainId);
         Assert.Equal(head, await NextHeadAsync());
         head++;
         await node.AnnounceAsync(head + 1_000);

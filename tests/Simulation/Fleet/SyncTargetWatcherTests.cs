@@ -71,7 +71,6 @@ public sealed class SyncTargetWatcherTests
         Assert.Equal(1_200UL, target?.HeadTime);
     }
 
-    /// <summary>A head grain of version 0.4.0 confirms nothing.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

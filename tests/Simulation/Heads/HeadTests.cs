@@ -16,8 +16,9 @@ namespace OpSync.Simulation.Heads;
 public sealed class HeadTests
 {
     private static readonly Address Signer = new(Enumerable.Repeat((byte)1, Address.Size).ToArray());
-    private static readonly GatewaySourceConfig Source = new("http://127.0.0.1:1/", SourceKind.OpNode, []);
-    private static readonly FollowOptions StaticFollowing = new() { Finality = FinalityMode.Source };
+    private static readonly SourceEndpoint Source = new(new Uri("http://source.example/"), SourceKind.OpNode, []);
+    private static readonly FollowOptions SignedWithSource = new() { Signer = Signer, Sources = [Source] };
+    private static readonly FollowOptions StaticFollowing = new() { Finality = FinalityMode.Source, Sources = [Source] };
 
     private GrainWorld _world = Follow(new FollowOptions { Signer = Signer });
 
@@ -74,7 +75,7 @@ public sealed class HeadTests
     [Fact]
     public void Branch_that_the_source_overrules_is_excluded_across_a_restart()
     {
-        _world = Follow(new FollowOptions { Signer = Signer, FollowsSourcesInConflict = true });
+        _world = Follow(SignedWithSource with { FollowsSourcesInConflict = true });
         FillUpTo(400);
         _world.Add(Forked());
 
@@ -116,8 +117,8 @@ public sealed class HeadTests
     [Fact]
     public void Ranks_are_reported_as_confirmed_only_while_the_store_shows_them()
     {
+        _world = Follow(SignedWithSource);
         FillUpTo(300);
-        _world.Wait(Heads.OfferSource(Source));
         ReportHeads(300, 280, 150);
         Until(static r => r.Safe?.Id == Id(280) && r.AreRanksConfirmed);
         Assert.Equal(Safe, _world.Store().At(280)?.Rank);
@@ -153,8 +154,8 @@ public sealed class HeadTests
     [Fact]
     public void Status_names_the_condition_for_which_finality_waits_after_the_backfill_for_its_proof()
     {
+        _world = Follow(SignedWithSource);
         FillUpTo(300);
-        _world.Wait(Heads.OfferSource(Source));
         ReportHeads(300, 200, 150);
 
         HeadsReport report = Until(static r => r.Safe?.Id == Id(200));
@@ -167,9 +168,8 @@ public sealed class HeadTests
     [InlineData(FinalityMode.Proven, false)]
     public void Status_of_a_static_chain_names_the_finality_setting_unless_it_is_set(FinalityMode? mode, bool isNamed)
     {
-        _world = Follow(new FollowOptions { Finality = mode });
+        _world = Follow(StaticFollowing with { Finality = mode });
         _world.Add(Honest());
-        _world.Wait(Heads.OfferSource(Source));
         ReportHeads(300, 200, 150);
 
         HeadsReport report = Until(static r => r.Safe?.Id == Id(200));
@@ -180,8 +180,8 @@ public sealed class HeadTests
     [Fact]
     public void Status_of_a_new_installation_that_waits_for_its_first_batch_is_a_notice()
     {
+        _world = Follow(SignedWithSource);
         FillUpTo(300);
-        _world.Wait(Heads.OfferSource(Source));
         ReportHeads(300, 260, 260);
 
         HeadsReport report = Until(static r => r.Safe?.Id == Id(260));
@@ -195,8 +195,7 @@ public sealed class HeadTests
     [InlineData(true)]
     public void Status_names_the_wait_of_a_kona_node_without_signed_blocks(bool hasGossip)
     {
-        _world = Follow(new FollowOptions { Signer = hasGossip ? Signer : null, Finality = FinalityMode.Proven });
-        _world.Wait(Heads.OfferSource(Source));
+        _world = Follow(SignedWithSource with { Signer = hasGossip ? Signer : null, Finality = FinalityMode.Proven });
         _world.Wait(Heads.ReportSourceHeads(
             new SourceUpdate(RefOf(300), RefOf(280), RefOf(260), null) { SkipsParentCheck = true }));
 
@@ -207,8 +206,8 @@ public sealed class HeadTests
     [Fact]
     public void Published_safe_head_does_not_go_back_after_a_kill()
     {
+        _world = Follow(SignedWithSource);
         FillUpTo(300);
-        _world.Wait(Heads.OfferSource(Source));
         foreach (ulong safe in (ulong[])[270, 280])
         {
             ReportHeads(300, safe, 260);
@@ -221,11 +220,30 @@ public sealed class HeadTests
     }
 
     [Fact]
+    public void Safe_head_of_a_removed_source_is_discarded_after_the_grace_period()
+    {
+        List<SourceEndpoint> configured = [Source];
+        _world = Follow(SignedWithSource with { Sources = configured });
+        FillUpTo(300);
+        ReportHeads(300, 280, 260);
+        Until(static r => r.Safe?.Id == Id(280));
+
+        configured.Clear();
+        _world.Restart();
+        Assert.Null(Report.Source);
+
+        _world.RunOn(TimeSpan.FromSeconds(100));
+        Assert.Equal(Id(280), Report.Safe?.Id);
+        _world.RunOn(TimeSpan.FromSeconds(40));
+        Assert.NotEqual(Id(280), Report.Safe?.Id);
+    }
+
+    [Fact]
     public void Trusted_source_heads_become_anchors_and_only_the_latest_are_kept()
     {
-        _world = Follow(StaticFollowing);
+        _world = Follow(StaticFollowing with { Sources = [] });
         Assert.Equal((FollowState.Off, true), (Report.State, Report.Text.Contains("no trusted input", StringComparison.Ordinal)));
-        _world.Wait(Heads.OfferSource(Source));
+        _world = Follow(StaticFollowing);
         _world.Add(Honest());
 
         for (ulong n = 300; n <= 305; n++)
@@ -241,18 +259,18 @@ public sealed class HeadTests
     [Fact]
     public void Two_conflicting_sources_are_both_reported_and_a_third_breaks_the_tie()
     {
-        _world = Follow(StaticFollowing);
-        GatewaySourceConfig[] offers =
-            [.. Enumerable.Range(1, 3).Select(static i => Source with { Url = $"http://127.0.0.1:{i}/" })];
-        _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..2] }));
-        ReportHeads(330, 320, 310, source: offers[0].Url);
-        ReportHeads(330, 320, 310, Other, offers[1].Url);
+        SourceEndpoint[] all =
+            [.. Enumerable.Range(1, 3).Select(static i => Source with { Url = new Uri($"http://source-{i}.example/") })];
+        List<SourceEndpoint> configured = [all[0], all[1]];
+        _world = Follow(StaticFollowing with { Sources = configured });
+        ReportHeads(330, 320, 310, source: all[0].Key);
+        ReportHeads(330, 320, 310, Other, all[1].Key);
         _world.Pass(1);
-        Assert.Contains("127.0.0.1:1 against 127.0.0.1:2", Report.Dispute, StringComparison.Ordinal);
+        Assert.Contains("source-1.example against source-2.example", Report.Dispute, StringComparison.Ordinal);
         Assert.Equal((null, null), (Report.Safe, Report.Finalized));
 
-        _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..] }));
-        ReportHeads(330, 320, 310, source: offers[2].Url);
+        configured.Add(all[2]);
+        ReportHeads(330, 320, 310, source: all[2].Key);
 
         Assert.Null(Until(static r => r.Safe?.Id == Id(320)).Dispute);
         Assert.Equal([null, "sourceElsewhere", null], Report.Sources.Select(static s => s.Trouble));
@@ -261,8 +279,8 @@ public sealed class HeadTests
     [Fact]
     public void Status_reports_clock_skew_and_an_unresponsive_source()
     {
+        _world = Follow(SignedWithSource);
         ReceiveGossip(100);
-        _world.Wait(Heads.OfferSource(Source));
         _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "the connection fails")));
         _world.Wait(Heads.ReportGossip(new GossipedBlocks([], 1, "silo", ClockAhead: 20)));
         _world.Pass(1);
@@ -278,13 +296,12 @@ public sealed class HeadTests
     {
         _world = Follow(StaticFollowing);
         _world.Store().Import(100, 100, Signed);
-        _world.Wait(Heads.OfferSource(Source));
         ReportHeads(100, 90, 80);
         Assert.DoesNotContain("not responding", Until(static r => r.Stored == Id(100)).Text, StringComparison.Ordinal);
 
         _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "connection refused")));
 
-        Assert.Contains("not responding: 127.0.0.1:1: connection refused. Start", Report.Text, StringComparison.Ordinal);
+        Assert.Contains("not responding: source.example: connection refused. Start", Report.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("halted", Report.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("peer", Report.Text, StringComparison.Ordinal);
     }
@@ -293,7 +310,7 @@ public sealed class HeadTests
     public void Signer_read_from_L1_replaces_the_built_in_signer_which_stays_valid_as_the_previous_one()
     {
         string next = $"{new Address(Enumerable.Repeat((byte)2, Address.Size).ToArray())}";
-        _world = Follow(new FollowOptions { Signer = Signer, IsNetworkSigner = true, L1 = new Uri(Source.Url) });
+        _world = Follow(new FollowOptions { Signer = Signer, IsNetworkSigner = true, L1 = Source.Url });
         GossipedBlocks nothing = new([], 0, "silo");
         Assert.Equal(new SignerSet($"{Signer}") { BuiltIn = $"{Signer}" }, _world.Wait(Heads.ReportGossip(nothing)));
 

@@ -26,7 +26,7 @@ public sealed class SourceAnchorTests
         Follow(Healthy);
 
         Assert.True(_world.Offer(NewRangePost(101, 200) with { Anchor = null }).LacksAnchor);
-        Assert.Equal(new SourceAnchorResult(Id(200), null) { IsChecked = true }, Find(200));
+        Assert.Equal(new SourceAnchorResult(Id(200), null), Find(200));
         Assert.Equal(Id(9_080), Find(9_080).Block);
         AssertRefused(9_081, "not finalized", isTemporary: true);
         AssertRefused(9_101, "not finalized", isTemporary: true);
@@ -161,5 +161,5 @@ public sealed class SourceAnchorTests
     }
 
     private SourceAnchorResult Find(ulong number) =>
-        _world.Wait(_world.Grains.GetSourceAnchors(Scenario.ChainId).FindAnchor(number));
+        _world.Wait(Heads.FindAnchor(number));
 }

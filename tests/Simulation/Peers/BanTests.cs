@@ -140,7 +140,8 @@ public sealed class BanTests
     public void Peer_response_counters_survive_a_restart_after_6_seconds_but_not_an_immediate_one(int seconds, long kept)
     {
         _world.Wait(
-            Grain.Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))])));
+            Grain.Report(new OutcomeBatch(
+                [new CompletedRequest(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))], Guid.NewGuid(), Sequence: 1)));
         _world.Pass(seconds);
         _world.Restart();
         Assert.Equal((kept, 1_000 * kept), (Report.Ok, Report.Bytes));

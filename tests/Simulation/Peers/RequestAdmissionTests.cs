@@ -82,7 +82,6 @@ public sealed class RequestAdmissionTests
     [InlineData(1_000_003, true)]
     [InlineData(1_000_001, false)]   // arrived out of order
     [InlineData(1, true)]   // the clock of its silo was set back
-    [InlineData(0, true)]   // the sender uses no sequence numbers
     public void Peer_notification_is_applied_unless_a_newer_one_arrived_first(long sequence, bool isBelieved)
     {
         GrainWorld world = Start();

@@ -148,7 +148,7 @@ internal sealed class CallerRun
     }
 
     private RangeCommandResult Send(RangeCommand command) =>
-        Retry(() => _world.Silo.Grains.GetRangeCommands(Scenario.ChainId).ExecuteRangeCommand(command));
+        Retry(() => _world.Silo.Grains.GetChain(Scenario.ChainId).ExecuteRangeCommand(command));
 
     /// <summary>Ends activations as the loss of one silo of a cluster does, while the other grains continue.</summary>
     private void LoseGrains(GrainType type)

@@ -23,7 +23,7 @@ public sealed class NodeBackfillTests
             Assert.Equal(needed, world.Post(For("node/waiting")));
         }
 
-        Assert.Equal([head, needed], world.ChainReport.InternalRangeIds!);
+        Assert.Equal([head, needed], world.ChainReport.InternalRangeIds);
     }
 
     private static RangePost For(string purpose) => NewRangePost(1, 60, TrustRank.Signed) with { Purpose = purpose };

@@ -80,22 +80,6 @@ public sealed class OwnerTests
     }
 
     [Fact]
-    public void Calls_of_the_previous_gateway_keep_their_rules_and_results()
-    {
-        IRangeOwnerGrain owners = _world.Grains.GetRangeOwners(Scenario.ChainId);
-        string id = Post("a");
-        Post("b");
-        Post("c");
-
-        Assert.Equal(RangeCommandResult.Done, _world.Wait(owners.CancelRangeAs(id, "a")));
-        Assert.Equal(RangeCommandResult.Shared, _world.Wait(owners.PauseRangeAs(id, "a")));
-        Assert.Equal(RangeCommandResult.Done, _world.Wait(owners.PauseRangeAs(id, "operator")));
-        Assert.Equal(RangeState.Paused, _world.Range(id).State);
-        Assert.Equal(RangeCommandResult.Done, _world.Wait(owners.CancelRangeAs(id, "operator")));
-        Assert.Equal(RangeState.Cancelled, _world.Range(id).State);
-    }
-
-    [Fact]
     public void Shared_range_has_the_highest_priority_of_its_current_owners()
     {
         string id = Post("a", 50);
@@ -183,5 +167,5 @@ public sealed class OwnerTests
     }
 
     private RangeCommandResult Send(RangeCommand command) =>
-        _world.Wait(_world.Grains.GetRangeCommands(Scenario.ChainId).ExecuteRangeCommand(command));
+        _world.Wait(_world.ChainGrain.ExecuteRangeCommand(command));
 }

@@ -173,7 +173,7 @@ public sealed class PostTests
         string now = Want(60, "head/Chain");
 
         Assert.Equal([ordered], world.ChainReport.RangeIds);
-        Assert.Equal([other, now], world.ChainReport.InternalRangeIds!);
+        Assert.Equal([other, now], world.ChainReport.InternalRangeIds);
         Assert.Equal(RangeState.Cancelled, world.Range(former).State);
 
         // An internal range is deleted once it ends.

@@ -14,7 +14,7 @@ public sealed class RangeLifecycleTests
     {
         GrainWorld world = Start();
         string range = world.Post(NewRangePost(1, 50));
-        if (state == RangeState.Paused) Assert.True(world.Wait(world.ChainGrain.PauseRange(range, on: true)));
+        if (state == RangeState.Paused) world.Wait(world.ChainGrain.PauseRange(range, on: true));
 
         world.Restart();
 
@@ -39,7 +39,7 @@ public sealed class RangeLifecycleTests
         world.Disk.Unwritable.Clear();
         world.Deactivate(world.Grains.GetRange(Scenario.ChainId, range));
 
-        Assert.True(world.Wait(world.ChainGrain.PauseRange(range, on: true)));
+        Assert.Equal(RangeCommandResult.Done, world.Wait(world.ChainGrain.PauseRange(range, on: true)));
 
         world.Pass(120);
         Assert.Equal(RangeState.Paused, world.Range(range).State);

@@ -84,7 +84,7 @@ public sealed class ReadHoldTests
     [Fact]
     public void Range_stops_waiting_for_a_pruner_that_no_longer_calls()
     {
-        IReadHoldGrain holds = _world.Grains.GetReadHolds(Scenario.ChainId);
+        IChainGrain holds = _world.ChainGrain;
         Assert.Equal(500UL, _world.Wait(holds.ReservePruning(new BlockRange(1, 499))));
         string id = _world.Post(NewRangePost(101, 110));
         Assert.Equal(StallReason.WaitingForPruning, _world.Range(id).Stall);

@@ -101,7 +101,8 @@ public sealed class SharingTests
         world.Until(waiting, static r => r.Stall == StallReason.WaitingForOtherRange);
 
         bool isPause = state == RangeState.Paused;
-        Assert.True(world.Wait(isPause ? world.ChainGrain.PauseRange(owner, on: true) : world.ChainGrain.CancelRange(owner)));
+        if (isPause) Assert.Equal(RangeCommandResult.Done, world.Wait(world.ChainGrain.PauseRange(owner, on: true)));
+        else Assert.True(world.Wait(world.ChainGrain.CancelRange(owner)));
 
         world.Completes(waiting);
         world.Holds(100, 300);

@@ -41,7 +41,7 @@ internal sealed class EngineWorld : ListStore
     /// <inheritdoc cref="NodeSyncTarget.IsSafeHeld"/>
     public bool IsSafeHeld { get; set; }
 
-    /// <summary>Returns how far the sources have derived. The default is null, as from a head grain of version 0.5.0.</summary>
+    /// <summary>Returns how far the sources have derived. The default is null, which means unknown.</summary>
     public Func<SourceProgress[]?> Sources { get; set; } = static () => null;
 
     /// <inheritdoc cref="NodeSyncTarget.ClockAdjustment"/>

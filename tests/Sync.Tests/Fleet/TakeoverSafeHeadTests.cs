@@ -29,7 +29,7 @@ public sealed class TakeoverSafeHeadTests
     }
 
     [Theory]
-    [InlineData(0, 0, 381UL)]   // a head grain of version 0.5.0
+    [InlineData(0, 0, 381UL)]   // the progress of the sources is unknown
     [InlineData(1, 1, 381UL)]
     [InlineData(1, 2, 381UL)]
     [InlineData(2, 1, 380UL)]

@@ -168,20 +168,6 @@ public sealed class FairShareTests
         Assert.Equal(2_000, _got.Values.Sum());
     }
 
-    /// <summary>A peer grain of 0.6.0 knows no callers, and limits every priority to 2.</summary>
-    [Theory]
-    [InlineData(17, 15.0 / 16)]
-    [InlineData(30, 0.89)]
-    public void Fleet_goes_first_at_a_peer_grain_of_the_previous_release(int ranges, double least)
-    {
-        PeerRequester[] all = [.. RangesOf("a", ranges, 10).Append(Gap).Select(static r =>
-            new PeerRequester(r.Id, Math.Min(FairShare.PriorityMax, PeerRequester.ToPreviousRelease(r.Priority))))];
-        int rounds = 10 * (256 + ranges);
-        Round(0, all);
-        for (int i = 0; i < rounds; i++) Round(1, all);
-        Assert.InRange(_got[Gap.Id] / (double)rounds, least, 1);
-    }
-
     private static PeerRequester[] RangesOf(string caller, int count, int priority) =>
         [.. Enumerable.Range(0, count).Select(i => new PeerRequester($"{caller}-{i}", priority, caller))];
 

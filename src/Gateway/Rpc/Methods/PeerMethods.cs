@@ -107,7 +107,7 @@ internal sealed class PeerMethods(
         IGrainFactory grains, GrainReportReader reports, ulong chainId, int countMax)
     {
         ChainReport chain = await grains.GetChain(chainId).GetReport();
-        return await Task.WhenAll(chain.PeerIds.Except(chain.SiloPeerIds ?? []).Take(countMax).Select(reports.OfPeerAsync));
+        return await Task.WhenAll(chain.PeerIds.Except(chain.SiloPeerIds).Take(countMax).Select(reports.OfPeerAsync));
     }
 
     private static void WritePeers(RpcCall call, PeerReport[] peers, BlockedEntry[] blockedEntries, bool connectedOnly)

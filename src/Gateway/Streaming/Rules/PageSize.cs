@@ -21,7 +21,7 @@ internal readonly record struct PageSize(int Bytes, int Count)
     /// <summary>The size of a stream's first page, and of the pages at the tip.</summary>
     public static PageSize Smallest { get; } = new(BytesMin, CountMax);
 
-    public BlockPageQuery Query(ulong first, ulong last) => new(first, last, Count, Bytes, TimeSpan.Zero);
+    public BlockPageQuery Query(ulong first, ulong last) => new(first, last, Count, Bytes);
 
     /// <summary>Returns the size that the stream wants after a page of this size.</summary>
     /// <param name="sendTime">The time that the caller needed to consume the page.</param>

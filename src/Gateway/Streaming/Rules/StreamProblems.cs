@@ -10,9 +10,6 @@ internal static class StreamProblems
     public static StreamStep.Fail Busy { get; } =
         new(503, "busy", "Other streams are using all memory for blocks. Resume the stream.");
 
-    public static StreamStep.Fail PreviousSilo { get; } =
-        Unavailable("Missing blocks cannot be fetched while a silo runs the previous release. Try again later.");
-
     public static StreamStep.Fail Unavailable(string detail) => new(503, "unavailable", detail);
 
     public static StreamStep.Fail UnknownParent(BlockId parent) => new(

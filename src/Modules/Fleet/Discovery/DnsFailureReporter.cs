@@ -11,8 +11,6 @@ internal sealed class DnsFailureReporter(string group, IGrainFactory grains)
     public void Report(string problem)
     {
         if (!_reporting.IsCompleted) return;
-
-        // A monitor of an older version ignores this member, and finds no process with this name.
         ConfigReloadStatus status = new($"DNS discovery of {group}", Error: null, Restart: [], Missing: []);
         _reporting = grains.GetHealthMonitor().ReportConfiguration(status with { DnsProblem = problem });
         _reporting.Ignore();

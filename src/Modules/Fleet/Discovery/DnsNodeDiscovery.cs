@@ -200,7 +200,7 @@ internal sealed class DnsNodeDiscovery(
     private void ReportRemoval(string node, Dictionary<string, IPAddress>? resolved)
     {
         bool isRenamed = group.AddressOf(node) is { } address && resolved?.ContainsValue(address) == true;
-        if (!isRenamed) grains.GetProbeMonitor().ReportDnsRemoval(node, group.Setup.ChainId).Ignore();
+        if (!isRenamed) grains.GetHealthMonitor().ReportDnsRemoval(node, group.Setup.ChainId).Ignore();
     }
 
     private Task SetUpAsync(string node, NodeSetup setup) => PutAsync(node, _ => setup);

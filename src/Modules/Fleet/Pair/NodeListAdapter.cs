@@ -26,7 +26,9 @@ internal sealed class NodeListAdapter(string name, SteadyTime clock)
     {
         { State: NodeState.Starting } => false,   // also the state of an outdated report
         { DrivenBy: PairDriver.ThisInstance } => true,
-        { DrivenBy: null, IsObserved: false, State: NodeState.AtTip or NodeState.Syncing } => true,   // up to 0.3.0
+
+        // An instance that is not configured for the pair yet names no driver.
+        { DrivenBy: null, IsObserved: false, State: NodeState.AtTip or NodeState.Syncing } => true,
         _ => false,
     };
 

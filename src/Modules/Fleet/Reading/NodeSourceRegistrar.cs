@@ -133,7 +133,7 @@ internal sealed class NodeSourceRegistrar(
         PeerReport known = await _calls.JoinOrStartAsync(key, peer.GetReport).ConfigureAwait(false);
         if (isListed && known.Addresses.Contains(node.Report.Address)) return;
 
-        // Not stored as configured: an older silo cannot connect to a node, and would report it as an unreachable static peer.
+        // Not stored as configured, because a configured peer cannot be forgotten when its node is removed.
         await owner.AddPeer(key.Value, [node.Report.Address], configured: false).ConfigureAwait(false);
     }
 

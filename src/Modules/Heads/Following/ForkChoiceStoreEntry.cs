@@ -15,9 +15,6 @@ internal sealed partial class ForkChoiceStoreEntry
 
     public bool HasSpoken { get; set; }
 
-    /// <summary>Never read. Up to 0.6.0, false lets an unset finality mode mean <c>source</c>, so true is written.</summary>
-    public bool HasSeenLiveL1 { get; set; }
-
     public L2BlockRef? Unsafe { get; set; }
 
     /// <summary>Null up to 0.4.0.</summary>
@@ -39,7 +36,6 @@ internal sealed partial class ForkChoiceStoreEntry
     {
         Signed = [.. store.Signed],
         HasSpoken = store.HasSeenSignature,
-        HasSeenLiveL1 = true,
         Unsafe = store.Unsafe,
         SafeHold = store.SafeHold,
         Clients = [.. store.Clients.Values],

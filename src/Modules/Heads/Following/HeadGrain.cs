@@ -28,9 +28,8 @@ namespace OpSync.Modules.Heads.Following;
 internal sealed class HeadGrain(
     [PersistentState("heads", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores, IHeadSourcePoller poller, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<HeadGrain> log)
-    : GrainWithDocument<HeadDocument>(state, new FencingEpoch(time)), IHeadGrain, ISourceAnchorGrain, IGrainMigrationParticipant
+    : GrainWithDocument<HeadDocument>(state, new FencingEpoch(time)), IHeadGrain, IGrainMigrationParticipant
 {
-    private const string OfferKey = "opsync.heads.offer";
     private const string ResponsesKey = "opsync.heads.responses";
     private const string InferenceKey = "opsync.heads.inference.1";
 
@@ -51,11 +50,11 @@ internal sealed class HeadGrain(
     /// <summary>Backoff after a failed reconcile pass. Retrying sooner would not help the store recover.</summary>
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(2);
 
-    /// <summary>The heads of a removed source are discarded after this long, because a gateway may supply it.</summary>
-    private static readonly TimeSpan GatewaySourceTimeout = TimeSpan.FromMinutes(2);
-
-    /// <summary>The same after an activation, because gateways may start after the silos.</summary>
-    private static readonly TimeSpan FirstGatewaySourceTimeout = TimeSpan.FromMinutes(10);
+    /// <summary>
+    /// The heads of the last trusted source are discarded this long after its removal. A source that is replaced in two edits, or
+    /// a silo that has not loaded the new file yet, must not lower the safe head.
+    /// </summary>
+    private static readonly TimeSpan RemovedSourceGracePeriod = TimeSpan.FromMinutes(2);
 
     private readonly SiloGossipStatus _silos = new(time);
     private readonly HistorySourceCooldown _history = new(time);
@@ -70,11 +69,10 @@ internal sealed class HeadGrain(
     private IGrainTimer _timer = null!;
     private ChainSpec _chain = null!;
     private PersistedHeadState _written = null!;
-    private GatewaySourceConfig? _offer;
     private SourceUpdate[]? _migratedResponses;
     private Dictionary<string, InferenceState>? _migratedInference;
     private Task _reconciling = Task.CompletedTask;
-    private (long Since, TimeSpan For) _offersAwaited;
+    private long _configuredAt;   // when the current follow options took effect
     private long? _failedAt;   // when the last reconcile pass failed; null after a success
     private bool _hasNewSigner;
     private bool _isDue;
@@ -92,7 +90,6 @@ internal sealed class HeadGrain(
         _ranges = new BackfillRanges(ChainId, GrainFactory, poller, time, log);
         Follow(chain, followOptions, _migratedInference ?? []);
         _migratedInference = null;
-        if (_offer is not null) _source.Offer(_offer);
         foreach (SourceUpdate response in _migratedResponses ?? []) _source.Apply(response);
         _timer = this.RegisterGrainTimer(
             OnTick, new GrainTimerCreationOptions { DueTime = TimeSpan.Zero, Period = TickPeriod, KeepAlive = true });
@@ -103,7 +100,6 @@ internal sealed class HeadGrain(
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
         if (!_isServed) return;
-        if (_source.Offered.Count > 0) dehydrationContext.TryAddValue(OfferKey, _offer);
         dehydrationContext.TryAddValue(ResponsesKey, _source.GetFreshResponses());
         byte[] inference =
             JsonSerializer.SerializeToUtf8Bytes(_reconciler.Sources.SaveInference(), MigrationJson.Default.Inference);
@@ -112,7 +108,6 @@ internal sealed class HeadGrain(
 
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
-        rehydrationContext.TryGetValue(OfferKey, out _offer);
         rehydrationContext.TryGetValue(ResponsesKey, out _migratedResponses);
         if (rehydrationContext.TryGetValue(InferenceKey, out byte[]? inference) && inference is not null)
             _migratedInference = JsonSerializer.Deserialize(inference, MigrationJson.Default.Inference);
@@ -128,12 +123,9 @@ internal sealed class HeadGrain(
         _reconciler.Sources.RestoreInference(inference);
         _confirmation = new HeadConfirmation(stores.Find(ChainId)!, chain.Genesis, time);
         _signers = new HeadSigners(followOptions, Document, time);
-        _source = new HeadSourceState(followOptions, _reconciler.Sources, _steady)
-        {
-            Offered = followOptions.Sources.Count > 0 ? [] : _source?.Offered ?? [],
-        };
+        _source = new HeadSourceState(followOptions, _reconciler.Sources, _steady);
         HeadPublisher? previous = _publisher;
-        _offersAwaited = (time.GetTimestamp(), previous is null ? FirstGatewaySourceTimeout : GatewaySourceTimeout);
+        _configuredAt = time.GetTimestamp();
         _publisher = new HeadPublisher(chain, _reconciler, _signers, _source, _silos, _ranges, Document.ToView(), time, log);
         _publisher.Publish();
         previous?.End();
@@ -203,15 +195,6 @@ internal sealed class HeadGrain(
         return Task.CompletedTask;
     }
 
-    public Task OfferSource(GatewaySourceConfig offer)
-    {
-        _offer = offer;
-        if (!_isServed) return Task.CompletedTask;
-        _source.Offer(offer);
-        TickSoon();
-        return Task.CompletedTask;
-    }
-
     /// <summary>
     /// Waits for the reconcile pass, so that the chain includes the block when the caller continues. Other calls are not blocked.
     /// </summary>
@@ -238,17 +221,13 @@ internal sealed class HeadGrain(
 
     public Task<HeadsReport> GetReport() => Task.FromResult(BuildReport());
 
-    public async Task<SourceAnchorResult> FindAnchor(ulong number)
+    public Task<SourceAnchorResult> FindAnchor(ulong number) => stores.Find(ChainId) switch
     {
-        SourceAnchorResult result = stores.Find(ChainId) switch
-        {
-            { } store when _isServed =>
-                await new SourceAnchorFinder(BuildReport(), store, poller, _history).FindAsync(number, _source.ListReports()),
-            not null when poller.Find(ChainId) is null => SourceAnchorFinder.NoSource,
-            _ => SourceAnchorFinder.NotServed,
-        };
-        return result with { IsChecked = true };
-    }
+        { } store when _isServed =>
+            new SourceAnchorFinder(BuildReport(), store, poller, _history).FindAsync(number, _source.ListReports()),
+        not null when poller.Find(ChainId) is null => Task.FromResult(SourceAnchorFinder.NoSource),
+        _ => Task.FromResult(SourceAnchorFinder.NotServed),
+    };
 
     public async Task<HeadsReport> Wait(long after, TimeSpan wait)
     {
@@ -296,9 +275,8 @@ internal sealed class HeadGrain(
     private void EnsurePolling()
     {
         if (!_signers.IsFollowed) return;
-        if (_reconciler.Record.From is not null || _signers.HasSigner || _source.HasSources)
-            poller.KeepPolling(ChainId, _source.Offered, _silos.HasUnknownSigner);
-        else if (_signers.IsAwaited) poller.KeepPolling(ChainId, [], _silos.HasUnknownSigner);
+        if (_reconciler.Record.From is not null || _signers.HasSigner || _source.HasSources || _signers.IsAwaited)
+            poller.KeepPolling(ChainId, _silos.HasUnknownSigner);
     }
 
     /// <summary>
@@ -340,7 +318,7 @@ internal sealed class HeadGrain(
     private async Task TickAsync()
     {
         _isDue = false;
-        if (!_source.HasSources && time.GetElapsedTime(_offersAwaited.Since) >= _offersAwaited.For) _reconciler.ClearSources();
+        if (!_source.HasSources && time.GetElapsedTime(_configuredAt) >= RemovedSourceGracePeriod) _reconciler.ClearSources();
         _reconciler.IsGossipUnavailable = _silos.IsGossipUnavailable;
         foreach (string range in _reconciler.Record.Backfills.Keys.Order(StringComparer.Ordinal))
         {

@@ -26,9 +26,6 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     private BlockId? _localSafe;
     private bool _waitsForOtherChains;
 
-    /// <summary>Trusted sources supplied by a gateway, used if the silos have none.</summary>
-    public IReadOnlyList<SourceEndpoint> Offered { get; set; } = [];
-
     /// <summary>True if at least one trusted source is known.</summary>
     public bool HasSources => Endpoints.Count > 0;
 
@@ -61,7 +58,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             + $"{ListFailures()}. Start the source, or set chains[].signer to receive new blocks without it."
         : null;
 
-    private IReadOnlyList<SourceEndpoint> Endpoints => options.Sources.Count > 0 ? options.Sources : Offered;
+    private IReadOnlyList<SourceEndpoint> Endpoints => options.Sources;
 
     private bool IsResponding(SourceEndpoint endpoint) =>
         HealthOf(endpoint) is not (SourceHealth.Unresponsive or SourceHealth.WrongChain);
@@ -89,12 +86,11 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     public void Apply(SourceUpdate update)
     {
         SourceEndpoint? endpoint = Endpoints.FirstOrDefault(e => update.Source is null || e.Key == update.Source);
-        // removed, or not yet supplied by a gateway
-        if (endpoint is null && (Endpoints.Count > 0 || update.Source is not null)) return;
-        string key = endpoint?.Key ?? "";
+        if (endpoint is null) return;   // removed from the configuration
+        string key = endpoint.Key;
         _addresses.Set(key, update.Server, steady.Now);
-        quorum.SetSources(endpoint is null ? [key] : [.. Endpoints.Select(static e => e.Key)], FindOriginal);
-        update = update with { Kind = update.Kind ?? endpoint?.Kind };
+        quorum.SetSources([.. Endpoints.Select(static e => e.Key)], FindOriginal);
+        update = update with { Kind = update.Kind ?? endpoint.Kind };
         if (update.Problem is not null)
         {
             Response before = _responses.GetValueOrDefault(key) ?? new Response(null, null);
@@ -136,25 +132,6 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
 
     /// <summary>Records that the chain has a newer block.</summary>
     public void OnChainAdvanced() => quorum.OnChainAdvanced(steady.Now);
-
-    /// <summary>Applies the trusted sources supplied by a gateway.</summary>
-    public void Offer(GatewaySourceConfig offer)
-    {
-        List<SourceEndpoint> offered = [];
-        foreach (GatewaySourceConfig one in offer.Others is { } others ? [offer, .. others] : (GatewaySourceConfig[])[offer])
-        {
-            if (!Uri.TryCreate(one.Url, UriKind.Absolute, out Uri? url)) continue;
-            if (url.Scheme is not ("http" or "https" or "ws" or "wss")) continue;
-            if (!Enum.IsDefined(one.Kind)) continue;
-            offered.Add(new SourceEndpoint(
-                url, one is { IsKindInferred: true, Kind: not SourceKind.Supernode } ? null : one.Kind,
-                [.. one.Headers.Chunk(2).Where(static h => h.Length == 2).Select(static h => (h[0], h[1]))])
-            { DuplicateOf = one.DuplicateOf });
-        }
-
-        // A single process offers its own sources too. They must not outlive their removal from the configuration.
-        if (options.Sources.Count == 0 && (offered.Count > 0 || offer.Url.Length == 0)) Offered = offered;
-    }
 
     /// <summary>Returns the status of each trusted source, for display.</summary>
     public SourceReport[] ReportEach() => [.. Endpoints.Select(Report)];
@@ -198,9 +175,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             ?? Endpoints.FirstOrDefault(IsResponding);
         SourceEndpoint shown = good ?? first;
         Response? response = _responses.GetValueOrDefault(shown.Key);
-
-        // Older silos and gateways support only two kinds.
-        SourceKind kind = (response?.Last?.Kind ?? shown.Kind) == SourceKind.Execution ? SourceKind.Execution : SourceKind.OpNode;
+        SourceKind kind = response?.Last?.Kind ?? shown.Kind ?? SourceKind.OpNode;
         if (good is null)
         {
             string problem = Endpoints.Count == 1 ? Explain(first, response).Problem!
@@ -264,9 +239,8 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         HasDerivedSafe = update.HasDerivedSafe,
         OmitsL1 = update.OmitsL1,
         Proof = update is { ProofL1Block: { } l1, ProofSafeHead: { } safeHead } ? new SafeHeadRecord(l1, safeHead) : null,
-        SkipsParentCheck = update.SkipsParentCheck is true,
-        HasUnknownImplementation = update is { Kind: SourceKind.Execution } or { LacksHardforkTimes: true }
-            or { SkipsParentCheck: null },
+        SkipsParentCheck = update.SkipsParentCheck,
+        HasUnknownImplementation = update is { Kind: SourceKind.Execution } or { LacksHardforkTimes: true },
         HasInterop = update.HasInterop,
         MayMixNodes = update.Kind == SourceKind.Execution,
         HasUnknownBlockTime = update is { HardforkMismatch: not null, TrustedBefore: null } or { Kind: SourceKind.Execution },

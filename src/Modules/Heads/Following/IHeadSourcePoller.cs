@@ -14,9 +14,8 @@ internal interface IHeadSourcePoller
     /// <summary>
     /// Polls the chain's trusted sources and L1 endpoint for the next 15 seconds, and reports to the head grain.
     /// </summary>
-    /// <param name="offered">Sources supplied by gateways, used if the silo has none.</param>
     /// <param name="isSignerInDoubt">True to read the signer from L1 soon, because blocks with another signer arrived.</param>
-    void KeepPolling(ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false);
+    void KeepPolling(ulong chainId, bool isSignerInDoubt = false);
 
     /// <summary>Reports that a block arrived by gossip. While none does, the sources are polled for each new block.</summary>
     void OnGossip(ulong chainId)

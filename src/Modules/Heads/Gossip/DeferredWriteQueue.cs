@@ -56,7 +56,7 @@ internal sealed class DeferredWriteQueue(Func<bool> isWriter, TimeProvider time)
         _ = AwaitConfirmationAsync(block, query);
     }
 
-    /// <param name="stored">The confirmed blocks; null if the report failed, or the head grain is of an older version.</param>
+    /// <param name="stored">The confirmed blocks; null if the report failed, or the head grain has not looked them up.</param>
     public void OnResponse(BlockId[]? stored)
     {
         lock (_lock)

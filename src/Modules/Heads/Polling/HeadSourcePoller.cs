@@ -40,7 +40,6 @@ internal sealed class HeadSourcePoller(
     {
         public long RenewedAt;
         public long GossipAt = long.MinValue;
-        public IReadOnlyList<SourceEndpoint> Offered = [];
         public bool IsSignerInDoubt;
         public Task Polling = Task.CompletedTask;
         public string? SignerProblem;
@@ -67,18 +66,15 @@ internal sealed class HeadSourcePoller(
     public (ChainSpec Spec, FollowOptions Following)? Find(ulong chainId) =>
         chains.SpecOf(chainId) is { } spec ? (spec, chains.Get(chainId).Options.Following) : null;
 
-    public void KeepPolling(
-        ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false)
+    public void KeepPolling(ulong chainId, bool isSignerInDoubt = false)
     {
         if (Find(chainId) is not { } chain) return;
         PolledChain polled = _polled.GetOrAdd(chainId, static _ => new PolledChain());
         lock (polled)
         {
-            polled.Offered = offered;
             polled.IsSignerInDoubt = isSignerInDoubt;
             polled.RenewedAt = time.GetTimestamp();
-            bool isAny = chain.Following.Source is not null || offered.Count > 0
-                || chain.Following is { L1: not null, SystemConfig: not null };
+            bool isAny = chain.Following.Source is not null || chain.Following is { L1: not null, SystemConfig: not null };
             if (isAny && polled.Polling.IsCompleted && !_stopping.IsCancellationRequested)
                 polled.Polling = Task.Run(() => PollLoopAsync(chains.Get(chainId), polled));
         }
@@ -134,7 +130,7 @@ internal sealed class HeadSourcePoller(
                 }
 
                 // Poll all sources concurrently, without waiting for slow ones.
-                IReadOnlyList<SourceEndpoint> endpoints = following.Sources.Count > 0 ? following.Sources : polled.Offered;
+                IReadOnlyList<SourceEndpoint> endpoints = following.Sources;
                 foreach (string gone in sources.Keys.Except(endpoints.Select(static e => e.Key)).ToArray()) sources.Remove(gone);
                 foreach (SourceEndpoint endpoint in endpoints)
                 {
@@ -167,7 +163,7 @@ internal sealed class HeadSourcePoller(
     /// <summary>Returns the endpoints to subscribe to: none while gossip works, because providers charge for that.</summary>
     private IEnumerable<SourceEndpoint> ListAnnouncers(ChainOptions chain, PolledChain polled)
     {
-        IReadOnlyList<SourceEndpoint> sources = chain.Following.Sources.Count > 0 ? chain.Following.Sources : polled.Offered;
+        IReadOnlyList<SourceEndpoint> sources = chain.Following.Sources;
         if (sources.Count == 0 || HasGossip(polled, options.SourcePeriod)) return [];
         return sources.Where(static s => s.Kind != SourceKind.OpNode)
             .Concat(chain.Endpoints.Select(static e => new SourceEndpoint(e.Url, null, e.Headers)));

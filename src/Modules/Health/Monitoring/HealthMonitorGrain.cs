@@ -26,7 +26,7 @@ internal sealed class HealthMonitorGrain(
     IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log,
     IClusterStatus? clusterStatus = null, PairView? pairView = null, IHeadSourcePoller? sources = null,
     WriteFailureTracker? writeFailures = null)
-    : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain, IProbeMonitorGrain
+    : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain
 {
     /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
     private const int EndedShown = 4;
@@ -149,7 +149,12 @@ internal sealed class HealthMonitorGrain(
     public Task ReportProbes(ProbeReport report)
     {
         _rules.Probes.Record(report, time.GetElapsedTime(0));
-        if (report.Gateway is { } gateway) _gateways.Record(gateway, time.GetElapsedTime(0));
+        return Task.CompletedTask;
+    }
+
+    public Task ReportGateway(GatewayReport report)
+    {
+        _gateways.Record(report, time.GetElapsedTime(0));
         return Task.CompletedTask;
     }
 

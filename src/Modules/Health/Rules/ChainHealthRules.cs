@@ -54,7 +54,7 @@ internal static class ChainHealthRules
             : null;
 
         // Skip internal ranges: their problems are reported by the tip check.
-        RangeReport[] userRanges = [.. snapshot.Ranges.Where(r => chain.InternalRangeIds?.Contains(r.RangeId) != true)];
+        RangeReport[] userRanges = [.. snapshot.Ranges.Where(r => !chain.InternalRangeIds.Contains(r.RangeId))];
         HealthFinding?[] all =
         [
             CheckStore(snapshot.Store),
@@ -266,7 +266,7 @@ internal static class ChainHealthRules
     /// is still usable. A client that OpSync itself disconnects has no fault to repair.
     /// </summary>
     private static IEnumerable<HealthFinding> CheckPeers(ChainReport chain, bool isReported) =>
-        (chain.PeerProblems ?? [])
+        chain.PeerProblems
             .Where(t => t is { IsOperators: true, NeedsUnstoredBlocks: false } && !chain.UsablePeerIds.Contains(t.PeerId))
             .Select(t => new HealthFinding(Conditions.PeerUnreachable, $"Peer {t.PeerId} {t.Problem}.")
             {
@@ -287,7 +287,7 @@ internal static class ChainHealthRules
     private static string ExplainNoPeers(ChainReport chain)
     {
         if (chain.PeerIds.Length == 0) return "No peer is known. Add one with 'opsync peers add ADDRESS'.";
-        string named = string.Join("; ", (chain.PeerProblems ?? []).Select(static t => $"{t.PeerId} {t.Problem}"));
+        string named = string.Join("; ", chain.PeerProblems.Select(static t => $"{t.PeerId} {t.Problem}"));
         if (chain.GossipOnlyPeerIds is [_, ..])
         {
             return "The connected peers only gossip new blocks, and no node serves the missing ones. "

@@ -74,7 +74,7 @@ internal static class GossipHealthRules
             return $"A peer sends blocks that {heads.Signer} did not sign: check chains[].signer, or set chains[].l1.";
         if (gossip.Peers.Subscribers.Any(static count => count > 0)) return null;
 
-        string unusable = string.Join("; ", (chain.PeerProblems ?? [])
+        string unusable = string.Join("; ", chain.PeerProblems
             .Where(static p => p.IsOperators && !EndpointKey.Is(p.PeerId) && !ExecutionKey.Is(p.PeerId))
             .Select(static p => $"{p.PeerId} {p.Problem}"));
         if (unusable.Length > 0) return $"Configured peers are unusable: {unusable}.";

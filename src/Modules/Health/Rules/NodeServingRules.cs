@@ -64,9 +64,8 @@ internal static class NodeServingRules
             new(condition, text) { ChainId = node.ChainId, Node = node.Name, GracePeriod = GracePeriod };
     }
 
-    /// <summary>Silos of 0.3.0, whose reports have no revision, do not poll the port.</summary>
     private static bool HasUnknownPort(NodeReport node) =>
-        node is { Kind: NodeKind.Engine, HasRpc: true, TakesNoTraffic: false, SettingsRevision: not null }
+        node is { Kind: NodeKind.Engine, HasRpc: true, TakesNoTraffic: false }
             and { RpcPort: RpcPortStatus.Unknown, IsRpcFailing: false, IsSilent: false }
             and { State: not (NodeState.Refusing or NodeState.Stopped) };
 

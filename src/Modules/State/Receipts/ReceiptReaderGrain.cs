@@ -2,6 +2,7 @@ using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
+using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Receipts;
@@ -50,7 +51,7 @@ internal sealed class ReceiptReaderGrain(
     public async Task<LogCandidateBlocks> Find(LogQuery query)
     {
         IBlockStore store =
-            stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
+            stores.Find(ChainId) ?? throw new SiloNotReadyException($"This silo has no store for chain {ChainId}.");
         IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(
             new BlockRange(query.First, query.Last), TrustRank.Signed, CancellationToken.None);
         if (runs is not [var run, ..] || run.Range.First > query.First)
@@ -82,14 +83,12 @@ internal sealed class ReceiptReaderGrain(
         return new LogCandidateBlocks([.. found], next, IsMissing: next > run.Range.Last && run.Range.Last < query.Last);
     }
 
-    public async Task<Hash32?> Locate(Hash32 transaction) => LocateResult.Encode(await QueryEndpointsAsync(transaction));
-
     public Task<Hash32?> LocateStored(Hash32 transaction) => provider.LocateAsync(ChainId, transaction);
 
-    /// <summary>
+    /// <remarks>
     /// A transaction is absent only if every configured endpoint denies it, because the one that failed may be the only archive.
-    /// </summary>
-    private async Task<LookupResult<Hash32>> QueryEndpointsAsync(Hash32 transaction)
+    /// </remarks>
+    public async Task<LocateResult> Locate(Hash32 transaction)
     {
         HashSet<PeerKey> undecided = [.. stores.EndpointsOf(ChainId)];
         PeerKey[] available = [.. (await FindClientsAsync()).Where(static c => EndpointKey.Is(c.Value))];
@@ -100,15 +99,13 @@ internal sealed class ReceiptReaderGrain(
         await foreach ((PeerKey endpoint, PeerResponse response) in failoverClient.SendAsync(
             ChainId, new GetTransactionBlockRequest(transaction, head?.Number), RetryOptions, available))
         {
-            if (response.Value is Hash32 block) return LookupResult.Found(block);
+            if (response.Value is Hash32 block) return new LocateResult(block, null);
 
             // NotFound with a problem, such as pruned history, does not prove that the transaction is absent.
             if (response is { Outcome: FetchOutcome.NotFound, Problem: "" }) undecided.Remove(endpoint);
         }
 
-        return undecided.Count == 0
-            ? LookupResult.Absent<Hash32>()
-            : LookupResult.Unavailable<Hash32>($"{undecided.First().Value} failed");
+        return new LocateResult(null, undecided.Count == 0 ? null : "an RPC endpoint of this chain failed or is unreachable");
     }
 
     /// <summary>Requests the receipts from each client in sequence.</summary>

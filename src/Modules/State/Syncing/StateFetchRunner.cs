@@ -230,7 +230,7 @@ internal sealed class StateFetchRunner
             ChainReport chain = await _grains.GetChain(_chainId).GetReport().WaitAsync(_stopping.Token);
             peers =
             [
-                .. (chain.AvailablePeers ?? []).Where(static o => !NodeSourceKey.Is(o.Peer.Value))
+                .. chain.AvailablePeers.Where(static o => !NodeSourceKey.Is(o.Peer.Value))
                     .Select(static o => o with { InFlightMax = Math.Min(o.InFlightMax, InFlightMax) })
             ];
         }

@@ -13,6 +13,8 @@ internal sealed partial class ForkChoiceStoreEntry
 
     public bool? HasCeased { get; set; }
 
+    public bool? HasSeenLiveL1 { get; set; }
+
     public bool? IsSupernode { get; set; }
 
     public List<SourceRecord>? Sources { get; set; }

@@ -1,46 +1,6 @@
 using OpSync.Codec.Primitives;
-using Orleans.CodeGeneration;
-using Orleans.Metadata;
-using Orleans.Concurrency;
 
 namespace OpSync.Contracts.Ranges;
-
-/// <summary>Tracks a chain's open streams, and fetches the chunks that they need. Implemented by the chain grain.</summary>
-/// <remarks>
-/// Call it only if <see cref="ChainReport.OpenStreams"/> is not null. It is a separate interface, because a higher version of
-/// an existing one would fail every call to a silo of 0.6.0. Every call is idempotent.
-/// </remarks>
-[Alias("opsync.IStreamLeaseGrain"), Version(1), DefaultGrainType("chain")]
-public interface IStreamLeaseGrain : IGrainWithIntegerKey
-{
-    /// <summary>Registers a stream, or renews its lease and that of its chunks. A lease lasts 45 s.</summary>
-    [Alias("renew-stream")]
-    Task RenewStream(string streamId);
-
-    /// <summary>Replaces the chunks that a stream needs, and starts those that the limits allow.</summary>
-    /// <returns>The status of the first chunk.</returns>
-    [Alias("request-chunks")]
-    Task<ChunkStatus> RequestChunks(ChunkDemand demand);
-
-    /// <summary>Long poll that waits until the range of a requested chunk has ended.</summary>
-    /// <param name="wait">The timeout, up to 1 s.</param>
-    /// <returns>True if the range has ended without a failure.</returns>
-    [Alias("wait-for-chunk"), AlwaysInterleave]
-    Task<bool> WaitForChunk(ChunkRequest request, TimeSpan wait);
-
-    /// <summary>Releases a stream's chunks. Those that no other stream needs end.</summary>
-    /// <param name="isClosed">True if the stream has ended.</param>
-    [Alias("release-chunks")]
-    Task ReleaseChunks(string streamId, bool isClosed);
-}
-
-/// <summary>Builds references to a chain grain's stream leases: the key is the chain id.</summary>
-public static class StreamLeaseGrainKey
-{
-    /// <summary>The stream leases of a chain.</summary>
-    public static IStreamLeaseGrain GetStreamLeases(this IGrainFactory grains, ulong chainId) =>
-        grains.GetGrain<IStreamLeaseGrain>(unchecked((long)chainId));
-}
 
 /// <summary>The chunks that a stream needs.</summary>
 /// <param name="Caller">See <see cref="RangePost.Caller"/>.</param>

@@ -1,28 +1,4 @@
-using Orleans.CodeGeneration;
-using Orleans.Metadata;
-
 namespace OpSync.Contracts.Ranges;
-
-/// <summary>Authorizes and executes a caller's commands for a range. Implemented by the chain grain.</summary>
-/// <remarks>
-/// Call it only if <see cref="ChainReport.HasRangeCommands"/> is set. It is a separate interface, because a higher version of
-/// an existing one would fail every call to a silo of 0.6.0.
-/// </remarks>
-[Alias("opsync.IRangeCommandGrain"), Version(1), DefaultGrainType("chain")]
-public interface IRangeCommandGrain : IGrainWithIntegerKey
-{
-    /// <summary>Pauses, resumes or cancels a range, if the caller is permitted to.</summary>
-    [Alias("execute-range-command")]
-    Task<RangeCommandResult> ExecuteRangeCommand(RangeCommand command);
-}
-
-/// <summary>Builds references to a chain grain's range commands: the key is the chain id.</summary>
-public static class RangeCommandGrainKey
-{
-    /// <summary>The range commands of a chain.</summary>
-    public static IRangeCommandGrain GetRangeCommands(this IGrainFactory grains, ulong chainId) =>
-        grains.GetGrain<IRangeCommandGrain>(unchecked((long)chainId));
-}
 
 /// <summary>A caller's command for a range.</summary>
 /// <param name="Caller">See <see cref="RangePost.Caller"/>.</param>
