@@ -1,6 +1,7 @@
 namespace OpSync.Storage.Sqlite;
 
 /// <summary>A database's reader threads and, unless it is read-only, its writer thread.</summary>
+/// <remarks>They are dedicated threads, so that a stalled disk blocks no other work.</remarks>
 internal sealed class StoreThreads<TWriter, TReader> : IAsyncDisposable
     where TWriter : class, IDisposable where TReader : class, IDisposable
 {

@@ -27,6 +27,10 @@ public static class ReadHoldPolicy
     public static readonly TimeSpan DrainTime = 2 * DurationMin;
 
     /// <summary>A range that has been open for this long gets a full hold, unless it began after the limit.</summary>
+    /// <remarks>
+    /// So do the ranges that complete above it meanwhile. Without the exception, consecutive long ranges would stop pruning
+    /// forever.
+    /// </remarks>
     public static readonly TimeSpan LongRunning = TimeSpan.FromMinutes(15);
 
     /// <summary>Returns the end of the hold for a range that completes now.</summary>

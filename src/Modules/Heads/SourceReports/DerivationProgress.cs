@@ -117,6 +117,7 @@ internal sealed class DerivationProgress
     }
 
     /// <summary>A loop may have begun before the first report, so its first fall and its peak may have been missed.</summary>
+    /// <remarks>A healthy source's peak is not stored, so a source that starts far behind L1 counts as one fall.</remarks>
     private void Start(Observation first, bool isFarBehind)
     {
         _highest = first;
