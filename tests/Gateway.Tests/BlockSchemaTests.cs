@@ -1,12 +1,10 @@
 using System.Buffers;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Gateway.Json;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Streaming.Rules;
@@ -61,21 +59,6 @@ public sealed class BlockSchemaTests
         Assert.Empty(validator.FindErrors(content["schema"]!, example));
         example["other"] = 1;
         Assert.NotEmpty(validator.FindErrors(content["schema"]!, example));
-    }
-
-    [Fact]
-    public async Task Reorg_line_matches_the_schema()
-    {
-        OpenApiValidator validator = await OpenAsync();
-        BlockId head = new(7, Hash32.Parse("0x" + new string('a', 64)));
-        ReorganisationLineJson line = new()
-        {
-            Reorganisation = new() { Chain = "a", Sequence = 1, First = 7, Left = head, Taken = head, At = default },
-        };
-
-        Assert.Empty(validator.FindErrors(
-            validator.ContentOf(BlocksRoute, BlockFormats.Lines)["schema"]!,
-            JsonSerializer.SerializeToNode(line, GatewayJson.Default.ReorganisationLineJson)));
     }
 
     [Fact]

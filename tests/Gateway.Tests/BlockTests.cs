@@ -21,6 +21,7 @@ namespace OpSync.Gateway.Tests;
 public sealed class BlockTests
 {
     private const string Blocks = "/v1/chains/samples/blocks";
+    private const string Records = "/v1/chains/samples/stream";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -227,7 +228,7 @@ public sealed class BlockTests
         GatewayLimits limits = new() { BlockBytesMax = 6 << 20, CallerBlockBytesMax = 6 << 20 };
         await using TestGateway gateway = await TestGateway.OpenAsync(limits);
         const ulong first = 1, last = TestChain.Last;
-        using HttpClient client = gateway.NewClient(TestGateway.Reader);
+        using HttpClient client = gateway.NewClient(TestGateway.Streamer);
         using SemaphoreSlim slowGate = new(0);
         Task<int> slow = FollowAsync(
             client, first, last, async count => { if (count % 50 == 0) await slowGate.WaitAsync(Token); });
@@ -257,17 +258,17 @@ public sealed class BlockTests
         List<HttpResponseMessage> open = [];
         for (int i = 0; i < 2; i++)
             open.Add(await gateway.Client.GetAsync(
-                $"{Blocks}?from=1&follow=true", HttpCompletionOption.ResponseHeadersRead, Token));
+                $"{Records}?from=1", HttpCompletionOption.ResponseHeadersRead, Token));
 
-        await gateway.GetAsync($"{Blocks}?from=1&follow=true", HttpStatusCode.TooManyRequests);
-        open.Add(await other.GetAsync($"{Blocks}?from=1&follow=true", HttpCompletionOption.ResponseHeadersRead, Token));
-        using (HttpResponseMessage full = await other.GetAsync($"{Blocks}?from=1&follow=true", Token))
+        await gateway.GetAsync($"{Records}?from=1", HttpStatusCode.TooManyRequests);
+        open.Add(await other.GetAsync($"{Records}?from=1", HttpCompletionOption.ResponseHeadersRead, Token));
+        using (HttpResponseMessage full = await other.GetAsync($"{Records}?from=1", Token))
             Assert.Equal(HttpStatusCode.ServiceUnavailable, full.StatusCode);
         foreach (HttpResponseMessage response in open) response.Dispose();
 
         // Closing a stream releases its slot.
-        BlockStream streams = (BlockStream)gateway.Services.GetService(typeof(BlockStream))!;
-        await SiloWorld.UntilAsync(() => Task.FromResult(streams.Open == 0), () => $"{streams.Open} streams stay open.");
+        StreamSlots slots = ((BlockPages)gateway.Services.GetService(typeof(BlockPages))!).Slots;
+        await SiloWorld.UntilAsync(() => Task.FromResult(slots.Used == 0), () => $"{slots.Used} streams stay open.");
     }
 
     /// <summary>A request waits only a few seconds for the fetch that it starts, so callers repeat it.</summary>
@@ -279,21 +280,22 @@ public sealed class BlockTests
         },
         isDone);
 
-    /// <summary>Reads a following stream to its end, verifies each block and returns the block count.</summary>
+    /// <summary>Reads a stream to its end, verifies each block and returns the block count.</summary>
     private static async Task<int> FollowAsync(HttpClient client, ulong first, ulong last, Func<int, Task> pace)
     {
         using HttpResponseMessage response = await client.GetAsync(
-            $"{Blocks}?from={first}&to={last}&follow=true", HttpCompletionOption.ResponseHeadersRead, Token);
+            $"{Records}?from={first}&to={last}&format=ssz", HttpCompletionOption.ResponseHeadersRead, Token);
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         await using Stream stream = await response.Content.ReadAsStreamAsync(Token);
-        byte[] head = new byte[BlockFormatWriter.SszRecordSize];
+        byte[] head = new byte[1 + sizeof(int)];
         int count = 0;
         while (await stream.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, Token) == head.Length)
         {
-            Assert.Equal(first + (ulong)count, BinaryPrimitives.ReadUInt64LittleEndian(head));
-            byte[] body = new byte[BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(8))];
+            byte[] body = new byte[BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(1))];
             await stream.ReadExactlyAsync(body, Token);
-            Assert.Equal(Ssz(first + (ulong)count), body);
+            if (head[0] != 0) continue;   // not a block
+            Assert.Equal(first + (ulong)count, BinaryPrimitives.ReadUInt64LittleEndian(body));
+            Assert.Equal(Ssz(first + (ulong)count), body[sizeof(ulong)..]);
             await pace(++count);
         }
 

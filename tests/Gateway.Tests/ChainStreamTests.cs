@@ -71,7 +71,7 @@ public sealed class ChainStreamTests
     }
 
     [Fact]
-    public async Task Missing_blocks_are_fetched_with_the_scope_stream_and_are_an_error_for_a_reader_and_for_follow()
+    public async Task Missing_blocks_are_fetched_with_the_scope_stream_and_are_an_error_for_a_reader_and_for_a_download()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();
         await gateway.FillAsync(281, 290);
@@ -80,7 +80,7 @@ public sealed class ChainStreamTests
         JsonNode refusal =
             await TestGateway.ReadAsync(await reader.GetAsync($"{Route}?from=241", Token), HttpStatusCode.Forbidden);
         Assert.Contains("scope stream", (string)refusal["detail"]!, StringComparison.Ordinal);
-        JsonNode hint = await gateway.GetAsync("/v1/chains/samples/blocks?from=241&follow=true", HttpStatusCode.NotFound);
+        JsonNode hint = await gateway.GetAsync("/v1/chains/samples/blocks?from=241", HttpStatusCode.NotFound);
         Assert.Contains($"{Route}?from=241", (string)hint["detail"]!, StringComparison.Ordinal);
 
         JsonNode[] records = await ReadAllAsync(streamer, "from=241&to=290&format=header");

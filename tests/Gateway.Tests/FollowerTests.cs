@@ -13,10 +13,9 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>The followers of one gateway share the wait for a new block and its read, on both stream routes.</summary>
+/// <summary>The followers of one gateway share the wait for a new block and its read.</summary>
 public sealed class FollowerTests
 {
-    private const string Stored = "/v1/chains/samples/blocks?follow=true&format=header";
     private const string Records = "/v1/chains/samples/stream?format=header";
 
     private readonly FakeTime _time = new();
@@ -25,22 +24,20 @@ public sealed class FollowerTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>The clock stands still, so only the notification can wake the followers.</summary>
-    [Theory]
-    [InlineData(Stored, 2)]   // the new block, and the absent one above it
-    [InlineData(Records, 1)]
-    public async Task New_block_reaches_50_followers_with_one_poll_and_shared_reads(string route, int readsMax)
+    [Fact]
+    public async Task New_block_reaches_50_followers_with_one_poll_and_shared_reads()
     {
         ConcurrentQueue<string> calls = new();
         _tip.Grow(1, 10);
         await using TestGateway gateway = await TestGateway.OpenAsync(time: _time, grains: inner => Record(inner, calls));
-        StreamReader[] followers = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => OpenAsync(gateway, route)));
+        StreamReader[] followers = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => OpenAsync(gateway)));
         for (ulong number = 11; number <= 13; number++) await GrowAsync(number);
         calls.Clear();
 
         await GrowAsync(14);
 
         // A late follower may still look for block 14 under the earlier heads.
-        Assert.InRange(calls.Count, 1, readsMax + 1);
+        Assert.InRange(calls.Count, 1, 2);
         foreach (StreamReader follower in followers) follower.Dispose();
 
         async Task GrowAsync(ulong number)
@@ -53,10 +50,8 @@ public sealed class FollowerTests
         }
     }
 
-    [Theory]
-    [InlineData(Stored)]
-    [InlineData(Records)]
-    public async Task Follower_continues_while_its_poll_is_lost_in_a_dead_silo(string route)
+    [Fact]
+    public async Task Follower_continues_while_its_poll_is_lost_in_a_dead_silo()
     {
         TaskCompletionSource lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
         IHeadGrain heads = StubProxy.Over(_tip.Heads.Grain, (method, _) =>
@@ -68,7 +63,7 @@ public sealed class FollowerTests
         _tip.Grow(1, 10);
         await using TestGateway gateway = await TestGateway.OpenAsync(time: _time, grains: inner => StubProxy.Over(
             _tip.Over(inner), (method, _) => method.ReturnType == typeof(IHeadGrain) ? heads : null));
-        using StreamReader follower = await OpenAsync(gateway, route);
+        using StreamReader follower = await OpenAsync(gateway);
         await lost.Task.WaitAsync(Token);
 
         _tip.Grow(11, 11);
@@ -110,9 +105,9 @@ public sealed class FollowerTests
         return StubProxy.Over(grains, (method, _) => method.ReturnType == typeof(IBlockReaderGrain) ? reader : null);
     }
 
-    private static async Task<StreamReader> OpenAsync(TestGateway gateway, string route)
+    private static async Task<StreamReader> OpenAsync(TestGateway gateway)
     {
-        StreamReader lines = new(await gateway.Client.GetStreamAsync($"{route}&from=10", Token));
+        StreamReader lines = new(await gateway.Client.GetStreamAsync($"{Records}&from=10", Token));
         Assert.Equal(10UL, await NextAsync(lines));
         return lines;
     }
@@ -120,6 +115,6 @@ public sealed class FollowerTests
     private static async Task<ulong> NextAsync(StreamReader lines)
     {
         JsonNode record = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!;
-        return (string?)record["type"] == "progress" ? await NextAsync(lines) : (ulong)(record["block"] ?? record)["number"]!;
+        return (string?)record["type"] == "progress" ? await NextAsync(lines) : (ulong)record["block"]!["number"]!;
     }
 }

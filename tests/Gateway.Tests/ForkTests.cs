@@ -32,8 +32,7 @@ public sealed class ForkTests
         await gateway.World.AddAsync(ScriptedPeer.Following("new", TestChain.Fork));
         await GossipAsync(gateway, TestChain.Fork, 304);
 
-        JsonNode notification = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!["reorganisation"]!;
-        Assert.Equal((300, 302), ((int)notification["first"]!, (int)notification["left"]!["number"]!));
+        Assert.Equal(TestChain.Right.IdAt(299), await NextAsync(lines, "reorg"));
         for (ulong number = 300; number <= 304; number++)
         {
             Assert.Equal(TestChain.Fork.IdAt(number), await NextAsync(lines));
@@ -54,8 +53,7 @@ public sealed class ForkTests
         Assert.True(await gateway.World.Store.SetCanonicalAsync(
             [TestChain.Fork.IdAt(300), TestChain.Fork.IdAt(301)], TrustRank.Configured, Token));
 
-        JsonNode notification = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!["reorganisation"]!;
-        Assert.Equal((300, 302), ((int)notification["first"]!, (int)notification["left"]!["number"]!));
+        Assert.Equal(TestChain.Right.IdAt(299), await NextAsync(lines, "reorg"));
         for (ulong number = 300; number <= 301; number++)
         {
             Assert.Equal(TestChain.Fork.IdAt(number), await NextAsync(lines));
@@ -81,7 +79,7 @@ public sealed class ForkTests
     {
         const string subscribe = """{"jsonrpc":"2.0","id":1,"method":"eth_subscribe","params":["newHeads"]}""";
         string id = (string)(await client.CallAsync(subscribe))["result"]!;
-        const string path = "/v1/chains/samples/blocks?from=298&follow=true&format=header";
+        const string path = "/v1/chains/samples/stream?from=298&format=header";
         StreamReader lines = new(await gateway.Client.GetStreamAsync(path, Token));
         for (ulong number = 298; number <= 302; number++) Assert.Equal(TestChain.Right.IdAt(number), await NextAsync(lines));
         return (lines, id);
@@ -102,9 +100,13 @@ public sealed class ForkTests
             .ReportGossip(new GossipedBlocks([new GossipedBlock(gossiped, true, result.Conflict is null)], 1, "silo"));
     }
 
-    private static async Task<BlockId> NextAsync(StreamReader lines)
+    /// <summary>Returns the block that the next record names, and skips progress records.</summary>
+    private static async Task<BlockId> NextAsync(StreamReader lines, string type = "block")
     {
-        JsonNode header = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!;
+        JsonNode record = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!;
+        if ((string?)record["type"] == "progress") return await NextAsync(lines, type);
+        Assert.True((string?)record["type"] == type, record.ToJsonString());
+        JsonNode header = record["block"] ?? record;
         Assert.True(Hash32.TryParse((string)header["hash"]!, out Hash32 hash), header.ToJsonString());
         return new BlockId((ulong)header["number"]!, hash);
     }

@@ -1,7 +1,5 @@
-using System.Buffers.Binary;
 using System.Net;
 using System.Text.Json.Nodes;
-using OpSync.Codec.Archive;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Tests.Kit;
@@ -11,12 +9,10 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>A chain's sync status, and how readers are notified of a reorg.</summary>
+/// <summary>A chain's sync status.</summary>
 [Collection(nameof(MetricsTests))]
 public sealed class HeadTests
 {
-    private const string Stream = "/v1/chains/samples/blocks?from=299&follow=true";
-
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -81,80 +77,6 @@ public sealed class HeadTests
         Assert.Contains("heads of this chain are unavailable", (string)chain["note"]!, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("json")]
-    [InlineData("header")]
-    public async Task Live_JSON_block_stream_announces_a_reorg_and_sends_the_new_branch_from_the_fork_point(string format)
-    {
-        FakeChainTip tip = new();
-        tip.Grow(299, 303);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
-        using StreamReader lines = new(await gateway.Client.GetStreamAsync($"{Stream}&format={format}", Token));
-        for (ulong number = 299; number <= 303; number++)
-            Assert.Equal($"{TestChain.Right.HashAt(number)}", HashOf(await NextAsync(lines)));
-        tip.Reorganise(300, 304);
-
-        JsonNode notification = (await NextAsync(lines))["reorganisation"]!;
-        Assert.Equal(
-            ("samples", 300, 303, 304),
-            ((string)notification["chain"]!, (int)notification["first"]!,
-                (int)notification["left"]!["number"]!, (int)notification["taken"]!["number"]!));
-        for (ulong number = 300; number <= 304; number++)
-            Assert.Equal($"{TestChain.Fork.HashAt(number)}", HashOf(await NextAsync(lines)));
-    }
-
-    [Fact]
-    public async Task Followed_SSZ_stream_repeats_heights_after_a_reorg()
-    {
-        FakeChainTip tip = new();
-        tip.Grow(299, 302);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
-        using Stream records = await gateway.Client.GetStreamAsync(Stream, Token);
-        List<ulong> heights = [];
-        byte[] head = new byte[12];
-        while (heights.Count < 8)
-        {
-            if (heights.Count == 4) tip.Reorganise(300, 303);
-            await records.ReadExactlyAsync(head, Token);
-            heights.Add(BinaryPrimitives.ReadUInt64LittleEndian(head));
-            await records.ReadExactlyAsync(new byte[BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(8))], Token);
-        }
-
-        Assert.Equal([299, 300, 301, 302, 300, 301, 302, 303], heights);
-    }
-
-    /// <summary>The branches diverge at 300, so the new block 301 is not the child of the block 300 that was sent.</summary>
-    [Fact]
-    public async Task Followed_stream_is_aborted_if_a_reorg_is_deeper_than_reported()
-    {
-        FakeChainTip tip = new();
-        tip.Grow(299, 302);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
-        using StreamReader lines = new(await gateway.Client.GetStreamAsync($"{Stream}&format=header", Token));
-        for (ulong number = 299; number <= 302; number++) await NextAsync(lines);
-        tip.Reorganise(301, 303);
-
-        await Assert.ThrowsAnyAsync<IOException>(async () =>
-        {
-            Assert.NotNull((await NextAsync(lines))["reorganisation"]);
-            await NextAsync(lines);
-        });
-    }
-
-    [Fact]
-    public async Task Followed_export_stream_is_aborted_on_a_reorg()
-    {
-        FakeChainTip tip = new();
-        tip.Grow(299, 302);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
-        using Stream file = await gateway.Client.GetStreamAsync($"{Stream}&format=wire", Token);
-        await file.ReadExactlyAsync(new byte[ArchiveHeader.Size], Token);
-        for (ulong number = 299; number <= 302; number++)
-            await file.ReadExactlyAsync(new byte[ArchiveRecord.Size + TestChain.Right.WireAt(number).Length], Token);
-        tip.Reorganise(301, 303);
-        await Assert.ThrowsAnyAsync<IOException>(async () => await file.ReadExactlyAsync(new byte[1], Token));
-    }
-
     [Fact]
     public async Task Range_posted_without_a_last_block_reaches_the_chain_grain_with_ulong_MaxValue_as_last()
     {
@@ -168,8 +90,4 @@ public sealed class HeadTests
         await gateway.PostAsync("/v1/ranges", """{"chain":"samples","first":5}""", HttpStatusCode.UnprocessableEntity);
         Assert.Equal((5UL, ulong.MaxValue, null), (posted!.First, posted.Last, posted.Anchor));
     }
-
-    private static async Task<JsonNode> NextAsync(StreamReader lines) => JsonNode.Parse((await lines.ReadLineAsync(Token))!)!;
-
-    private static string HashOf(JsonNode block) => (string?)block["hash"] ?? (string)block["executionPayload"]!["blockHash"]!;
 }

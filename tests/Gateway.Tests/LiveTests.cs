@@ -82,7 +82,7 @@ public sealed class LiveTests
         await gateway.PostRangeAsync(1, 10);
         Assert.NotEqual("reset", (await again.FirstAsync()).Type);
 
-        foreach (string live in (string[])[path, "/v1/chains/samples/blocks?from=1&follow=true"])
+        foreach (string live in (string[])[path, "/v1/chains/samples/stream?from=1"])
         {
             using HttpResponseMessage response =
                 await gateway.Client.GetAsync(live, HttpCompletionOption.ResponseHeadersRead, Token);

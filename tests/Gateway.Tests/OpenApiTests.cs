@@ -159,7 +159,7 @@ public sealed class OpenApiTests
                 .Replace("{id}", range, StringComparison.Ordinal).Replace("{peer}", peer, StringComparison.Ordinal)
                 .Replace("{name}", "app.js", StringComparison.Ordinal).Replace("{hash}", target, StringComparison.Ordinal)
                 .Replace("{node}", "n", StringComparison.Ordinal).Replace("{state}", state, StringComparison.Ordinal);
-            if (path.EndsWith("/blocks", StringComparison.Ordinal)) path += "?from=1&follow=true";
+            if (path.EndsWith("/blocks", StringComparison.Ordinal)) path += "?from=2";
             if (path.EndsWith("/stream", StringComparison.Ordinal)) path += "?from=1";
             using HttpResponseMessage head = await gateway.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, path), Token);
             HttpStatusCode expected = path == "/v1/nodes/n/health" ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK;

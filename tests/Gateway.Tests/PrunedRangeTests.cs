@@ -31,7 +31,6 @@ public sealed class PrunedRangeTests
         Assert.Equal(("complete", "pruned"), ((string)range["state"]!, (string)range["stall"]!["code"]!));
         string stream = $"{Blocks}?range={id}&format=header";
         Assert.Equal("range-pruned", (string)(await gateway.GetAsync($"{stream}&from=1", HttpStatusCode.Gone))["code"]!);
-        await gateway.GetAsync($"{stream}&from=1&follow=true", HttpStatusCode.Gone);
         await gateway.GetAsync($"{stream}&from=12", HttpStatusCode.BadRequest);
         Assert.Empty(await gateway.Client.GetStringAsync($"{stream}&from=11", Token));
         Assert.Equal(3, (await gateway.Client.GetStringAsync($"{stream}&from=8", Token)).Count('\n'));

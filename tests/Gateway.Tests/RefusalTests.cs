@@ -15,7 +15,7 @@ namespace OpSync.Gateway.Tests;
 [CollectionDefinition(nameof(RefusalTests), DisableParallelization = true)]   // counters are process-wide
 public sealed partial class RefusalTests
 {
-    private const string Events = "/v1/events", Stream = $"/v1/chains/{TestGateway.ChainName}/blocks?from=1&follow=true";
+    private const string Events = "/v1/events", Stream = $"/v1/chains/{TestGateway.ChainName}/stream?from=1";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
@@ -13,7 +14,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>A block stream with 'to' has all its blocks, from one branch, or it fails.</summary>
+/// <summary>A download with 'to' has all its blocks, from one branch, or it fails.</summary>
 public sealed class WholeDownloadTests
 {
     private const string Blocks = "/v1/chains/samples/blocks";
@@ -48,7 +49,6 @@ public sealed class WholeDownloadTests
     /// <summary>The branches share the blocks up to 299, and the first page ends at 301.</summary>
     [Theory]
     [InlineData(false, "to=305")]
-    [InlineData(false, "to=305&follow=true")]
     [InlineData(true, "to=305")]
     [InlineData(true, "follow=false")]
     public async Task Download_is_aborted_if_its_blocks_are_pruned_or_reorged_out_after_the_first_page(bool isReorg, string query)
@@ -76,33 +76,57 @@ public sealed class WholeDownloadTests
         }
     }
 
-    /// <summary>The chain is not followed, so no reorg is reported.</summary>
-    [Fact]
-    public async Task Following_download_is_aborted_instead_of_joining_two_branches()
+    [Theory]
+    [InlineData("from=1", "from=1&format=ssz")]
+    [InlineData("from=1&to=5&format=header", "from=1&to=5&format=header")]
+    [InlineData("from=7&format=wire", "from=7&format=ssz")]
+    public async Task Download_that_follows_is_refused_with_the_request_for_the_stream(string query, string streamQuery)
     {
-        await using TestGateway gateway = await new ChangingReader(isReorg: true).OpenAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
 
-        await Assert.ThrowsAsync<HttpRequestException>(
-            () => gateway.Client.GetStringAsync($"{Blocks}?from=298&to=305&follow=true&format=header", Token));
+        using HttpResponseMessage response =
+            await gateway.Client.GetAsync($"{Blocks}?{query}&follow=true", HttpCompletionOption.ResponseHeadersRead, Token);
+
+        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+        JsonNode problem = JsonNode.Parse(await response.Content.ReadAsStringAsync(Token))!;
+        Assert.Equal("bad-follow", (string?)problem["code"]);
+        Assert.Contains($"/v1/chains/samples/stream?{streamQuery},", (string)problem["detail"]!, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("from=298&to=301", "identity")]
+    [InlineData("from=298", "gzip")]
+    public async Task Download_sends_its_headers_first_and_is_aborted_when_the_gateway_stops(string query, string encoding)
+    {
+        ChangingReader reader = new(isReorg: false) { Ready = new TaskCompletionSource().Task };
+        await using TestGateway gateway = await reader.OpenAsync();
+        using HttpRequestMessage request = new(HttpMethod.Get, $"{Blocks}?{query}");
+        request.Headers.AcceptEncoding.ParseAdd(encoding);
+        using HttpResponseMessage response =
+            await gateway.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
+        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+
+        gateway.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => response.Content.ReadAsStringAsync(Token));
     }
 
     /// <summary>The kernel resets a killed process's connection only if it has a linger time of 0.</summary>
     [Fact]
     public async Task Connection_with_HTTP_1_0_is_set_to_reset_on_a_crash_until_the_download_is_whole()
     {
-        FakeChainTip tip = new();
-        tip.Grow(299, 300);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        TaskCompletionSource ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using TestGateway gateway = await new ChangingReader(isReorg: false) { Ready = ready.Task }.OpenAsync();
         SocketObserver server = new();
         using IDisposable subscription = gateway.Services.GetRequiredService<DiagnosticListener>().Subscribe(server);
-        using HttpRequestMessage request = new(HttpMethod.Get, $"{Blocks}?from=299&to=301&follow=true&format=header");
+        using HttpRequestMessage request = new(HttpMethod.Get, $"{Blocks}?from=299&to=301&follow=false&format=header");
         request.Version = HttpVersion.Version10;
 
         using HttpResponseMessage response =
             await gateway.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
         Assert.True(server.Socket!.LingerState is { Enabled: true, LingerTime: 0 });
 
-        tip.Grow(301, 301);
+        ready.SetResult();
         Assert.Equal(3, (await response.Content.ReadAsStringAsync(Token)).Count('\n'));
         Assert.False((await server.FinalLinger.Task.WaitAsync(Token))!.Enabled);
     }
@@ -131,6 +155,9 @@ public sealed class WholeDownloadTests
     {
         public bool HasChanged { get; set; }
 
+        /// <summary>Delays every page until it completes.</summary>
+        public Task Ready { get; init; } = Task.CompletedTask;
+
         private TestChain Chain => HasChanged && isReorg ? TestChain.Fork : TestChain.Right;
 
         private ulong Lowest => HasChanged && !isReorg ? 304UL : 298;
@@ -139,7 +166,7 @@ public sealed class WholeDownloadTests
         {
             IBlockReaderGrain reader = StubProxy.Of<IBlockReaderGrain>((_, arguments) => arguments switch
             {
-                [BlockPageQuery query] => Task.FromResult(Read(query.First)),
+                [BlockPageQuery query] => ReadAsync(query),
                 [BlockRange span] => Task.FromResult(ListRuns(span)),
                 _ => Task.CompletedTask,
             });
@@ -147,11 +174,13 @@ public sealed class WholeDownloadTests
                 inner, (method, _) => method.ReturnType == typeof(IBlockReaderGrain) ? reader : null));
         }
 
-        private BlockPage Read(ulong first)
+        private async Task<BlockPage> ReadAsync(BlockPageQuery query)
         {
+            await Ready;
+            ulong first = query.First;
             if (first > 305 || first < Lowest) return new BlockPage([]);
             List<StoredPayload> blocks = [];
-            for (ulong n = first; n <= Math.Min(first + 3, 305); n++)
+            for (ulong n = first; n <= Math.Min(first + 3, Math.Min(query.Last, 305)); n++)
                 blocks.Add(new StoredPayload(Chain.IdAt(n), Chain[n].ParentHash, Chain[n].Timestamp, Chain.WireAt(n), null));
             HasChanged = true;
             return new BlockPage([.. blocks]);

@@ -50,39 +50,34 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
         PrintLine($"{figures.Clock.Elapsed.TotalSeconds,5:0} s  The cluster has started, and has warmed up with a backfill.");
 
         ClusterRun run = new(figures, cluster, gateway, peers);
-        StreamRoute[] routes = await gateway.FindRoutesAsync();
         if (groups.HasFlag(FigureGroups.Streams))
         {
-            foreach (StreamRoute route in routes) await run.MeasureStreamsAsync(route);
+            foreach (StreamRoute route in Enum.GetValues<StreamRoute>()) await run.MeasureStreamsAsync(route);
         }
 
         // Moving grains would add statements, and peers that have not moved yet would put the downloads on one silo.
         if ((groups & (FigureGroups.Followers | FigureGroups.Backfill | FigureGroups.Tip)) != 0) await rebalanced;
-        if (groups.HasFlag(FigureGroups.Followers))
-        {
-            foreach (StreamRoute route in routes) await run.MeasureFollowersAsync(route);
-        }
-
+        if (groups.HasFlag(FigureGroups.Followers)) await run.MeasureFollowersAsync();
         if (groups.HasFlag(FigureGroups.Backfill))
         {
             await run.MeasureBackfillAsync(chain.Spec.ChainId);
-            if (routes.Contains(StreamRoute.Stream)) await run.MeasureMissingBlocksAsync();
+            await run.MeasureMissingBlocksAsync();
         }
 
-        if (groups.HasFlag(FigureGroups.Tip)) await run.MeasureTipAsync(routes[^1]);
+        if (groups.HasFlag(FigureGroups.Tip)) await run.MeasureTipAsync();
         if (groups.HasFlag(FigureGroups.Restart)) await run.MeasureRestartAsync();
     }
 
     private static BlockRange After(BlockRange previous, ulong blocks) => new(previous.Last + 1, previous.Last + blocks);
 
-    private async Task MeasureFollowersAsync(StreamRoute route)
+    private async Task MeasureFollowersAsync()
     {
-        FollowerLoad load = new(gateway, route, LiveChain, cluster.Database);
+        FollowerLoad load = new(gateway, LiveChain, cluster.Database);
         (double delay, double statementsOfOne) = await load.MeasureAsync(followers: 1, blocks: 10);
-        figures.Add("Median delay from gossip to a follower, ms", delay, route);
-        figures.Add("Statements per new block with one follower", statementsOfOne, route);
+        figures.Add("Median delay from gossip to a follower, ms", delay);
+        figures.Add("Statements per new block with one follower", statementsOfOne);
         (_, double statements) = await load.MeasureAsync(followers: 50, blocks: 5);
-        figures.Add("Statements per new block with 50 followers, relative to one", statements / statementsOfOne, route);
+        figures.Add("Statements per new block with 50 followers, relative to one", statements / statementsOfOne);
     }
 
     private async Task MeasureStreamsAsync(StreamRoute route)
@@ -133,10 +128,10 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
         figures.Add("Rate of the stream over missing blocks, relative to a posted range", 2 * rate / (rateBefore + rateAfter));
     }
 
-    private async Task MeasureTipAsync(StreamRoute route)
+    private async Task MeasureTipAsync()
     {
         Task<double> backfill = gateway.BackfillAsync(BesideStreams);
-        Task<StreamTotals> streams = StreamLoad.RunAsync(gateway, route, until: backfill);
+        Task<StreamTotals> streams = StreamLoad.RunAsync(gateway, StreamRoute.Stream, until: backfill);
         ulong first = LiveChain.Head + 1;
         double rate = await backfill;
         ulong last = Math.Max(first, LiveChain.Head);

@@ -51,15 +51,10 @@ internal sealed class Figures(string program)
         var runs => $"{Format(Median(runs))} ({Format(runs.Min())} to {Format(runs.Max())})",
     };
 
-    /// <summary>A route that the baseline does not have is compared with its older route.</summary>
-    private string RatioTo(Figures baseline, Figure figure)
-    {
-        List<double>? before = baseline._values.GetValueOrDefault(figure)
-            ?? baseline._values.GetValueOrDefault(figure with { Route = StreamRoute.Blocks });
-        return before is not null && _values.TryGetValue(figure, out List<double>? after)
+    private string RatioTo(Figures baseline, Figure figure) =>
+        baseline._values.TryGetValue(figure, out List<double>? before) && _values.TryGetValue(figure, out List<double>? after)
             ? Format(Median(after) / Median(before))
             : "";
-    }
 
     private sealed record Figure(string Name, StreamRoute? Route)
     {

@@ -6,7 +6,7 @@ using OpSync.ProcessKit;
 namespace OpSync.Bench.Gossip.Scale;
 
 /// <summary>Streams that follow the tip of a live chain.</summary>
-internal sealed class FollowerLoad(GatewayClient gateway, StreamRoute route, DrivenChain chain, string database)
+internal sealed class FollowerLoad(GatewayClient gateway, DrivenChain chain, string database)
 {
     /// <returns>The median milliseconds from gossip to a follower, and all SQL statements of the cluster per block.</returns>
     public async Task<(double Delay, double Statements)> MeasureAsync(int followers, int blocks)
@@ -14,7 +14,7 @@ internal sealed class FollowerLoad(GatewayClient gateway, StreamRoute route, Dri
         await using StatementCounter counter = new(database);
         ulong from = chain.Head;
         SszStream[] streams = await Task.WhenAll(
-            Enumerable.Range(0, followers).Select(_ => gateway.FollowAsync(route, $"chain-{chain.Spec.ChainId}", from)));
+            Enumerable.Range(0, followers).Select(_ => gateway.FollowAsync($"chain-{chain.Spec.ChainId}", from)));
         try
         {
             // The count begins and ends when all followers have a new block, so it covers whole block intervals.

@@ -7,7 +7,7 @@ using System.Text.Json.Nodes;
 
 namespace OpSync.Bench.Gossip.Scale;
 
-/// <summary>Calls the HTTP API with a token, in the ways that every release since 0.6.0 supports.</summary>
+/// <summary>Calls the HTTP API with a token, in the ways that every release since 0.7.0 supports.</summary>
 internal sealed class GatewayClient : IDisposable
 {
     /// <summary>Name of the chain that is backfilled and streamed.</summary>
@@ -31,13 +31,6 @@ internal sealed class GatewayClient : IDisposable
         "--set", "http.tokens[0].name=bench", "--set", "http.tokens[0].scopes=read,sync,admin",
         "--set", $"http.tokens[0].hash={Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(Token)))}",
     ];
-
-    /// <summary>Returns the routes that the program has, the newest last.</summary>
-    public async Task<StreamRoute[]> FindRoutesAsync()
-    {
-        using HttpResponseMessage response = await _http.GetAsync($"/v1/chains/{OldChain}/stream?from=2&to=0");
-        return response.StatusCode == HttpStatusCode.NotFound ? [StreamRoute.Blocks] : [StreamRoute.Blocks, StreamRoute.Stream];
-    }
 
     /// <summary>Posts a range, waits until all of it is stored, and returns the blocks per second.</summary>
     /// <exception cref="IOException">The range was already stored, or did not complete.</exception>
@@ -71,8 +64,7 @@ internal sealed class GatewayClient : IDisposable
         return stream.PayloadBytes;
     }
 
-    public Task<SszStream> FollowAsync(StreamRoute route, string chain, ulong from) =>
-        OpenAsync(route, chain, from, route == StreamRoute.Blocks ? "&follow=true" : "");
+    public Task<SszStream> FollowAsync(string chain, ulong from) => OpenAsync(StreamRoute.Stream, chain, from, "");
 
     /// <summary>Checks whether a block of the old chain is stored.</summary>
     public async Task RequireStatusAsync(ulong number, HttpStatusCode expected)

@@ -28,7 +28,7 @@ internal static class SingleProcessRun
         JsonObject settings = await chain.ToSettingsAsync(peer.Rollup, [StreamLoad.Stored], peer.Addresses);
         using SingleProcess opsync = new(figures.Program, settings);
         await opsync.WarmUpAsync(StreamLoad.Stored);
-        foreach (StreamRoute route in await opsync.Gateway.FindRoutesAsync())
+        foreach (StreamRoute route in Enum.GetValues<StreamRoute>())
         {
             await StreamLoad.WarmUpAsync(opsync.Gateway, route);
             TimeSpan before = opsync.ProcessorTime;

@@ -6,6 +6,6 @@ internal enum StreamRoute
     /// <summary><c>blocks?from=</c>, which sends only stored blocks.</summary>
     Blocks,
 
-    /// <summary><c>stream?from=</c>, which 0.6.0 does not have.</summary>
+    /// <summary><c>stream?from=</c>, which also fetches missing blocks and follows the chain.</summary>
     Stream,
 }

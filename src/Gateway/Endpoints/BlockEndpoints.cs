@@ -15,7 +15,7 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Stored blocks, one at a time or as a stream.</summary>
+/// <summary>Stored blocks, one at a time or as a download.</summary>
 internal static class BlockEndpoints
 {
     private const string CallerRankAdvice = "If a complete range has it and its visibleToAll is false, read it with range=ID. "
@@ -33,11 +33,11 @@ internal static class BlockEndpoints
             .WithName("showBlock")
             .WithSummary("Returns a block by height or hash, in the format selected by Accept or 'format'.")
             .WithDescription("With range=ID, reads from that range: 503 while it is running, and 404 once the block is pruned.");
-        group.MapGet("", StreamAsync).RequireAuthorization(Policies.Read).WithMetadata(new DisableRequestTimeoutAttribute())
+        group.MapGet("", DownloadAsync).RequireAuthorization(Policies.Read).WithMetadata(new DisableRequestTimeoutAttribute())
             .Produces(200, contentType: BlockFormats.SszStream, additionalContentTypes: StreamTypes)
             .WithProblems(400, 404, 406, 409, 410, 503)
             .WithName("streamBlocks")
-            .WithSummary("Streams blocks in ascending order from 'from' to 'to'. With follow=true, waits for missing blocks.")
+            .WithSummary("Downloads stored blocks in ascending order from 'from' to 'to'.")
             .WithDescription(
                 "A response with 'to' or range=ID has every requested block, or it fails: with an error status, or by an "
                     + "aborted connection. "
@@ -45,12 +45,11 @@ internal static class BlockEndpoints
                     + "404: a requested block is not stored. "
                     + "409: the range is paused, has failed, or conflicts with stored blocks. "
                     + "410: its blocks were pruned or reorged out, so post it again. 503: retry. "
-                    + "An aborted stream is incomplete: resume with 'from' after the last complete block. "
+                    + "After an aborted connection, discard the blocks and repeat the request: they may have been reorged out. "
                     + "With format=json or format=header, each block is one line of JSON. "
-                    + "Without range=ID, a stream omits blocks that only a range's own anchor verifies. "
-                    + "With follow=true, it waits for a missing block, unless that is below all stored ones "
-                    + "and nothing fetches it. "
-                    + "With neither 'to' nor follow, it ends at the first missing block.");
+                    + "Without range=ID, a download omits blocks that only a range's own anchor verifies. "
+                    + "Without 'to', it ends at the first missing block. "
+                    + "'follow' must be false or absent. To follow the chain, or to resume, use /v1/chains/{chain}/stream.");
     }
 
     private static async Task<IResult> ShowAsync(
@@ -126,10 +125,10 @@ internal static class BlockEndpoints
         return TypedResults.Empty;
     }
 
-    private static async Task<IResult> StreamAsync(
+    private static async Task<IResult> DownloadAsync(
         string chain, ulong from, ulong? to, bool? follow, [AllowedValues("ssz", "wire", "json", "header")] string? format,
         string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        BlockStream stream, PayloadSource payloads, BlockLoader loader, OnDemandBlocks onDemand)
+        BlockDownload download, PayloadSource payloads, BlockLoader loader, OnDemandBlocks onDemand)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format, stream: true) is not { } blockFormat) return UnsupportedFormat(format);
@@ -137,6 +136,7 @@ internal static class BlockEndpoints
         if (context.Request.Query["from"].ToString().Length == 0) return Problem.Bad("bad-range", "from is missing.");
         if (from >= long.MaxValue) return Problem.Bad("bad-range", $"from {from} exceeds the maximum block height.");
         if (to < from) return Problem.Bad("bad-range", $"from {from} is above to {to}.");
+        if (follow == true) return CannotFollow(found, from, to, blockFormat);
         await onDemand.FetchAsync(found.Spec, from);
         RangeReport? completed = null;
         ulong? last = to > long.MaxValue ? long.MaxValue : to;
@@ -147,17 +147,12 @@ internal static class BlockEndpoints
             if (to > owner.Last) return Problem.Bad("bad-range", $"to {to} is above the range, which ends at {owner.Last}.");
             if (await FindRangeFaultAsync(owner, from, context, payloads, loader) is { } fault) return fault;
             last ??= owner.Last;
-            follow = false;   // a block that a complete range lacks will not arrive
             completed = owner;
         }
-        else if (follow != true && await FindMissingAsync(grains.GetReader(found.ChainId), from, last ?? from) is { } missing)
+        else if (await FindMissingAsync(grains.GetReader(found.ChainId), from, last ?? from) is { } missing)
         {
             // An empty or short response would suggest that the other blocks do not exist.
             return NotStored(found, missing, from);
-        }
-        else if (follow == true && await LowestBlockCheck.IsOutOfReachAsync(grains, found, from))
-        {
-            return NotStored(found, from, from);
         }
 
         if (HttpMethods.IsHead(context.Request.Method))
@@ -166,7 +161,17 @@ internal static class BlockEndpoints
             return TypedResults.Empty;
         }
 
-        return await stream.RunAsync(context, new BlockStreamQuery(found, from, last, follow ?? false, blockFormat, completed));
+        return await download.RunAsync(context, new BlockDownloadQuery(found, from, last, blockFormat, completed));
+    }
+
+    private static IResult CannotFollow(GatewayChain chain, ulong from, ulong? to, BlockFormat format)
+    {
+        string end = to is null ? "" : $"&to={to}";
+        string streamFormat = format switch { BlockFormat.Json => "json", BlockFormat.Header => "header", _ => "ssz" };
+        return Problem.Bad(
+            "bad-follow",
+            $"A download cannot follow the chain. Use /v1/chains/{chain.Name}/stream?from={from}{end}&format={streamFormat}, "
+                + "which waits for blocks and reports reorgs. To download stored blocks or a range, omit follow=true.");
     }
 
     private static IResult NotStored(GatewayChain chain, ulong missing, ulong from) => Problem.NotFound(
@@ -182,14 +187,14 @@ internal static class BlockEndpoints
         return run.Range.Last < last ? run.Range.Last + 1 : null;
     }
 
-    /// <summary>Returns the reason why a range cannot be streamed from a height, or null.</summary>
+    /// <summary>Returns the reason why a range cannot be downloaded from a height, or null.</summary>
     private static async Task<IResult?> FindRangeFaultAsync(
         RangeReport range, ulong from, HttpContext context, PayloadSource payloads, BlockLoader loader)
     {
         if (from < range.First) return Problem.Bad("bad-range", $"The range begins at {range.First}.");
         if (from > range.Last + 1) return Problem.Bad("bad-range", $"The range ends at {range.Last}.");
         if (!IsReadable(range)) return NotProven(range);
-        if (from > range.Last) return null;   // a caller resumes after the last block, and nothing is missing
+        if (from > range.Last) return null;   // the download is empty, so nothing is missing
 
         // The status may be seconds old, and pruning may have left the range's upper part.
         BlockPageQuery first = new BlockPageQuery(from, from, 1, 1).Within(range);

@@ -98,15 +98,9 @@ internal static class BlockOpenApi
         },
         "withdrawals", "blobGasUsed", "excessBlobGas", "withdrawalsRoot"));
 
-    private static IOpenApiSchema Line(OpenApiDocument document)
+    private static IOpenApiSchema Line(OpenApiDocument document) => document.Define("BlockLine", new OpenApiSchema
     {
-        IOpenApiSchema reorg = document.Define(nameof(ReorganisationLineJson), ObjectOf(
-            "Announces a reorg to a following stream, which then continues at the height 'first'.",
-            new() { ["reorganisation"] = new OpenApiSchemaReference(nameof(ReorganisationJson), document) }));
-        return document.Define("BlockLine", new OpenApiSchema
-        {
-            Description = "One line of the response.",
-            OneOf = [Envelope(document), Header(document), reorg],
-        });
-    }
+        Description = "One line of the response.",
+        OneOf = [Envelope(document), Header(document)],
+    });
 }

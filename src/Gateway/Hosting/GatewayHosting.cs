@@ -87,7 +87,7 @@ public static class GatewayHosting
         services.AddSingleton<LiveFeeds>();
         services.AddSingleton<BlockPages>();
         services.AddSingleton<ChainTips>();
-        services.AddSingleton<BlockStream>();
+        services.AddSingleton<BlockDownload>();
         services.AddSingleton<ChainStream>();
         services.AddSingleton<BlockLoader>();
         services.AddSingleton(new CallerBudget(() => current.CurrentValue.Limits.BlockBytes));

@@ -199,9 +199,3 @@ internal sealed record ReorganisationJson
 
     public required DateTimeOffset At { get; init; }
 }
-
-/// <summary>A line in a block stream that announces a reorg, after which the affected heights are sent again.</summary>
-internal sealed record ReorganisationLineJson
-{
-    public required ReorganisationJson Reorganisation { get; init; }
-}

@@ -59,7 +59,6 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(HealthJson))]
 [JsonSerializable(typeof(HeaderJson))]
 [JsonSerializable(typeof(ReorganisationJson))]
-[JsonSerializable(typeof(ReorganisationLineJson))]
 internal sealed partial class GatewayJson : JsonSerializerContext
 {
     /// <summary>Maximum JSON nesting depth. No request body of this API exceeds 3.</summary>

@@ -18,7 +18,7 @@ internal static partial class BadRequestText
         ("limit", Paging.LimitAllowed, static t => int.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("from", Height, static t => ulong.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("to", Height, static t => ulong.TryParse(t, CultureInfo.InvariantCulture, out _)),
-        ("follow", "true or false", static t => bool.TryParse(t, out _)),
+        ("follow", "false", static t => bool.TryParse(t, out _)),
         ("force", "true or false", static t => bool.TryParse(t, out _)),
         ("own", "true or false", static t => bool.TryParse(t, out _)),
         ("fleetOnly", "true or false", static t => bool.TryParse(t, out _)),

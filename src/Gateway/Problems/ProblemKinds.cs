@@ -19,6 +19,7 @@ internal static class ProblemKinds
         new(400, "bad-cursor", Retry: false, "`cursor` is not the `next` value of a page"),
         new(400, "bad-deadline", Retry: false, "The deadline has passed"),
         new(400, "bad-driver", Retry: false, "The node's `driver` is invalid"),
+        new(400, "bad-follow", Retry: false, "A download cannot follow the chain. Use the route `/stream`"),
         new(400, "bad-format", Retry: false, "The route does not have this `format`"),
         new(400, "bad-hash", Retry: false, "A hash is not `0x` and 64 hex digits"),
         new(400, "bad-head", Retry: false, "The value of `head` is invalid"),

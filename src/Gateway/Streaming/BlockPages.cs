@@ -8,13 +8,13 @@ using OpSync.Gateway.Telemetry;
 namespace OpSync.Gateway.Streaming;
 
 /// <summary>
-/// Sends the blocks of both kinds of stream, page by page. The next page is read only after the previous one is consumed, so a
+/// Sends the blocks of streams and downloads, page by page. The next page is read only after the previous one is consumed, so a
 /// slow caller holds one page of its own budget and no database connection, and delays no other caller.
 /// </summary>
 internal sealed class BlockPages(
     IOptionsMonitor<GatewaySettings> settings, CallerBudget budget, CallerMetrics metrics, TimeProvider time)
 {
-    /// <summary>The limit on open streams, which both kinds share.</summary>
+    /// <summary>The limit on open streams, which also counts downloads.</summary>
     public StreamSlots Slots { get; } = new(
         "streams", nameof(GatewayLimits.StreamsMax), () => settings.CurrentValue.Limits.Streams, metrics);
 

@@ -170,7 +170,7 @@ internal sealed class ChainFollower(
             // Only here does an empty page always lead to a wait, which makes an outdated one harmless.
             bool isAtTip = bounds.IsBackfilledSoon(wanted) && wanted + TipDistance > bounds.Unsafe?.Number;
             ServedPage page = await (isAtTip
-                ? tips.Read(query.ChainId, _heads!.Sequence, wanted, head).TakeAsync(last)
+                ? tips.ReadAsync(query.ChainId, _heads!.Sequence, wanted, last, head)
                 : ReadAsync(wanted, Math.Min(last, head.Number), head));
             if (page.Blocks is []) continue;
             await fetcher.ReleaseAsync();

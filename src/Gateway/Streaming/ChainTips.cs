@@ -10,41 +10,46 @@ namespace OpSync.Gateway.Streaming;
 /// <summary>Shares the waits and reads of a gateway's followers, so that a new block costs the same for any number.</summary>
 /// <remarks>
 /// A read is shared only for one state of the heads, so a follower that was woken never gets an earlier result. It also expires,
-/// which reveals blocks that changed no head, and those whose notification was lost. Thread-safe.
+/// which reveals blocks that changed no head. Thread-safe.
 /// </remarks>
 internal sealed class ChainTips(IGrainFactory grains, PayloadSource payloads, TimeProvider time)
 {
     /// <summary>Maximum size of the results that are kept for late followers. Streams reserve only what they send.</summary>
     private const long KeptBytesMax = 8 << 20;
 
-    /// <summary>How long a result is shared. This is also the polling interval of followers that nothing wakes.</summary>
+    /// <summary>How long a result is shared.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<ulong, HeadWatch> _watches = [];
     private readonly Lock _lock = new();
-    private readonly Dictionary<ReadKey, SharedRead> _reads = [];
+    private readonly Dictionary<ReadKey, Task<ServedBlock[]>> _reads = [];
     private long _keptBytes;
 
     public HeadWatch HeadsOf(ulong chainId) => _watches.GetOrAdd(chainId, id => new HeadWatch(id, grains, time));
 
     /// <summary>Starts or joins a read. Use it only where an outdated empty result merely delays the stream.</summary>
     /// <param name="sequence">The sequence number of the follower's latest report.</param>
-    /// <param name="descendant">The block to which the result must link; null for the canonical chain.</param>
-    public SharedRead Read(ulong chainId, long sequence, ulong first, BlockId? descendant)
+    /// <param name="descendant">The block to which the result must link.</param>
+    public async Task<ServedPage> ReadAsync(ulong chainId, long sequence, ulong first, ulong last, BlockId descendant)
     {
-        ReadKey key = new(chainId, sequence, first, descendant);
-        BlockPageQuery query = PageSize.Smallest.Query(first, descendant?.Number ?? long.MaxValue) with
+        ServedBlock[] blocks = await JoinAsync(new ReadKey(chainId, sequence, first, descendant));
+        return new ServedPage([.. blocks.TakeWhile(b => b.Block.Number <= last)]);
+    }
+
+    private Task<ServedBlock[]> JoinAsync(ReadKey key)
+    {
+        BlockPageQuery query = PageSize.Smallest.Query(key.First, key.Descendant.Number) with
         {
-            IncludeCallers = descendant is not null,
-            Descendant = descendant,
+            IncludeCallers = true,
+            Descendant = key.Descendant,
         };
         lock (_lock)
         {
-            if (_reads.TryGetValue(key, out SharedRead? known)) return known;
-            SharedRead read = new(payloads.ReadAsync(chainId, query));
-            _reads[key] = read;
-            read.Expired = ExpireAsync(key, read.Blocks);
-            return read;
+            if (_reads.TryGetValue(key, out Task<ServedBlock[]>? known)) return known;
+            Task<ServedBlock[]> reading = payloads.ReadAsync(key.ChainId, query);
+            _reads[key] = reading;
+            ExpireAsync(key, reading).Ignore();
+            return reading;
         }
     }
 
@@ -63,17 +68,5 @@ internal sealed class ChainTips(IGrainFactory grains, PayloadSource payloads, Ti
         lock (_lock) _reads.Remove(key);
     }
 
-    /// <summary>One read for all followers at a height.</summary>
-    internal sealed class SharedRead(Task<ServedBlock[]> blocks)
-    {
-        public Task<ServedBlock[]> Blocks => blocks;
-
-        /// <summary>Completes when the next equal request reads the store again.</summary>
-        public Task Expired { get; set; } = Task.CompletedTask;
-
-        /// <summary>Returns the blocks up to a follower's last height.</summary>
-        public async Task<ServedPage> TakeAsync(ulong last) => new([.. (await blocks).TakeWhile(b => b.Block.Number <= last)]);
-    }
-
-    private readonly record struct ReadKey(ulong ChainId, long Sequence, ulong First, BlockId? Descendant);
+    private readonly record struct ReadKey(ulong ChainId, long Sequence, ulong First, BlockId Descendant);
 }

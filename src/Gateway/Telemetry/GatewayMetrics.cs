@@ -23,13 +23,13 @@ internal sealed class GatewayMetrics : IDisposable
     private volatile Dictionary<ulong, HeadsReport> _heads = [];
 
     public GatewayMetrics(
-        BlockStream streams, CallerBudget budget, LiveFeeds feeds,
+        BlockPages pages, CallerBudget budget, LiveFeeds feeds,
         GatewayClock clock, GrainReportReader reports, FleetMetrics fleet)
     {
         _reports = reports;
         _fleet = fleet;
         _meter.CreateObservableGauge(
-            "opsync.gateway.streams", () => streams.Open, "{stream}", "Open block streams.");
+            "opsync.gateway.streams", () => pages.Slots.Used, "{stream}", "Open block streams.");
         _meter.CreateObservableGauge(
             "opsync.gateway.block.bytes", () => budget.Used, "By", "Bytes of blocks being sent to callers.");
         _meter.CreateObservableGauge(

@@ -46,7 +46,7 @@ public sealed class StreamTests
             "--memory-budget-mib", $"{MemoryMib}", "--set", $"http.limits.blockBytesMib={StreamMib}",
         ]);
         long chain = (long)JsonNode.Parse(await service.Http.GetStringAsync("/v1/chains", Token))!["items"]![0]!["chainId"]!;
-        string path = $"/v1/chains/{chain}/blocks?from={first}&to={last}&follow=true&format=ssz";
+        string path = $"/v1/chains/{chain}/stream?from={first}&to={last}&format=ssz";
 
         Progress progress = new(Clients);
         Task<int>[] clients = [.. Enumerable.Range(0, Clients).Select(i => ReadAsync(service, path, first, i, progress))];
@@ -86,13 +86,14 @@ public sealed class StreamTests
         using HttpResponseMessage response = await http.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, Token);
         response.EnsureSuccessStatusCode();
         await using Stream stream = await response.Content.ReadAsStreamAsync(Token);
-        byte[] head = new byte[12], body = new byte[1 << 20];
+        byte[] head = new byte[1 + sizeof(int)], body = new byte[1 << 20];
         int blocks = 0;
         while (await FillAsync(head) == head.Length)
         {
-            Assert.Equal(first + (ulong)blocks, BinaryPrimitives.ReadUInt64LittleEndian(head));
-            int length = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(8));
+            int length = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(1));
             Assert.Equal(length, await FillAsync(body.AsMemory(0, length)));
+            if (head[0] != 0) continue;   // not a block
+            Assert.Equal(first + (ulong)blocks, BinaryPrimitives.ReadUInt64LittleEndian(body));
             blocks++;
         }
 
