@@ -11,7 +11,7 @@ namespace OpSync.Gateway.Rpc.Tests;
 /// provider fails at random. Each response must equal the reference or be an error.
 /// </summary>
 /// <remarks>
-/// Two documented deviations are allowed: a block that is not stored is null when selected by hash, and a deposit has nonce 0
+/// Two documented deviations are allowed: a block that is not stored is null when selected by hash, and a deposit has no nonce
 /// while its receipt is unavailable.
 /// </remarks>
 [Long]
@@ -196,8 +196,7 @@ public sealed class DifferentialTests : IAsyncDisposable
         if (expected?.DeepClone() is not JsonObject copy) return expected;
         foreach (JsonObject item in (copy["transactions"]?.AsArray().OfType<JsonObject>() ?? [copy]))
         {
-            if ((string?)item["type"] != "0x7e" || !item.ContainsKey("nonce")) continue;
-            item["nonce"] = "0x0";
+            if ((string?)item["type"] == "0x7e") item.Remove("nonce");
         }
 
         return copy;

@@ -91,7 +91,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task Block_is_served_with_deposit_nonce_0_when_the_execution_client_delays_its_receipts()
+    public async Task Deposit_has_no_nonce_while_the_execution_client_delays_its_receipts_and_has_it_afterward()
     {
         int calls = 0;
         using ManualResetEventSlim hasTime = new();
@@ -108,12 +108,15 @@ public sealed class ReceiptTests
         foreach (string number in (string[])["0x7", "0x8", "0x7"])
         {
             JsonNode block = (await host.ResultAsync(Chain, "eth_getBlockByNumber", $"[\"{number}\",true]"))!;
-            Assert.Equal("0x0", (string)block["transactions"]![0]!["nonce"]!);
+            Assert.False(block["transactions"]![0]!.AsObject().ContainsKey("nonce"));
         }
 
         await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref calls)), static count => count > 0);
         Assert.InRange(calls, 1, 3);
         hasTime.Set();
+        await TestTime.UntilAsync(
+            () => host.ResultAsync(Chain, "eth_getTransactionByBlockNumberAndIndex", "[\"0x7\",\"0x0\"]"),
+            static deposit => (string?)deposit!["nonce"] == "0x7");
     }
 
     [Theory]

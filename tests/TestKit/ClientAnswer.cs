@@ -42,7 +42,7 @@ internal static class ClientAnswer
             // transaction type.
             if (key == "nonce" && isDeposit)
             {
-                Assert.Equal("0x0", (string?)ours[key]);
+                Assert.False(ours.ContainsKey(key));
                 continue;
             }
 

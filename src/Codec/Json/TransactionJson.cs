@@ -141,8 +141,9 @@ public static class TransactionJson
     private static void WriteFees(Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
     {
         // With a fee currency, the base fee differs and is available only in the receipt.
-        UInt256 baseFee = position.Receipts?.ElementAtOrDefault(index).BaseFee ?? position.BaseFeePerGas;
-        writer.WriteQuantity("gasPrice"u8, transaction.PriceAt(baseFee));
+        UInt256? baseFee = position.Receipts?.ElementAtOrDefault(index).BaseFee;
+        if (baseFee is not null || transaction.FeeCurrency.IsEmpty)
+            writer.WriteQuantity("gasPrice"u8, transaction.PriceAt(baseFee ?? position.BaseFeePerGas));
         if (!transaction.FeeCurrency.IsEmpty) writer.WriteData("feeCurrency"u8, transaction.FeeCurrency);
         if (transaction.Type is not (TransactionType.DynamicFee or TransactionType.SetCode or TransactionType.FeeCurrency))
             return;
@@ -153,8 +154,8 @@ public static class TransactionJson
     private static void WriteDeposit(
         Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
     {
-        // As execution clients do: 0 where the receipt has none. Without a number ethers throws.
-        writer.WriteQuantity("nonce"u8, position.Receipts?.ElementAtOrDefault(index).DepositNonce ?? 0);
+        // Only the receipt has the nonce. A substitute such as 0 would be indistinguishable from a real one.
+        if (position.Receipts?.ElementAtOrDefault(index).DepositNonce is { } nonce) writer.WriteQuantity("nonce"u8, nonce);
         writer.WriteData("sourceHash"u8, transaction.SourceHash);
         writer.WriteQuantity("mint"u8, transaction.Mint ?? 0);
         if (transaction.IsSystemTransaction) writer.WriteBoolean("isSystemTx"u8, true);

@@ -13,7 +13,7 @@ namespace OpSync.Gateway.Rpc;
 /// <code>
 /// block ──► has a deposit? ──► receipts from cache, store or a client in time? ──► nonce
 ///                 └── no: write as is             ├── request out of time: retryable error
-///                                                 └── unavailable: nonce 0
+///                                                 └── unavailable: omit the nonce
 /// </code>
 /// A block is still served if all clients are unavailable or have pruned it. A read that times out continues, for the next
 /// caller.

@@ -69,10 +69,10 @@ public class DevnetChainTests
             Receipt[]? receipts = DevnetReceipts.Of((int)number);
             using (Utf8JsonWriter writer = new(buffer)) Assert.True(BlockJson.TryWriteFull(writer, view, receipts: receipts));
 
-            // op-geth takes the deposit nonce from the receipt and returns 0x0 if the receipt has none.
+            // Only its receipt has a deposit's nonce.
             foreach (JsonNode? deposit in expected["transactions"]!.AsArray().Where(static t => (string?)t!["type"] == "0x7e"))
             {
-                if (receipts is null) deposit!["nonce"] = "0x0";
+                if (receipts is null) deposit!.AsObject().Remove("nonce");
             }
 
             JsonNode ours = JsonNode.Parse(buffer.WrittenSpan)!;

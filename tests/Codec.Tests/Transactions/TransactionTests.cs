@@ -143,6 +143,13 @@ public class TransactionTests
         Assert.Equal(currency, json.RootElement.TryGetProperty("feeCurrency", out JsonElement named) ? named.GetString() : null);
         Assert.Null(TransactionJson.Read(json.RootElement, out byte[] again));
         Assert.Equal(raw, again);
+
+        // Without the receipt, the base fee in another currency is unknown.
+        ArrayBufferWriter<byte> partial = new();
+        using (Utf8JsonWriter writer = new(partial))
+            TransactionJson.Write(writer, raw, new TransactionPosition(default, 1, 2, 9, PayloadVersion.V4), 0);
+        using JsonDocument withoutReceipt = JsonDocument.Parse(partial.WrittenMemory);
+        Assert.Equal(currency is null, withoutReceipt.RootElement.TryGetProperty("gasPrice", out _));
     }
 
     [Theory]
