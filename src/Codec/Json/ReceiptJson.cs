@@ -178,9 +178,13 @@ public static class ReceiptJson
         bool hasSender = transaction.TryGetSender(out Address sender);
         if (hasSender) writer.WriteData("from"u8, sender);
         else writer.WriteNull("from"u8);
-        if (transaction.To.IsEmpty) writer.WriteNull("to"u8);
+
+        // op-reth reports a post-execution transaction as a call of the zero address that pays no fees.
+        bool isPostExecution = transaction.Type == TransactionType.PostExecution;
+        if (isPostExecution) writer.WriteData("to"u8, default(Address));
+        else if (transaction.To.IsEmpty) writer.WriteNull("to"u8);
         else writer.WriteData("to"u8, transaction.To);
-        if (transaction.To.IsEmpty && hasSender && transaction.Type != TransactionType.PostExecution)
+        if (transaction.To.IsEmpty && hasSender && !isPostExecution)
             writer.WriteData("contractAddress"u8, CreatedBy(sender, receipt.DepositNonce ?? transaction.Nonce));
         else writer.WriteNull("contractAddress"u8);
         writer.WriteQuantity("effectiveGasPrice"u8, transaction.PriceAt(receipt.BaseFee ?? payload.BaseFeePerGas));
@@ -190,22 +194,17 @@ public static class ReceiptJson
             if (receipt.DepositNonce is { } nonce) writer.WriteQuantity("depositNonce"u8, nonce);
             if (receipt.DepositVersion is { } version) writer.WriteQuantity("depositReceiptVersion"u8, version);
         }
-        else if (transaction.Type == TransactionType.PostExecution)
-        {
-            writer.WriteQuantity("blobGasUsed"u8, 0UL);   // it pays no fees and has no data footprint
-        }
         else if (fees is not null)
         {
-            WriteFees(writer, fees, transaction.Bytes);
+            WriteFees(writer, fees, isPostExecution ? default : fees.ComputeFee(transaction.Bytes));
         }
     }
 
-    private static void WriteFees(Utf8JsonWriter writer, L1Fees fees, ReadOnlySpan<byte> transaction)
+    private static void WriteFees(Utf8JsonWriter writer, L1Fees fees, (UInt256 Fee, UInt256 Gas, ulong Footprint) cost)
     {
-        (UInt256 fee, UInt256 gas, ulong footprint) = fees.ComputeFee(transaction);
         writer.WriteQuantity("l1GasPrice"u8, fees.BaseFee);
-        writer.WriteQuantity("l1GasUsed"u8, gas);
-        writer.WriteQuantity("l1Fee"u8, fee);
+        writer.WriteQuantity("l1GasUsed"u8, cost.Gas);
+        writer.WriteQuantity("l1Fee"u8, cost.Fee);
         if (fees.Scalar is { } scalar) writer.WriteString("l1FeeScalar"u8, scalar);
         if (fees.BlobBaseFee is { } blobFee) writer.WriteQuantity("l1BlobBaseFee"u8, blobFee);
         if (fees.BaseFeeScalar is { } baseScalar) writer.WriteQuantity("l1BaseFeeScalar"u8, (ulong)baseScalar);
@@ -219,7 +218,7 @@ public static class ReceiptJson
 
         if (fees.DaFootprintScalar is not { } perByte) return;
         writer.WriteQuantity("daFootprintGasScalar"u8, (ulong)perByte);
-        writer.WriteQuantity("blobGasUsed"u8, footprint);
+        writer.WriteQuantity("blobGasUsed"u8, cost.Footprint);
     }
 
     /// <summary>The address of a contract that a transaction creates (yellow paper, section 7).</summary>

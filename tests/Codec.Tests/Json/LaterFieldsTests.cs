@@ -61,13 +61,6 @@ public sealed class LaterFieldsTests
             receipts.Take(4).Select(static r => (string?)r!["opGasRefund"]));
     }
 
-    [Fact]
-    public void Post_execution_receipt_has_zero_blob_gas_used()
-    {
-        Write(null, Convert.FromHexString("7dcb0101c8c401821388c20207"), out JsonArray receipts, out _);
-        Assert.Equal("0x0", (string?)receipts[^1]!["blobGasUsed"]);
-    }
-
     /// <summary>Block 1 of a sample chain with other transactions, and its receipts with a log each.</summary>
     private static JsonObject Write(byte[]? second, byte[]? last, out JsonArray receipts, out JsonObject header)
     {
