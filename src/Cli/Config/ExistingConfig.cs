@@ -64,7 +64,6 @@ internal static class ExistingConfig
         if (known.ContainsKey("rollup")) chain.Remove("network");
         if (known.ContainsKey("name") || known.ContainsKey("network")) chain.Remove("name");
         if (known["follow"] is JsonObject follow && follow.ContainsKey("finality")) chain.Remove("follow");
-        if (known.ContainsKey("historySource") && !hasSource) chain.Remove("historySource");
         foreach (string list in Lists.Where(l => chain.ContainsKey(l) && !(l == "source" && hasSource)))
         {
             string[] all = [.. Texts(known[list]).Union(Texts(chain[list]))];

@@ -50,6 +50,26 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
         return found;
     }
 
+    /// <summary>Probes an op-node's URL as an RPC provider. Returns null if it serves no execution client's methods.</summary>
+    public async Task<ProbedNode?> ProbeProviderAsync(Uri url, CancellationToken cancellationToken)
+    {
+        NodeRpc node = Connect(url, secret: null, cancellationToken);
+        (JsonElement id, NodeRpcResponse? failure) = await node.CallAsync("eth_chainId", "[]", JsonValueKind.String);
+        if (failure is { IsTransient: true })
+        {
+            return new ProbedNode(url, ProbedNodeKind.None)
+            {
+                Fault = $"Cannot tell whether this is an op-node or an RPC provider, because eth_chainId failed: {failure.Text}. "
+                    + "Try again, or name it with --source.",
+            };
+        }
+
+        if (failure is not null || id.Number() is not { } chain) return null;
+        ProbedNode found = await ProbeClientAsync(url, node, chain, secret: null, cancellationToken) with { IsProvider = true };
+        _results[url] = found;
+        return found;
+    }
+
     /// <summary>Returns whether the URL is an op-supernode, which detects blocks that are invalidated by other chains.</summary>
     public async Task<bool> IsSupernodeAsync(Uri url, CancellationToken cancellationToken)
     {

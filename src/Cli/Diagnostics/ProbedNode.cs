@@ -54,6 +54,9 @@ internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
     /// <summary>True for an op-supernode, which must be the only driver of its clients.</summary>
     public bool IsSupernode { get; init; }
 
+    /// <summary>True for a JSON-RPC URL that also serves an op-node's methods, which no single client does.</summary>
+    public bool IsProvider { get; init; }
+
     /// <summary>True for a source without P2P, and for its execution client. Their head advances once per batch.</summary>
     public bool HasOnlyBatchedBlocks { get; init; }
 

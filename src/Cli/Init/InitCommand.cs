@@ -27,6 +27,8 @@ internal static class InitCommand
             "--source", "URL", "Node to trust for safe and finalized heads, or none (default: all op-nodes)");
         Option<string?> sourceKind = Flag.Of<string?>(
             "--source-kind", "KIND", "supernode if the source is a proxy for op-supernodes, or follows one (default: detected)");
+        Option<string?> historySource = Flag.Of<string?>(
+            "--history-source", "URL", "Execution client to trust for old blocks' hashes (default: one on the source's host)");
         Option<string?> signer = Flag.Of<string?>(
             "--signer", "ADDRESS", "Address that signs new blocks; built in for known networks");
         Option<string?> l1 = new("--l1") { Description = "L1 endpoint from which to read the signer", HelpName = "URL" };
@@ -48,7 +50,7 @@ internal static class InitCommand
         };
         Command command = new("init", "Set up a service: probe your nodes, check connectivity and write opsync.json.")
         {
-            urls, observe, secrets, source, sourceKind, signer, l1, rollup, keep, dataDir, config, force,
+            urls, observe, secrets, source, sourceKind, historySource, signer, l1, rollup, keep, dataDir, config, force,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -74,6 +76,7 @@ internal static class InitCommand
                 JwtSecrets = ValueParser.Items(parsed.GetValue(secrets)),
                 Source = parsed.GetValue(source),
                 SourceKind = parsed.GetValue(sourceKind),
+                HistorySource = parsed.GetValue(historySource),
                 Signer = parsed.GetValue(signer),
                 L1 = parsed.GetValue(l1),
                 Rollup = parsed.GetValue(rollup),
@@ -170,9 +173,14 @@ internal static class InitCommand
         ServiceConfig? written = ExistingConfig.ParseConfig(target);
         string name = InitConfigBuilder.Within(target, Environment.CurrentDirectory);
         Console.Out.WriteLine($"\nWrote {name}. With this configuration, OpSync");
-        sentences = [.. sentences, .. DescribeKeptModes(written, chains.Any(static c => c.IsObserved))];
-        foreach (string sentence in sentences.Concat(written?.Chains.Select(DescribeRetention) ?? []))
-            Terminal.WriteOutput($"  - {sentence}.", indent: 4);
+        sentences =
+        [
+            .. sentences,
+            .. DescribeKeptModes(written, chains.Any(static c => c.IsObserved)),
+            .. written?.Chains.Select(DescribeHistorySource).OfType<string>() ?? [],
+            .. written?.Chains.Select(DescribeRetention) ?? [],
+        ];
+        foreach (string sentence in sentences) Terminal.WriteOutput($"  - {sentence}.", indent: 4);
 
         IReadOnlyList<CheckResult> supply = written is null
             ? [CheckResult.Skipped("backfill", "the file has errors. 'opsync config check' lists them.")]
@@ -184,6 +192,17 @@ internal static class InitCommand
         Console.Out.WriteLine(await ExistingConfig.DescribeReloadAsync(target, cancellationToken) is { } running
             ? $"\n{running}\nNext:  opsync status --watch" : $"\nNext:  opsync up --config {name}\nThen:  opsync status --watch");
         Console.Out.WriteLine($"If something is wrong:  opsync doctor{flag}");
+    }
+
+    /// <summary>Before Isthmus, an op-node supplies a block's hash only if its client has that block's state.</summary>
+    private static string? DescribeHistorySource(ChainConfig chain)
+    {
+        string subject = $"for the hashes of old blocks of {chain.Name}";
+        if (chain.Following.HistorySource is { } url)
+            return $"trusts {url.Authority} {subject}. To trust another execution client, use --history-source URL";
+        return chain.Following.Sources.Count > 0
+            ? $"trusts only the source {subject}. To also trust an execution client, use --history-source URL"
+            : null;
     }
 
     private static string DescribeRetention(ChainConfig chain)

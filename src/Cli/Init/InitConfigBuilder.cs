@@ -32,6 +32,9 @@ internal sealed record InitChain(ulong Id, string? Network, string Name, byte[]?
     /// <summary>The JSON-RPC URL of the source's execution client, if it was entered at a prompt.</summary>
     public Uri? SourceRpc { get; init; }
 
+    /// <summary>The history source to write; null to leave it unchanged.</summary>
+    public Uri? HistorySource { get; init; }
+
     /// <summary>The retention policy to write; null to leave it unchanged.</summary>
     public string? Keep { get; init; }
 
@@ -155,7 +158,8 @@ internal static class InitConfigBuilder
         List<string> summary)
     {
         // A node that has only batched blocks would count as stalled between any two batches.
-        ProbedNode[] observed = [.. nodes.Where(static n => n is { IsSupernode: false, HasOnlyBatchedBlocks: false })];
+        ProbedNode[] observed =
+            [.. nodes.Where(static n => n is { IsSupernode: false, IsProvider: false, HasOnlyBatchedBlocks: false })];
         foreach (ProbedNode node in observed)
         {
             JsonObject json = new() { ["name"] = NameOf(node, observed, names) };
@@ -184,8 +188,10 @@ internal static class InitConfigBuilder
     /// <summary>The first JSON-RPC URL is that of the source's client, unless a prompt supplied that one.</summary>
     private static bool IsPartOfSource(ProbedNode node, InitChain chain, ProbedNode[] nodes) =>
         chain.Sources.Any(source => source.Url == node.Url)
-        || (chain is { Sources.Count: > 0, SourceRpc: null }
-            && node == nodes.FirstOrDefault(static n => n.Kind == ProbedNodeKind.Execution));
+        || (chain is { Sources.Count: > 0, SourceRpc: null } && node == FirstClient(nodes));
+
+    private static ProbedNode? FirstClient(ProbedNode[] nodes) =>
+        Array.Find(nodes, static n => n is { Kind: ProbedNodeKind.Execution, IsProvider: false });
 
     private static bool HasSupernode(ProbedNode node, ProbedNode[] nodes) =>
         node.Kind != ProbedNodeKind.OpNode && nodes.Any(n => n.IsSupernode && IsOnSameHost(n, node))
@@ -208,7 +214,7 @@ internal static class InitConfigBuilder
         }
 
         AddTrust(json, chain, summary);
-        AddHistorySource(json, chain, nodes, summary);
+        if (chain.HistorySource is { } history) json["historySource"] = history.OriginalString;
         AddDataSources(json, chain, nodes, peers, summary);
         if (chain.IsLive) json["follow"] = new JsonObject { ["finality"] = "proven" };
         if (chain.Keep is { } keep) json["keep"] = keep;
@@ -244,17 +250,6 @@ internal static class InitConfigBuilder
             summary.Add($"cannot follow a change of the block signer of {chain.Name}: set chains[].l1, or use --l1 URL");
     }
 
-    /// <summary>Before Isthmus, an op-node supplies a block's hash only if its client has that block's state.</summary>
-    private static void AddHistorySource(JsonObject json, InitChain chain, ProbedNode[] nodes, List<string> summary)
-    {
-        // For a source that has only batched blocks, the other URL is that of a provider, which is not trusted.
-        if (chain.Sources.Count == 0 || chain.Sources.Any(static s => s.Kind != ProbedNodeKind.OpNode || s.HasOnlyBatchedBlocks))
-            return;
-        if ((chain.SourceRpc ?? nodes.FirstOrDefault(static n => n.Kind == ProbedNodeKind.Execution)?.Url) is not { } url) return;
-        json["historySource"] = url.OriginalString;
-        summary.Add($"trusts {url.Authority} as the source's client, for the hashes of old blocks");
-    }
-
     private static void AddDataSources(JsonObject json, InitChain chain, ProbedNode[] nodes, string[] peers, List<string> summary)
     {
         if (peers.Length > 0)
@@ -266,10 +261,11 @@ internal static class InitConfigBuilder
                 + (chain.Network is null ? "" : ", and to discovered peers"));
         }
 
-        List<Uri> endpoints = [.. nodes.Where(static n => n.Kind == ProbedNodeKind.Execution).Select(static n => n.Url)];
+        IEnumerable<ProbedNode> clients = nodes.Where(static n => n.Kind == ProbedNodeKind.Execution);
 
-        // In observe mode, the first JSON-RPC URL is that of the source's client. The others are replicas.
-        if (chain.IsObserved) endpoints = [.. endpoints.Take(1)];
+        // In observe mode, the first client is that of the source. The others are replicas.
+        if (chain.IsObserved) clients = clients.Where(n => n.IsProvider || n == FirstClient(nodes));
+        List<Uri> endpoints = [.. clients.Select(static n => n.Url)];
         if (chain.SourceRpc is { } sourceRpc) endpoints.Add(sourceRpc);
         if (endpoints.Count == 0) return;
         json["endpoints"] = new JsonArray([.. endpoints.Select(static u => JsonValue.Create(u.OriginalString))]);

@@ -28,6 +28,9 @@ internal sealed record InitAnswers
     /// <summary>The value of <c>chains[].sourceKind</c> for every chain with a trusted source.</summary>
     public string? SourceKind { get; init; }
 
+    /// <summary>The execution client to trust for the hashes of its chain's old blocks.</summary>
+    public string? HistorySource { get; init; }
+
     /// <summary>Block signer address for a chain that is not a known network.</summary>
     public string? Signer { get; init; }
 
@@ -93,10 +96,27 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
                 : $"{closed.DisplayUrl} rejects all secrets specified with --jwt-secret.");
         }
 
+        for (int i = 0; i < found.Length; i++) found[i] = await DetectProviderAsync(found[i], cancellationToken);
         found = await ExpandSupernodesAsync(found, cancellationToken);
         found = [.. found.Select(n => n.CompareWithSources(found))];
         ProbedNode[] marked = await Task.WhenAll(found.Select(n => MarkDriverlessAsync(n, found, cancellationToken)));
         return await DuplicateNodeDetector.MarkAsync(marked, cancellationToken);
+    }
+
+    /// <summary>
+    /// Some RPC providers forward an op-node's methods. As an op-node, a provider would become a trusted source and could supply
+    /// the chain's rules, so it counts as one only if --source names it.
+    /// </summary>
+    private async Task<ProbedNode> DetectProviderAsync(ProbedNode node, CancellationToken cancellationToken)
+    {
+        bool isNamed = answers.Source is { } source and not NoSource && IsSourceAt(node, ReadUrl(source));
+        if (node.Kind != ProbedNodeKind.OpNode || isNamed) return node;
+        if (await prober.ProbeProviderAsync(node.Url, cancellationToken) is not { } provider) return node;
+        if (provider.Fault is not null) return provider;
+        Terminal.WriteError(
+            $"{node.DisplayUrl} serves the methods of an op-node and of an execution client, as an RPC provider does, "
+            + "so it is not trusted by default. To trust it, name it with --source.");
+        return provider;
     }
 
     /// <summary>
@@ -146,6 +166,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     /// <summary>Returns the chains of the usable nodes, each with its rules, trusted sources and signer.</summary>
     public async Task<IReadOnlyList<InitChain>> ChooseAsync(IReadOnlyList<ProbedNode> nodes, CancellationToken cancellationToken)
     {
+        ProbedNode? history = await ProbeHistorySourceAsync(nodes, cancellationToken);
         List<InitChain> chains = [];
         foreach (IGrouping<ulong, ProbedNode> group in nodes.GroupBy(static n => n.ChainId))
         {
@@ -155,7 +176,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
                 ? await ChooseSignerAsync(chain, chain.Network is not null || group.Any(static n => n.SystemConfig is not null))
                 : (null, await AskForL1Async(chain));
             DateTimeOffset recent = TimeProvider.System.GetUtcNow() - LiveHeadAgeMax;
-            chains.Add(chain with
+            chain = chain with
             {
                 SourceKind = answers.SourceKind ?? await AskForSourceKindAsync(chain),
                 IsObserved = answers.Observes,
@@ -164,12 +185,39 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
                 IsLive = chain.Network is not null || group.Any(n => n.Head?.Time >= recent),
                 SourceRpc = await AskForSourceRpcAsync(chain, [.. group], cancellationToken),
                 Keep = answers.Keep ?? await AskForKeepAsync(chain),
-            });
+            };
+            Uri? historySource = history?.ChainId == chain.Id ? history.Url : InferHistorySource(chain, group);
+            chains.Add(chain with { HistorySource = historySource });
         }
 
         if (answers.Source is { } source and not NoSource && !chains.Exists(static c => c.Sources.Count > 0))
             throw new UsageException($"--source '{source}' is not one of the usable nodes.");
         return chains;
+    }
+
+    /// <summary>Probes the client that --history-source names. Returns null without that flag.</summary>
+    private async Task<ProbedNode?> ProbeHistorySourceAsync(IReadOnlyList<ProbedNode> nodes, CancellationToken cancellationToken)
+    {
+        if (answers.HistorySource is not { } named) return null;
+        ProbedNode found = await prober.ProbeAsync(ReadUrl(named), [], cancellationToken);
+        if (found.Kind == ProbedNodeKind.Execution && nodes.Any(n => n.ChainId == found.ChainId)) return found;
+        throw new UsageException($"Invalid --history-source {found.DisplayUrl}. "
+            + (found.Fault ?? "Expected the JSON-RPC URL of an execution client on the chain of the listed nodes."));
+    }
+
+    /// <summary>
+    /// Returns a client on a trusted source's host. Any other URL may be that of an RPC provider, and a history source decides
+    /// which old blocks are canonical.
+    /// </summary>
+    private Uri? InferHistorySource(InitChain chain, IEnumerable<ProbedNode> nodes)
+    {
+        if (answers.Source is null && ExistingConfig.ChainSetting(config, chain.Id, "historySource") is not null) return null;
+
+        // An execution client as a source supplies all hashes itself. One with only batched blocks is usually a proxy for a pool.
+        if (chain.Sources.Any(static s => s.Kind != ProbedNodeKind.OpNode || s.HasOnlyBatchedBlocks)) return null;
+        return nodes.Where(static n => n is { Kind: ProbedNodeKind.Execution, IsProvider: false })
+            .Select(static n => (Uri?)n.Url).Prepend(chain.SourceRpc)
+            .FirstOrDefault(url => chain.Sources.Any(source => source.Url.IdnHost == url?.IdnHost));
     }
 
     private async Task<InitChain> NameAsync(ulong id, ProbedNode[] nodes)

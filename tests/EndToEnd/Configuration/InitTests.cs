@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json.Nodes;
 using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Init;
@@ -16,6 +17,8 @@ public sealed class InitTests : IDisposable
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     private string Config => _temp["opsync.json"];
+
+    private JsonNode WrittenChain => JsonNode.Parse(File.ReadAllText(Config))!["chains"]![0]!;
 
     public void Dispose() => _temp.Dispose();
 
@@ -49,6 +52,73 @@ public sealed class InitTests : IDisposable
         Assert.Null(written["nodes"]![1]!["rpc"]);   // the RPC URL is that of the source's client
         Opsync.Result check = await Opsync.RunAsync("config", "check", "--config", Config);
         Assert.Contains("chain 901", check.ExpectExit(0).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task History_source_is_a_client_on_the_host_of_the_source_or_the_named_one()
+    {
+        Skip.UnlessLoopbackAliases();
+        await using RpcEndpoint opNode = OpNode(), client = Client(), provider = Client(address: IPAddress.Parse("127.0.0.2"));
+
+        string advice = await InitAsync($"{opNode.Url}", $"{provider.Url}");
+        Assert.Null(WrittenChain["historySource"]);
+        Assert.Contains("trusts only the source", advice, StringComparison.Ordinal);
+        Assert.Contains("--history-source", advice, StringComparison.Ordinal);
+
+        string inferred = await InitAsync($"{opNode.Url}", $"{provider.Url}", $"{client.Url}");
+        Assert.Equal($"{client.Url}", (string?)WrittenChain["historySource"]);
+        Assert.Contains($"trusts {client.Url.Authority} for", inferred, StringComparison.Ordinal);
+
+        // The named client replaces the inferred one, and a later run keeps it.
+        await InitAsync($"{opNode.Url}", $"{client.Url}", "--history-source", $"{provider.Url}");
+        await InitAsync($"{opNode.Url}", $"{client.Url}");
+        Assert.Equal($"{provider.Url}", (string?)WrittenChain["historySource"]);
+    }
+
+    [Fact]
+    public async Task History_source_that_is_no_client_of_the_chain_is_rejected()
+    {
+        await using RpcEndpoint opNode = OpNode(), foreign = Client(chain: 10);
+        foreach (RpcEndpoint named in (RpcEndpoint[])[opNode, foreign])
+        {
+            Opsync.Result result =
+                await Opsync.RunAsync("init", $"{opNode.Url}", "--history-source", $"{named.Url}", "--config", Config);
+
+            Assert.Contains("Invalid --history-source", result.ExpectExit(2).Error, StringComparison.Ordinal);
+            Assert.False(File.Exists(Config));
+        }
+    }
+
+    [Fact]
+    public async Task Provider_that_forwards_op_node_methods_is_only_an_endpoint_unless_it_is_named_as_the_source()
+    {
+        await using RpcEndpoint opNode = OpNode(), provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
+        {
+            Method = static m => m is "eth_chainId" or "eth_getBlockByNumber" ? null : DevnetOpNode.AnswerClosed(m),
+        };
+
+        await InitAsync("--observe", $"{provider.Url}", $"{opNode.Url}");
+        Assert.Equal($"{opNode.Url}", $"{WrittenChain["source"]}");
+        Assert.Equal([$"{provider.Url}"], WrittenChain["endpoints"]!.AsArray().Select(static e => (string)e!));
+        Assert.Null(WrittenChain["historySource"]);
+        Assert.Single(WrittenChain.Root["nodes"]!.AsArray());
+
+        await InitAsync($"{provider.Url}", "--source", $"{provider.Url}");
+        Assert.Equal($"{provider.Url}", $"{WrittenChain["source"]}");
+    }
+
+    [Fact]
+    public async Task Provider_that_rate_limits_its_detection_is_not_trusted()
+    {
+        await using RpcEndpoint provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
+        {
+            Method = static m => m == "eth_chainId"
+                ? "\"error\":{\"code\":429,\"message\":\"rate limit exceeded\"}" : DevnetOpNode.AnswerClosed(m),
+        };
+
+        (await Opsync.RunAsync("init", $"{provider.Url}", "--config", Config)).ExpectExit(1);
+
+        Assert.False(File.Exists(Config));
     }
 
     [Fact]
@@ -254,11 +324,15 @@ public sealed class InitTests : IDisposable
 
     private static RpcEndpoint OpNode() => new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Method = DevnetOpNode.Answer };
 
-    private static RpcEndpoint Client(ulong? chain = null) => new(chain ?? DevnetBlocks.ChainId, DevnetBlocks.Find)
-    {
-        Method = static m => m is "eth_chainId" or "web3_clientVersion" or "eth_getBlockByNumber"
-            ? null : DevnetOpNode.AnswerClosed("none"),
-    };
+    private static RpcEndpoint Client(ulong? chain = null, IPAddress? address = null) =>
+        new(chain ?? DevnetBlocks.ChainId, DevnetBlocks.Find, address)
+        {
+            Method = static m => m is "eth_chainId" or "web3_clientVersion" or "eth_getBlockByNumber"
+                ? null : DevnetOpNode.AnswerClosed("none"),
+        };
+
+    private async Task<string> InitAsync(params string[] arguments) =>
+        (await Opsync.RunAsync(["init", .. arguments, "--config", Config, "--force"])).ExpectExit(0).Output;
 
     private async Task<string> SecretAsync(ScriptedEngine engine)
     {
