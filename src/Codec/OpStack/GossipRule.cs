@@ -33,6 +33,11 @@ public enum GossipRule : byte
     /// <summary>It is more than 5 seconds ahead of our clock.</summary>
     TooEarly,
 
+    /// <summary>
+    /// The block has a transaction without bytes, or takes the place of genesis. No client can execute it, but op-node relays it.
+    /// </summary>
+    Unusable,
+
     /// <summary>The stated block hash is not that of the block.</summary>
     WrongHash,
 
@@ -69,7 +74,7 @@ public static class GossipRules
 {
     /// <summary>True if the message is dropped without a penalty.</summary>
     public static bool IsIgnored(this GossipRule rule) =>
-        rule is GossipRule.NoSigner or GossipRule.OtherLayout or GossipRule.Seen or GossipRule.Unlinked;
+        rule is GossipRule.NoSigner or GossipRule.Unusable or GossipRule.OtherLayout or GossipRule.Seen or GossipRule.Unlinked;
 
     /// <summary>True if the message is dropped and its sender should have rejected it.</summary>
     public static bool IsRejected(this GossipRule rule) => rule != GossipRule.None && !rule.IsIgnored();

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Snappy;
+using OpSync.Codec.Varint;
 
 namespace OpSync.Codec.OpStack;
 
@@ -20,6 +21,12 @@ public sealed class GossipedBlockReader(ChainSpec chain, int bufferSize = 0)
     /// <summary>Bytes of an id.</summary>
     public const int IdSize = 20;
 
+    /// <summary>Snappy's length has up to 5 bytes, but op-node accepts and relays one that is padded to 10.</summary>
+    private const int LengthSizeMax = Uvarint.SizeMax;
+
+    /// <summary>The bit of a recovery ID that marks a compressed public key in Bitcoin's compact signatures.</summary>
+    private const byte CompressedKeyFlag = 4;
+
     private readonly ScratchBuffer _scratch = new(bufferSize);
     private int _length;
     private PayloadVersion _version;
@@ -35,7 +42,7 @@ public sealed class GossipedBlockReader(ChainSpec chain, int bufferSize = 0)
 
     /// <summary>Decodes and validates a message.</summary>
     /// <param name="version">Payload version of the message's topic.</param>
-    /// <param name="block">The block, if decoding got that far.</param>
+    /// <param name="block">The block, if it broke no rule.</param>
     /// <param name="signer">The recovered signer, if decoding got that far.</param>
     public GossipRule Read(
         ReadOnlySpan<byte> data, PayloadVersion version, BlockSigners signers, long unixSeconds, out L2BlockRef block,
@@ -47,16 +54,17 @@ public sealed class GossipedBlockReader(ChainSpec chain, int bufferSize = 0)
         GossipRule rule = Decompress(data, out int length);
         if (rule != GossipRule.None) return rule;
         if (signers.Current is null) return GossipRule.NoSigner;
+        NormalizeRecoveryId();
         ReadOnlySpan<byte> ssz = _scratch.Bytes.AsSpan(BlockSignature.Size, length - BlockSignature.Size);
         if (!BlockSignature.TryRecover(Chain.ChainId, ssz, Signature, out signer) || !signers.Contains(signer))
             return GossipRule.WrongSigner;
         if (ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView payload) != PayloadFault.None)
             return GossipRule.BadPayload;
-        if (payload.Transactions.ContainsEmpty()) return GossipRule.BadPayload;
         Timestamp = payload.Timestamp;
         rule = Validate(payload, unixSeconds);
         if (rule != GossipRule.None) return rule;
-        if (!L2BlockRef.TryRead(payload, Chain, out block)) return GossipRule.BadPayload;
+        if (!L2BlockRef.TryRead(payload, Chain, out L2BlockRef accepted)) return GossipRule.Unusable;
+        block = accepted;
         _length = length;
         _version = version;
         return GossipRule.None;
@@ -72,9 +80,9 @@ public sealed class GossipedBlockReader(ChainSpec chain, int bufferSize = 0)
     /// <param name="id">Room for <see cref="IdSize"/> bytes.</param>
     public void WriteId(string topic, ReadOnlySpan<byte> data, Span<byte> id)
     {
-        SnappyFault fault = SnappyBlock.TryReadLength(data, out int length, out _);
+        SnappyFault fault = SnappyBlock.TryReadLength(data, out int length, out _, LengthSizeMax);
         if (length > PayloadByNumber.SizeMax) fault = SnappyFault.TooLarge;
-        if (fault == SnappyFault.None) fault = SnappyBlock.Decompress(data, _scratch.Reserve(length), out length);
+        if (fault == SnappyFault.None) fault = SnappyBlock.Decompress(data, _scratch.Reserve(length), out length, LengthSizeMax);
         _length = 0;
         bool isDecompressed = fault == SnappyFault.None;
         Span<byte> head = stackalloc byte[sizeof(uint) + sizeof(ulong)];
@@ -93,19 +101,26 @@ public sealed class GossipedBlockReader(ChainSpec chain, int bufferSize = 0)
     private GossipRule Decompress(ReadOnlySpan<byte> data, out int length)
     {
         // Stop early if the data cannot produce the declared length. op-node detects this during decompression.
-        SnappyFault fault = SnappyBlock.TryReadLength(data, out length, out _);
+        SnappyFault fault = SnappyBlock.TryReadLength(data, out length, out _, LengthSizeMax);
         if (fault == SnappyFault.TooLarge || length > PayloadByNumber.SizeMax) return GossipRule.TooLarge;
         if (fault == SnappyFault.BadHeader || data.IsEmpty) return GossipRule.BadLength;
         if (fault != SnappyFault.None) return GossipRule.BadSnappy;
         if (length <= BlockSignature.Size) return GossipRule.TooShort;
-        fault = SnappyBlock.Decompress(data, _scratch.Reserve(length), out length);
+        fault = SnappyBlock.Decompress(data, _scratch.Reserve(length), out length, LengthSizeMax);
         return fault == SnappyFault.None ? GossipRule.None : GossipRule.BadSnappy;
     }
+
+    /// <summary>
+    /// op-node is built without cgo, and go-ethereum then ignores <see cref="CompressedKeyFlag"/>. Anyone can set that bit, and
+    /// op-nodes relay only the first copy of a block. The signature is stored without it, because other verifiers reject it.
+    /// </summary>
+    private void NormalizeRecoveryId() => _scratch.Bytes[BlockSignature.Size - 1] &= byte.MaxValue ^ CompressedKeyFlag;
 
     private GossipRule Validate(in ExecutionPayloadView payload, long unixSeconds)
     {
         if (payload.Timestamp < (ulong)Math.Max(0, unixSeconds - GossipTimes.PastMaxSeconds)) return GossipRule.TooOld;
         if (payload.Timestamp > (ulong)Math.Max(0, unixSeconds + GossipTimes.FutureMaxSeconds)) return GossipRule.TooEarly;
+        if (payload.Transactions.ContainsEmpty()) return GossipRule.Unusable;
         if (payload.ComputeBlockHash() != payload.BlockHash) return GossipRule.WrongHash;
         if (payload.ExcessBlobGas != 0) return GossipRule.BlobGas;
         if (payload.BlobGasUsed != 0 && Chain.ForkAt(payload.Timestamp) < Fork.Jovian)

@@ -1,3 +1,6 @@
+using System.Buffers;
+using OpSync.Codec.Varint;
+
 namespace OpSync.Codec.Snappy;
 
 /// <summary>
@@ -38,40 +41,37 @@ public static class SnappyBlock
 
     /// <summary>Reads the content length, so that the caller can validate it before allocating.</summary>
     /// <param name="headerSize">Size of the length field.</param>
+    /// <param name="headerSizeMax">Maximum size of the length field, for a protocol that allows more than the format.</param>
     /// <returns>
     /// <see cref="SnappyFault.Truncated"/> also if too few bytes follow to produce that length: an element yields at most 64
     /// bytes from 3. <see cref="SnappyFault.TooLarge"/> for 2 GiB or more.
     /// </returns>
-    public static SnappyFault TryReadLength(ReadOnlySpan<byte> source, out int length, out int headerSize)
+    public static SnappyFault TryReadLength(
+        ReadOnlySpan<byte> source, out int length, out int headerSize, int headerSizeMax = HeaderSizeMax)
     {
         length = 0;
         headerSize = 0;
-        ulong value = 0;
-        for (int i = 0; i < HeaderSizeMax; i++)
-        {
-            if (i == source.Length) return SnappyFault.Truncated;
-            value |= (ulong)(source[i] & 0x7f) << (7 * i);
-            if (source[i] >= 0x80) continue;
-
-            if (value > uint.MaxValue) return SnappyFault.BadHeader;
-            if (value > int.MaxValue) return SnappyFault.TooLarge;
-            if (value * 3 > (ulong)(source.Length - i - 1) * 64) return SnappyFault.Truncated;
-            length = (int)value;
-            headerSize = i + 1;
-            return SnappyFault.None;
-        }
-
-        return SnappyFault.BadHeader;
+        ReadOnlySpan<byte> header = source[..Math.Min(source.Length, headerSizeMax)];
+        OperationStatus status = Uvarint.Read(header, out ulong value, out int size, canonical: false);
+        if (status == OperationStatus.NeedMoreData && header.Length < headerSizeMax) return SnappyFault.Truncated;
+        if (status != OperationStatus.Done || value > uint.MaxValue) return SnappyFault.BadHeader;
+        if (value > int.MaxValue) return SnappyFault.TooLarge;
+        if (value * 3 > (ulong)(source.Length - size) * 64) return SnappyFault.Truncated;
+        length = (int)value;
+        headerSize = size;
+        return SnappyFault.None;
     }
 
     /// <summary>Decompresses a block.</summary>
     /// <param name="target">Its length is the limit. No byte after the declared content is written; after a fault the bytes
     /// before are undefined.</param>
     /// <param name="written">Bytes of content, 0 after a fault.</param>
-    public static SnappyFault Decompress(ReadOnlySpan<byte> source, Span<byte> target, out int written)
+    /// <param name="headerSizeMax">As for <see cref="TryReadLength"/>.</param>
+    public static SnappyFault Decompress(
+        ReadOnlySpan<byte> source, Span<byte> target, out int written, int headerSizeMax = HeaderSizeMax)
     {
         written = 0;
-        SnappyFault fault = TryReadLength(source, out int length, out int headerSize);
+        SnappyFault fault = TryReadLength(source, out int length, out int headerSize, headerSizeMax);
         if (fault != SnappyFault.None) return fault;
         if (length > target.Length) return SnappyFault.TooLarge;
 

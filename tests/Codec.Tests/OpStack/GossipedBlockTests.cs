@@ -69,7 +69,7 @@ public sealed class GossipedBlockTests
     {
         byte[] ssz = Block.Ssz, signature = Sequencer.Sign(ssz);
         Assert.Equal(GossipRule.BadLength, Validate([], Now));
-        Assert.Equal(GossipRule.BadLength, Validate([0xff, 0xff, 0xff, 0xff, 0xff, 0xff], Now));
+        Assert.Equal(GossipRule.BadLength, Validate([0xff, 0xff, 0xff, 0xff, 0xff, 0x7f], Now));
         Assert.Equal(GossipRule.TooLarge, Validate(Compress(new byte[PayloadByNumber.SizeMax + 1]), Now));
         Assert.Equal(GossipRule.TooShort, Validate(Compress(new byte[BlockSignature.Size]), Now));
         byte[] cut = Sequencer.ToMessage(Block);

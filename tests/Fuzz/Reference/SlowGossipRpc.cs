@@ -12,7 +12,7 @@ internal sealed class SlowGossipRpc
     /// <summary>Lines in their order within each kind.</summary>
     public Dictionary<string, List<string>> Lines { get; } = [];
 
-    /// <summary>Some part is not valid protobuf.</summary>
+    /// <summary>Some part is not valid protobuf. The inside of a message does not count, because peers relay it.</summary>
     public bool IsMalformed { get; private set; }
 
     /// <summary>Some limit is exceeded.</summary>
@@ -23,7 +23,7 @@ internal sealed class SlowGossipRpc
         foreach ((int field, byte[] part) in Parts(body))
         {
             if (field == 1) AddSubscription(Fields(part));
-            if (field == 2) AddMessage(Fields(part));
+            if (field == 2) AddMessage(SlowProtobuf.LeadingFields(part));
             if (field != 3) continue;
             foreach ((int kind, byte[] item) in Parts(part).Where(p => p.Field <= 5)) AddControl(kind, Fields(item));
         }
@@ -40,7 +40,8 @@ internal sealed class SlowGossipRpc
     private void AddMessage(List<(int Field, int Wire, ulong Number, byte[] Bytes)> fields)
     {
         byte[] data = fields.LastOrDefault(f => f is { Field: 2, Wire: 2 }).Bytes ?? [];
-        Add("message", $"{Topic(fields, 4)} {Convert.ToHexString(data)} {fields.Exists(f => f.Field is 1 or 3 or 5 or 6)}");
+        bool isSigned = fields.Exists(f => f is { Field: 1 or 3 or 5 or 6, Wire: 2 });
+        Add("message", $"{Topic(fields, 4)} {Convert.ToHexString(data)} {isSigned}");
     }
 
     private void AddControl(int kind, List<(int Field, int Wire, ulong Number, byte[] Bytes)> fields)

@@ -16,17 +16,19 @@ namespace OpSync.Fuzz.Reference;
 internal sealed record SlowGossipedBlock(GossipRule Rule, byte[]? Signer = null, SlowPayload? Payload = null, byte[]? Ssz = null)
 {
     private const int SignatureSize = 65;
+    private const int LengthSizeMax = 10;
 
     public static SlowGossipedBlock Read(byte[] data, int version, byte[][] signers, long unixSeconds)
     {
-        if (SlowSnappy.Block(data, PayloadByNumber.SizeMax) is not { Length: > SignatureSize } content)
+        if (SlowSnappy.Block(data, PayloadByNumber.SizeMax, LengthSizeMax) is not { Length: > SignatureSize } content)
             return new(GossipRule.BadSnappy);
         if (signers.Length == 0) return new(GossipRule.NoSigner);
         byte[] ssz = content[SignatureSize..];
-        byte[]? signer = SlowSecp256k1.Recover(SignedHash(ssz), content[..SignatureSize]);
+        byte[] signature = content[..SignatureSize];
+        if (signature[^1] is 4 or 5) signature[^1] -= 4;
+        byte[]? signer = SlowSecp256k1.Recover(SignedHash(ssz), signature);
         if (signer is null || !signers.Any(signer.SequenceEqual)) return new(GossipRule.WrongSigner, signer);
-        if (SlowPayload.Decode(ssz, version) is not { } payload || payload.Transactions.Any(t => t.Length == 0))
-            return new(GossipRule.BadPayload, signer);
+        if (SlowPayload.Decode(ssz, version) is not { } payload) return new(GossipRule.BadPayload, signer);
         return new(Validate(payload, unixSeconds), signer, payload, ssz);
     }
 
@@ -37,7 +39,7 @@ internal sealed record SlowGossipedBlock(GossipRule Rule, byte[]? Signer = null,
     /// <summary>The message ID: 20 bytes of SHA-256 over whether the message decompresses, its topic and its content.</summary>
     public static byte[] IdOf(string topic, byte[] data)
     {
-        byte[]? content = SlowSnappy.Block(data, PayloadByNumber.SizeMax);
+        byte[]? content = SlowSnappy.Block(data, PayloadByNumber.SizeMax, LengthSizeMax);
         byte[] name = Encoding.UTF8.GetBytes(topic), size = BitConverter.GetBytes((ulong)name.Length);
         return SHA256.HashData([content is null ? (byte)0 : (byte)1, 0, 0, 0, .. size, .. name, .. content ?? data])[..20];
     }
@@ -47,6 +49,7 @@ internal sealed record SlowGossipedBlock(GossipRule Rule, byte[]? Signer = null,
         BigInteger age = unixSeconds - (BigInteger)payload.Timestamp;
         if (age > 60) return GossipRule.TooOld;
         if (age < -5) return GossipRule.TooEarly;
+        if (payload.Transactions.Any(t => t.Length == 0)) return GossipRule.Unusable;
         if (!payload.BlockHash().AsSpan().SequenceEqual(payload.StatedHash)) return GossipRule.WrongHash;
         if (payload.Version >= 3)
         {
@@ -58,6 +61,6 @@ internal sealed record SlowGossipedBlock(GossipRule Rule, byte[]? Signer = null,
         if (SlowResponse.VersionAt(payload.Timestamp) != payload.Version) return GossipRule.OtherLayout;
 
         // The genesis of this chain has a hash that no block can have.
-        return payload.Number == 0 ? GossipRule.BadPayload : GossipRule.None;
+        return payload.Number == 0 ? GossipRule.Unusable : GossipRule.None;
     }
 }

@@ -11,23 +11,36 @@ internal static class SlowProtobuf
     public static List<(int Field, int Wire, ulong Number, byte[] Bytes)>? Fields(byte[] message, int fieldsMax = FieldsMax)
     {
         List<(int, int, ulong, byte[])> fields = [];
+        return TryRead(message, fieldsMax, fields) ? fields : null;
+    }
+
+    /// <summary>The fields before the first malformed one.</summary>
+    public static List<(int Field, int Wire, ulong Number, byte[] Bytes)> LeadingFields(byte[] message)
+    {
+        List<(int, int, ulong, byte[])> fields = [];
+        _ = TryRead(message, int.MaxValue, fields);
+        return fields;
+    }
+
+    private static bool TryRead(byte[] message, int fieldsMax, List<(int, int, ulong, byte[])> fields)
+    {
         for (int at = 0; at < message.Length;)
         {
-            if (fields.Count == fieldsMax || Varint(message, ref at) is not { } tag) return null;
+            if (fields.Count == fieldsMax || Varint(message, ref at) is not { } tag) return false;
             BigInteger number = tag >> 3;
             int wire = (int)(tag & 7);
-            if (number.IsZero || number >= 1 << 29) return null;
+            if (number.IsZero || number >= 1 << 29) return false;
             ulong value = 0;
             byte[] bytes = [];
             if (wire == 0)
             {
-                if (Varint(message, ref at) is not { } read) return null;
+                if (Varint(message, ref at) is not { } read) return false;
                 value = read;
             }
             else
             {
                 ulong? size = wire switch { 1 => 8, 5 => 4, 2 => Varint(message, ref at), _ => null };
-                if (size is null || size > (ulong)(message.Length - at)) return null;
+                if (size is null || size > (ulong)(message.Length - at)) return false;
                 bytes = message[at..(at + (int)size)];
                 at += (int)size;
             }
@@ -35,7 +48,7 @@ internal static class SlowProtobuf
             fields.Add(((int)number, wire, value, bytes));
         }
 
-        return fields;
+        return true;
     }
 
     /// <summary>Reads a number of up to 64 bits in up to ten bytes.</summary>

@@ -4,15 +4,16 @@ namespace OpSync.Fuzz.Reference;
 internal static class SlowSnappy
 {
     /// <summary>Content of a block, null where it is malformed or larger than the limit.</summary>
-    public static byte[]? Block(ReadOnlySpan<byte> source, int lengthMax)
+    /// <param name="headerSizeMax">Maximum number of bytes in the length.</param>
+    public static byte[]? Block(ReadOnlySpan<byte> source, int lengthMax, int headerSizeMax = 5)
     {
         int at = 0;
-        ulong length = 0;
+        UInt128 length = 0;
         for (int shift = 0; ; shift += 7)
         {
-            if (at == source.Length || shift > 28) return null;
+            if (at == source.Length || at == headerSizeMax) return null;
             byte part = source[at++];
-            length |= (ulong)(part & 0x7f) << shift;
+            length |= (UInt128)(part & 0x7f) << shift;
             if (part < 0x80) break;
         }
 

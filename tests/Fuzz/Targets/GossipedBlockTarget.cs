@@ -62,6 +62,7 @@ internal sealed class GossipedBlockTarget : FuzzTarget
     {
         if (input.Length < Head || SlowSnappy.Block(input.AsSpan(Head), UnpackedMax) is not { } content) return null;
         if (content.Length <= BlockSignature.Size) return null;
+        if (random.Next(8) == 0) return PadLength(random, input);
         byte[] signature = content[..BlockSignature.Size], ssz = content[BlockSignature.Size..];
         if (random.Next(4) == 0) ChangeSignature(random, signature);
         else signature = ChangeBlock(random, 1 + (input[0] & 3), ref ssz) ?? signature;
@@ -115,6 +116,15 @@ internal sealed class GossipedBlockTarget : FuzzTarget
         FuzzFailure.UnlessSame(ssz, SlowSnappy.Stream(wire.AsSpan(5), PayloadByNumber.SizeMax)?.Content ?? [], "kept bytes:");
     }
 
+    /// <summary>Lengthens Snappy's length by 1 to 10 bytes. The last one may exceed its range.</summary>
+    private static byte[] PadLength(Random random, byte[] input)
+    {
+        int last = Array.FindIndex(input, Head, static b => b < 0x80);
+        IEnumerable<byte> padding = Enumerable.Repeat((byte)0x80, random.Next(10));
+        byte end = (byte)(random.Next(4) == 0 ? random.Next(3) : 0);
+        return [.. input.AsSpan(0, last), (byte)(input[last] | 0x80), .. padding, end, .. input.AsSpan(last + 1)];
+    }
+
     private static void ChangeSignature(Random random, byte[] signature)
     {
         Span<byte> s = signature.AsSpan(32, 32);
@@ -126,7 +136,7 @@ internal sealed class GossipedBlockTarget : FuzzTarget
                 signature[^1] ^= 1;
                 break;
             case 1:
-                signature[^1] += 27;
+                signature[^1] += (byte)(random.Next(2) == 0 ? 27 : random.Next(2, 9));
                 break;
             case 2:
                 s.Fill((byte)(random.Next(2) * 255));

@@ -93,6 +93,25 @@ public sealed class GossipRpcTests
     public void Message_with_an_author_seqno_signature_or_key_counts_as_signed_even_if_empty(int field) =>
         Assert.True(Assert.Single(Read(Part(2, [.. Part(2, "x"u8), .. Part(4, "/t"u8), .. Part(field, [])])).Messages).IsSigned);
 
+    /// <summary>go-libp2p keeps these as unknown fields, and relays them after the data and the topic.</summary>
+    [Theory]
+    [InlineData("0801", 1)]                        // the author's number with another wire type
+    [InlineData("2d00000000", 1)]                  // the signature's
+    [InlineData("1001", 1)]                        // the data's
+    [InlineData("3b" + "0a0161" + "3c", 1)]        // a group, whose field 1 is no author
+    [InlineData("3801", 100_000)]
+    [InlineData("8080808010" + "00", 1)]           // field 2^29, which the parser of op-node v1.19 accepts
+    public void Message_with_unknown_fields_that_op_node_relays_is_read_without_them(string field, int count)
+    {
+        byte[] unknown = Convert.FromHexString(string.Concat(Enumerable.Repeat(field, count)));
+        byte[] body = [.. Part(2, [.. Part(2, "x"u8), .. Part(4, "/t"u8), .. unknown]), .. Part(2, Part(4, "/next"u8))];
+
+        List<GossipPublished> messages = Read(body).Messages;
+
+        Assert.Equal([("/t", false), ("/next", false)], messages.Select(static m => (m.Topic, m.IsSigned)));
+        Assert.Equal("x"u8, body.AsSpan(messages[0].DataStart, messages[0].DataSize));
+    }
+
     [Fact]
     public void All_parts_of_a_frame_are_read_and_unknown_fields_are_skipped()
     {

@@ -68,7 +68,7 @@ public sealed class GossipStreamTests
     [InlineData("05" + "0a7f000000", GossipFault.MalformedRpc)]   // a part longer than its frame
     [InlineData("ffffffff7f", GossipFault.MalformedRpc)]          // gigabytes
     [InlineData("8000", GossipFault.MalformedRpc)]                // non-minimal length encoding
-    [InlineData("0d" + "120b" + "0a00" + "120178" + "22062f626c6f", GossipFault.MalformedRpc)]
+    [InlineData("0d" + "120d" + "0a00" + "120178" + "22062f626c6f", GossipFault.MalformedRpc)]
     [InlineData("11" + "120f" + "0a00" + "120178" + "2208" + "2f626c6f636b7300", GossipFault.SignedMessage)]
     public async Task Malformed_frame_or_signed_message_is_reported_as_a_peer_fault(string frame, GossipFault fault)
     {

@@ -50,6 +50,11 @@ internal static class GossipRpcReader
             ? Add(rpc.Subscriptions, (topic, isOn != 0), topic, GossipRpc.SubscriptionsMax)
             : GossipRpcVerdict.Malformed;
 
+    /// <summary>Reads a message up to its end, or up to the first field that cannot be read.</summary>
+    /// <remarks>
+    /// go-libp2p relays the unknown fields of a message after the known ones, including groups, a known number with another wire
+    /// type, and any number of fields. They are not the sender's fault, and are never relayed from here.
+    /// </remarks>
     private static GossipRpcVerdict ReadMessage(ReadOnlySpan<byte> body, ReadOnlySpan<byte> part, GossipRpc rpc)
     {
         string topic = "";
@@ -59,23 +64,23 @@ internal static class GossipRpcReader
         ProtobufReader fields = new(part, FieldsMax);
         while (fields.Next())
         {
+            if (fields.Wire != WireType.Bytes)
+                continue;
             switch (fields.Field)
             {
                 case 1 or 3 or 5 or 6:
                     isSigned = true;
                     break;
-                case 2 when fields.Wire == WireType.Bytes:
+                case 2:
                     size = fields.Bytes.Length;
                     if (!body.Overlaps(fields.Bytes, out start))
                         start = 0;   // empty
                     break;
-                case 4 when fields.Wire == WireType.Bytes:
+                case 4:
                     topic = TopicOf(fields.Bytes);
                     break;
             }
         }
-        if (fields.Malformed)
-            return GossipRpcVerdict.Malformed;
         if (rpc.Messages.Count == GossipRpc.MessagesMax)
             return GossipRpcVerdict.TooMany;
         rpc.Messages.Add(new GossipPublished(topic, start, size, isSigned));

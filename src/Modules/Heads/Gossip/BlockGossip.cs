@@ -102,7 +102,11 @@ internal sealed class BlockGossip : IGossipHandler, ISwarmProtocol
         return rule.IsRejected() ? GossipVerdict.Reject : GossipVerdict.Ignore;
     }
 
-    public void Misbehaved(PeerId peer, GossipFault fault) => Penalize(peer, 0);
+    public void Misbehaved(PeerId peer, GossipFault fault)
+    {
+        // kona-node relays the signature and key that anyone has added to a message. As in op-node, it is only rejected.
+        if (fault != GossipFault.SignedMessage) Penalize(peer, 0);
+    }
 
     public async ValueTask DisposeAsync()
     {
