@@ -4,6 +4,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Heads.SourceReports;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Heads;
@@ -11,6 +12,9 @@ namespace OpSync.Grains.Tests.Heads;
 /// <summary>The sync status that OpSync serves pairs its safe head only with an L1 position that a source gave for it.</summary>
 public sealed class SyncStatusComposerTests
 {
+    /// <summary>The L1 origin of every safe head here, without a timestamp.</summary>
+    private static readonly L1BlockRef Origin = new(L1(1).Id, default, 0);
+
     private readonly SyncStatusComposer _composer = new();
 
     [Fact]
@@ -24,13 +28,13 @@ public sealed class SyncStatusComposerTests
     [Fact]
     public void Position_stays_while_no_source_has_the_agreed_safe_head()
     {
-        Assert.Equal(default, Compose(safe: 100, Response(position: 55, safe: 130)).CurrentL1);
+        Assert.Equal(Origin, Compose(safe: 100, Response(position: 55, safe: 130)).CurrentL1);
         Compose(safe: 100, Response(position: 50, safe: 100));
 
         SyncStatus status = Compose(safe: 100, Response(position: 60, safe: 160));
 
         Assert.Equal((L1(50), L1(62)), (status.CurrentL1, status.HeadL1));
-        Assert.Equal(default, Compose(safe: 90, Response(position: 60, safe: 160)).CurrentL1);
+        Assert.Equal(Origin, Compose(safe: 90, Response(position: 60, safe: 160)).CurrentL1);
     }
 
     [Fact]
@@ -45,7 +49,17 @@ public sealed class SyncStatusComposerTests
 
     [Fact]
     public void Position_from_before_the_restart_of_a_source_is_not_joined_with_its_reset_safe_head() =>
-        Assert.Equal(default, Compose(safe: 40, Response(position: 60, safe: 40) with { L1DerivedTime = 0 }).CurrentL1);
+        Assert.Equal(Origin, Compose(safe: 40, Response(position: 60, safe: 40) with { L1DerivedTime = 0 }).CurrentL1);
+
+    /// <summary>kona-node compares the number and hash of the position with its L1, and rejects the status otherwise.</summary>
+    [Fact]
+    public void Source_without_a_position_gives_the_L1_origin_of_the_safe_head_which_shows_no_derivation()
+    {
+        SyncStatus status = Compose(safe: 100, Response(position: 0, safe: 100));
+
+        Assert.Equal(status.SafeL2.L1Origin, status.CurrentL1.Id);
+        Assert.Equal(0UL, SourceHeads.From(status, Networks.OpMainnet).L1DerivedTime);
+    }
 
     [Fact]
     public void Local_safe_head_stays_with_the_position_that_explains_it() =>

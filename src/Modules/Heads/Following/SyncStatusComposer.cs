@@ -30,11 +30,19 @@ internal sealed class SyncStatusComposer
         if (SyncStatus.Read(document.RootElement, out SyncStatus? reported) is not null) return null;
 
         SyncStatus composed = Replace(reported!, source, safe.GetValueOrDefault().Block, finalized.GetValueOrDefault().Block);
+        if (composed.CurrentL1.Id.Hash.IsZero) composed = composed with { CurrentL1 = FindLowestPosition(composed.SafeL2) };
         ArrayBufferWriter<byte> json = new();
         using (Utf8JsonWriter writer = new(json)) composed.Write(writer);
         _cached = (status, safe, finalized, json.WrittenSpan.ToArray());
         return _cached.Value.Composed;
     }
+
+    /// <summary>Returns the safe head's L1 origin, because kona-node rejects a status whose position is not on its L1.</summary>
+    /// <remarks>
+    /// No later block has a batch before that origin. Followers check the number and the hash. The timestamp is not known, and
+    /// stays zero, so that another OpSync still takes the position as unknown.
+    /// </remarks>
+    private static L1BlockRef FindLowestPosition(L2BlockRef safe) => new(safe.L1Origin ?? default, default, 0);
 
     private SyncStatus Replace(SyncStatus reported, SourceUpdate source, L2BlockRef safe, L2BlockRef finalized)
     {
@@ -43,7 +51,7 @@ internal sealed class SyncStatusComposer
         // A restarted source reports no position, and its status then has the one from before the restart.
         if (hasSafe && reported.CurrentL1.Timestamp == source.L1DerivedTime) _derived = reported;
 
-        // An earlier position stays true for a higher safe head. Zero is what an op-node reports while it has none.
+        // An earlier position stays true for a higher safe head.
         if (safe.Id.Number < _derived?.SafeL2.Id.Number) _derived = null;
 
         SyncStatus status = reported with { CurrentL1 = _derived?.CurrentL1 ?? default };
