@@ -131,13 +131,14 @@ internal static class SetupAdvice
         }
 
         const string cause = "No block will be finalized: gossip is not configured, and every trusted consensus client is "
-            + "kona-node, or base-consensus before 1.5.1. These can extend a non-canonical branch.";
-        const string alternative = " Or add an op-node to chains[].source. On Base, upgrade base-consensus.";
+            + "kona-node before 1.10.0, or base-consensus before 1.5.1. These can extend a non-canonical branch.";
+        const string alternative = " Or upgrade the source, or add an op-node to chains[].source.";
         return [new CheckResult($"gossip of {chain.Name}", Severity.Warning, cause, EnableGossip + alternative)];
     }
 
     private static bool MaySkipParentCheck(ChainSpec chain, ProbedNode? source) =>
         source is { Kind: ProbedNodeKind.OpNode } && source.Software.Split(' ') is [var name, .. var rest]
+        && !ParentCheck.IsFixedKona(chain, source.Version)   // without opp2p_self, the name is op-node
         && ParentCheck.MayBeSkipped(chain, rest.FirstOrDefault(""), name is "kona-node" or "base-consensus");
 
     private static bool HasSigner(ChainConfig chain) => chain.Following is not { Signer: null, L1: null };

@@ -86,9 +86,10 @@ internal static class ForkChoiceTexts
             "Finality waits for signed blocks, because the trusted source may run kona-node or base-consensus, which can extend "
             + "a non-canonical branch. Restore gossip, or use an op-node that serves optimism_rollupConfig as the source.",
         FinalityWait.ParentCheck =>
-            "Finality waits for signed blocks or another kind of source, because kona-node, and base-consensus before 1.5.1, can "
-            + "extend a non-canonical branch. Configure or restore gossip, or add an op-node to chains[].source. On Base, "
-            + "upgrade base-consensus.",
+            "Finality waits for signed blocks or another kind of source, because the source may run kona-node before 1.10.0 or "
+            + "base-consensus before 1.5.1, which can extend a non-canonical branch. Upgrade every node behind its URL, and let "
+            + "its proxy pass batches and optimism_version. Or configure or restore gossip, or add an op-node to "
+            + "chains[].source.",
         FinalityWait.Resync =>
             "Finality waits because a kona-node or base-consensus source may have missed a hardfork. Compare its finalized block "
             + "with an independent node. If they differ, resync its execution client. If they agree, set chains[].signer, or set "

@@ -31,10 +31,17 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
     private long? _pendingSince;
     private bool _isAnswered;
     private int _skipsParentCheckFor;   // number of further probes for which such a node counts as behind the URL
+    private int _needsVersionFor;   // the same for a kona-node with the check
     private bool _hasInterop;
 
     /// <summary>True until the first requests have been answered, or have failed for minutes.</summary>
     public bool IsPending => !_isAnswered && (_pendingSince is not { } since || time.GetElapsedTime(since) < PendingMax);
+
+    /// <summary>
+    /// True if each status must come with its node's version. Only that tells a kona-node with the parent check from an older one
+    /// after a downgrade, or behind the same URL.
+    /// </summary>
+    public bool NeedsVersion => _needsVersionFor > 0;
 
     /// <summary>Describes the other chain that the source is on; null if it is not known to be on one.</summary>
     public string? WrongChain { get; private set; }
@@ -66,6 +73,13 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
 
     /// <summary>Starts the wait for the rollup config. The time while the whole source is down does not count.</summary>
     public void OnPollSucceeded() => _pendingSince ??= time.GetTimestamp();
+
+    /// <summary>Records the version that came with a status. Any but op-node's may be that of an older kona-node.</summary>
+    public void OnStatusVersion(string version)
+    {
+        if (ParentCheck.MayBeSkipped(spec.CurrentValue, version, isKonaFamily: !version.StartsWith('v')))
+            _skipsParentCheckFor = ResponsesMax;
+    }
 
     /// <summary>Adds the result to a report. The comparison is repeated, because our own times can be reloaded.</summary>
     public SourceUpdate Annotate(SourceUpdate update)
@@ -139,6 +153,7 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
         bool isKonaFamily = config?.Member("granite_channel_timeout").ValueKind == JsonValueKind.Number;
         _skipsParentCheckFor = ParentCheck.MayBeSkipped(spec.CurrentValue, text, isKonaFamily)
             ? ResponsesMax : Math.Max(0, _skipsParentCheckFor - 1);
+        _needsVersionFor = ParentCheck.IsFixedKona(spec.CurrentValue, text) ? ResponsesMax : Math.Max(0, _needsVersionFor - 1);
         return false;
     }
 

@@ -130,8 +130,7 @@ internal sealed class TrustedSourceClient(
 
     private async Task<(SourceUpdate?, CallProblem?)> PollOpNodeAsync(CancellationToken cancellationToken)
     {
-        (JsonElement result, CallProblem? problem) =
-            await client.CallAsync(_target, StatusMethod, "[]", JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
+        (JsonElement result, CallProblem? problem) = await ReadStatusAsync(cancellationToken).ConfigureAwait(false);
         if (problem is not null) return (null, Explain(problem, StatusMethod, "an execution client", "execution"));
         if (SyncStatus.Read(result, out SyncStatus? reported) is { } fault) return (null, new CallProblem(fault));
         if (!reported!.HasHeads) return (null, new CallProblem("it has just started and does not know its heads yet"));
@@ -157,6 +156,20 @@ internal sealed class TrustedSourceClient(
             LocalSafe = FinalityCheck.Of(reported, spec.CurrentValue).Derived(localSafe),
         };
         return (update, null);
+    }
+
+    private async Task<(JsonElement Result, CallProblem? Problem)> ReadStatusAsync(CancellationToken cancellationToken)
+    {
+        if (!_config.NeedsVersion)
+        {
+            return await client.CallAsync(_target, StatusMethod, "[]", JsonValueKind.Object, cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        (JsonElement status, string version, CallProblem? problem) =
+            await VersionedStatusReader.ReadAsync(client, _target, cancellationToken).ConfigureAwait(false);
+        if (problem is null) _config.OnStatusVersion(version);
+        return (status, problem);
     }
 
     private async Task<(SourceUpdate?, CallProblem?)> PollExecutionAsync(CancellationToken cancellationToken)

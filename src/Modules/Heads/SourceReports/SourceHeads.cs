@@ -46,7 +46,7 @@ internal sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2Block
     /// <summary>Its record at the height of <see cref="SafeHeadRecord.FindL1Height"/>; null if it serves none.</summary>
     public SafeHeadRecord? Proof { get; init; }
 
-    /// <summary>True if it may derive batches without checking their parent hash, as kona-node does.</summary>
+    /// <summary>True if it may derive batches without checking their parent hash, as an older kona-node does.</summary>
     public bool SkipsParentCheck { get; init; }
 
     /// <summary>True if an execution client or a proxy hides which consensus client derives its blocks.</summary>
@@ -76,8 +76,8 @@ internal sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2Block
     internal ulong Time => Math.Max(Safe?.Timestamp ?? 0, MayMixNodes ? Unsafe?.Timestamp ?? 0 : L1Time);
 
     /// <summary>
-    /// False if <see cref="L1DerivedTime"/> may not show how far it has derived. An execution client reports none. kona-node
-    /// reports its L1 head instead, and behind a proxy only <see cref="HasDerivedSafe"/> rules that program out.
+    /// False if <see cref="L1DerivedTime"/> may not show how far it has derived. An execution client reports none. An older
+    /// kona-node reports its L1 head instead, and behind a proxy only <see cref="HasDerivedSafe"/> rules that program out.
     /// </summary>
     internal bool ReportsDerivation =>
         !MayMixNodes && !OmitsL1 && !SkipsParentCheck && (HasDerivedSafe || !HasUnknownImplementation);
