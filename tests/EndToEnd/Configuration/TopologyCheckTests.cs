@@ -189,7 +189,8 @@ public sealed class TopologyCheckTests : IDisposable
         string nodes = isSilo ? "" : $$"""{ "name": "a", "engine": "http://{{closed}}", "jwtSecret": "missing.hex" }""";
         WriteConfig($$"""
             , "postgres": "Host={{closed}};Database=opsync", "nodes": [ {{nodes}} ], "p2p": { "listen": "none" },
-            "cluster": { "address": "127.0.0.1" }, "health": { "listen": "{{(isSilo ? open : closed)}}" },
+            "cluster": { "address": "127.0.0.1", "secret": "{{ClusterSecrets.First}}" },
+            "health": { "listen": "{{(isSilo ? open : closed)}}" },
             "http": { "listen": "{{(isSilo ? closed : open)}}", "tokens": [ {{tokens}} ] }
             """);
 

@@ -113,6 +113,7 @@ public sealed class OtlpTests(SharedChains chains)
             [
                 .. common, "--p2p-listen", "none", "--health-listen", "127.0.0.1:0", "--cluster-address", "127.0.0.1",
                 "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
+                "--cluster-secret", ClusterSecrets.First,
             ]);
         await TestTime.UntilAsync(
             () => silo.Http.GetStringAsync("/metrics", TestContext.Current.CancellationToken),
