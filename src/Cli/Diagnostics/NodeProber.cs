@@ -55,7 +55,9 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
     {
         NodeRpc node = Connect(url, secret: null, cancellationToken);
         (JsonElement id, NodeRpcResponse? failure) = await node.CallAsync("eth_chainId", "[]", JsonValueKind.String);
-        if (failure is { IsTransient: true })
+
+        // An op-node lacks the method, and its proxy may forbid it. Any other failure may be that of a provider's backend.
+        if (failure is { IsTransient: true } or { Status: not (NodeStatusCode.NoMethod or NodeStatusCode.Forbidden) })
         {
             return new ProbedNode(url, ProbedNodeKind.None)
             {

@@ -107,13 +107,14 @@ public sealed class InitTests : IDisposable
         Assert.Equal($"{provider.Url}", $"{WrittenChain["source"]}");
     }
 
-    [Fact]
-    public async Task Provider_that_rate_limits_its_detection_is_not_trusted()
+    [Theory]
+    [InlineData("""{"code":429,"message":"rate limit exceeded"}""")]
+    [InlineData("""{"code":-32603,"message":"upstream request timeout"}""")]
+    public async Task Provider_that_fails_its_detection_is_not_trusted(string error)
     {
         await using RpcEndpoint provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
         {
-            Method = static m => m == "eth_chainId"
-                ? "\"error\":{\"code\":429,\"message\":\"rate limit exceeded\"}" : DevnetOpNode.AnswerClosed(m),
+            Method = m => m == "eth_chainId" ? $"\"error\":{error}" : DevnetOpNode.AnswerClosed(m),
         };
 
         (await Opsync.RunAsync("init", $"{provider.Url}", "--config", Config)).ExpectExit(1);
