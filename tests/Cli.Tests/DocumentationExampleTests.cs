@@ -122,7 +122,14 @@ public sealed partial class DocumentationExampleTests
 
     private static IEnumerable<string> FindSettingErrors(string path) =>
         SettingTable.All.Any(s => s.Path == path || s.Path.StartsWith(path + ".", StringComparison.Ordinal)
-            || s.Path.StartsWith(path + "[]", StringComparison.Ordinal)) ? [] : ["unknown setting"];
+            || s.Path.StartsWith(path + "[]", StringComparison.Ordinal)) || IsChartValue(path) ? [] : ["unknown setting"];
+
+    /// <summary>The chart's values have a section <c>cluster</c> too.</summary>
+    private static bool IsChartValue(string path)
+    {
+        JsonNode? schema = JsonNode.Parse(File.ReadAllText(RepositoryRoot.Combine("k8s", "chart", "values.schema.json")));
+        return path.Split('.').Aggregate(schema, static (parent, name) => parent?["properties"]?[name]) is not null;
+    }
 
     /// <summary>Validates one value in an otherwise valid configuration, in the roles that read every setting.</summary>
     private static IEnumerable<string> FindValueErrors(string path, string value)

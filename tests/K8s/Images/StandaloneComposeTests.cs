@@ -73,6 +73,7 @@ public sealed class StandaloneComposeTests
         await File.WriteAllTextAsync(temp["env"], $"""
             OPERATOR_HASH={new string('a', 64)}
             POSTGRES_PASSWORD=password
+            CLUSTER_SECRET={new string('b', 64)}
             L1_RPC_URL=http://l1.example
             L1_BEACON_URL=http://beacon.example
             OP_RETH_IMAGE=op-reth
