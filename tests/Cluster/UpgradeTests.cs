@@ -98,8 +98,9 @@ public sealed class UpgradeTests(ClusterFixture fixture) : IAsyncLifetime
         await using Member gateway = new(_cluster.Gateway(_newAddress)) { Secret = "" };
         await Task.WhenAll(silo.StartAsync(), gateway.StartAsync());
         await _cluster.UntilReadyAsync(_newAddress);
-        await silo.UntilLoggedAsync("start it with this version of OpSync");
-        Assert.False(await _cluster.IsReadyAsync(_oldAddress));
+        Assert.False(await TestTime.UntilAsync(
+            () => _cluster.IsReadyAsync(_oldAddress),
+            isReady => isReady || silo.Said.Contains("start it with this version of OpSync", StringComparison.Ordinal)));
         await AssertReleaseRefusesAsync(_cluster.SecondSilo(), "silo-0 (contract 2");
         await AssertReleaseRefusesAsync(_cluster.Gateway(SmallCluster.FreeAddress()), "silo-0 (contract 2");
 
