@@ -12,20 +12,27 @@ internal sealed class OpNodeMetrics(OpNodeView view)
     public Task HandleAsync(HttpContext context)
     {
         context.Response.ContentType = "text/plain; version=0.0.4; charset=utf-8";
-        return context.Response.WriteAsync(string.Concat(Measure().GroupBy(static s => s.Name).Select(Format)));
+        return context.Response.WriteAsync(Format(MeasureProcess()) + FormatHeads(view.GetStatus()));
     }
 
-    private static string Format(IGrouping<string, Sample> gauge) =>
+    internal static string FormatHeads(SyncStatus status) => Format(MeasureHeads(status));
+
+    private static string Format(IEnumerable<Sample> samples) =>
+        string.Concat(samples.GroupBy(static s => s.Name).Select(FormatGauge));
+
+    private static string FormatGauge(IGrouping<string, Sample> gauge) =>
         $"# TYPE {Prefix}{gauge.Key} gauge\n"
         + string.Concat(gauge.Select(static s => $"{Prefix}{s.Name}{s.Labels} {s.Value}\n"));
 
-    private IEnumerable<Sample> Measure()
+    private IEnumerable<Sample> MeasureProcess()
     {
         yield return new Sample("up", "", 1);
         yield return new Sample("info", $"{{version=\"{OpNodeView.Version}\"}}", 1);
         if (view.PeerStats?.Member("connected").Number() is { } peers) yield return new Sample("p2p_peer_count", "", peers);
+    }
 
-        SyncStatus status = view.GetStatus();
+    private static IEnumerable<Sample> MeasureHeads(SyncStatus status)
+    {
         (string Type, L1BlockRef Block)[] l1 =
         [
             ("l1_derived", status.CurrentL1), ("l1_finalized", status.FinalizedL1), ("l1_head", status.HeadL1),
@@ -34,7 +41,9 @@ internal sealed class OpNodeMetrics(OpNodeView view)
         foreach ((string type, L1BlockRef block) in l1.Where(static r => r.Block.Id.Hash != default))
         {
             yield return new Sample("refs_number", LabelsOf("l1", type), block.Id.Number);
-            yield return new Sample("refs_time", LabelsOf("l1", type), block.Timestamp);
+
+            // A gateway that knows no L1 position reports a lower bound without a timestamp.
+            if (block.Timestamp > 0) yield return new Sample("refs_time", LabelsOf("l1", type), block.Timestamp);
         }
 
         (string Type, L2BlockRef Block)[] l2 =
