@@ -4,8 +4,12 @@ using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts;
 using OpSync.Contracts.Heads;
+using OpSync.Modules.Heads.Following;
+using OpSync.Modules.Heads.ForkChoice;
 using OpSync.Modules.Heads.Polling;
 using OpSync.Silo.Http;
+using OpSync.SimulationKit.Derivation;
+using OpSync.SimulationKit.Following;
 using OpSync.Sync.Chains;
 using OpSync.TestKit;
 using Xunit;
@@ -112,6 +116,59 @@ public sealed class KonaSourceTests : IDisposable
         Assert.Equal((true, 327UL), (update.SkipsParentCheck, update.Safe?.Id.Number));
     }
 
+    [Fact]
+    public async Task Current_release_as_the_only_source_finalizes_without_gossip()
+    {
+        Rollup rollup = new(new RollupPlan(Hardfork: 0), new Random(1));
+
+        ChainHeads heads = await FollowAsync(rollup);
+
+        Assert.InRange(heads.Finalized?.Id.Number ?? 0, 90UL, (ulong)rollup.Finalized.Number);
+        Assert.True(rollup.Finalized.Contains(rollup.Blocks[heads.Finalized!.Value.Id.Hash]));
+    }
+
+    [Fact]
+    public async Task Older_release_as_the_only_source_finalizes_nothing_without_gossip()
+    {
+        _pool.Versions = [Old];
+
+        ChainHeads heads = await FollowAsync(new Rollup(new RollupPlan(Hardfork: 0), new Random(1)));
+
+        Assert.Equal(0UL, heads.Finalized?.Id.Number ?? 0);
+        Assert.Equal(FinalityWait.ParentCheck, heads.ForkChoice?.FinalityWait);
+    }
+
+    /// <summary>Runs fork choice for 150 slots, on the responses of a healthy node that derives the rollup.</summary>
+    private async Task<ChainHeads> FollowAsync(Rollup rollup)
+    {
+        JsonNode config = JsonNode.Parse(RollupConfig.Write(rollup.Chain))!;
+        config["granite_channel_timeout"] = 50;
+        _pool.Results["optimism_rollupConfig"] = config;
+        _pool.Results.Remove("optimism_safeHeadAtL1Block");
+        DerivingNode node = new(rollup) { HasP2P = true, HasSafeHeadDatabase = true };
+
+        FakeTime time = new(rollup.Chain.TimeOf(0));
+        SteadyTime steady = new(time);
+        ReloadableOptions<ChainSpec> spec = rollup.Chain;
+        TrustedSourceClient source = new(_client, _source.Endpoint, spec, time);
+        FollowOptions options = new() { Sources = [source.Endpoint] };
+        Follower follower = new(rollup.Tree, hash => rollup.Blocks[hash].Ref);
+        rollup.OnBuilt = block => follower.SetContent(block.Ref.Id.Hash, block.Transactions.Content);
+        follower.Start(options, steady.Now, source.Endpoint.Key);
+        HeadSourceState state = new(options, follower.Reconciler.Sources, steady);
+
+        while (rollup.Slot < 150)
+        {
+            node.Step(rollup.Step());
+            _pool.Serve(node, new SourceResponses(rollup));
+            time.Advance(rollup.Chain.TimeOf((ulong)rollup.Slot) - time.GetUtcNow());
+            state.Apply((await source.PollAsync(TestContext.Current.CancellationToken)).Update);
+            follower.Tick(steady.Now);
+        }
+
+        return follower.Heads;
+    }
+
     private async Task<SourceUpdate> PollAsync()
     {
         _time.Advance(PollInterval);
@@ -142,6 +199,21 @@ public sealed class KonaSourceTests : IDisposable
         public Func<string, int> Route { get; set; } = static _ => 0;
 
         public bool RejectsBatches { get; set; }
+
+        /// <summary>Replaces the recorded heads with those of a simulated node.</summary>
+        public void Serve(DerivingNode node, SourceResponses responses)
+        {
+            JsonObject status = Copy(responses.SyncStatus(node, node.FinalizedL1));
+            status.Remove("pending_safe_l2");   // as in the recording
+            Results["optimism_syncStatus"] = status;
+            if (node.FindSafeHead(node.FinalizedL1) is { } record)
+                Results["optimism_safeHeadAtL1Block"] = Copy(responses.SafeHead(record.L1, record.Block));
+
+            static JsonObject Copy(JsonDocument document)
+            {
+                using (document) return JsonNode.Parse(document.RootElement.GetRawText())!.AsObject();
+            }
+        }
 
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
