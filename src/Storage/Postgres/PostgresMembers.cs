@@ -83,8 +83,10 @@ public static class PostgresMembers
             + "Set cluster.tls for all members, or for none. To change it, stop them all first.");
         if (own.SecretId is { } secretId)
         {
-            Refuse(others.Where(o => o.Settings.SecretId != secretId), DatabaseRefusal.SettingsMismatch, names =>
-                $"Cluster '{clusterId}' has silos with another cluster.secret: {names}. Give this process the same secret. "
+            // Also in other clusters of the schema, whose documents a starting silo would re-encrypt.
+            IEnumerable<Member> sharing = live.Where(o => o.ClusterId != clusterId || o.Name != self);
+            Refuse(sharing.Where(o => o.Settings.SecretId != secretId), DatabaseRefusal.SettingsMismatch, static names =>
+                $"The database is in use by silos with another cluster.secret: {names}. Give this process the same secret. "
                 + "To replace the secret, stop all silos and gateways first.");
         }
 

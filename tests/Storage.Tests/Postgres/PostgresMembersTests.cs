@@ -68,7 +68,8 @@ public sealed class PostgresMembersTests : IAsyncLifetime
         }
 
         PostgresOptions next = _options with { Manner = new MemberSettings(joinsWithTls, joinsFast, secretId) };
-        await PostgresMembers.CheckAsync(next, "another", "silo-2", Token);
+        Exception? elsewhere = await Record.ExceptionAsync(() => PostgresMembers.CheckAsync(next, "another", "silo-1", Token));
+        Assert.Equal(secretId == "b", elsewhere is not null);   // the clusters of a schema share the encrypted documents
         await PostgresMembers.CheckAsync(next, "c", "silo-1", Token);   // its own previous incarnation
         Task check = PostgresMembers.CheckAsync(next, "c", "silo-2", Token);
         if (setting is null) await check;
