@@ -17,6 +17,9 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
     /// <summary>If set, appends fail as on a full disk, with this message.</summary>
     public volatile string? Full;
 
+    /// <summary>If set, the remaining disk space is reserved for the tip, with this reason.</summary>
+    public string? DiskWait { get; set; }
+
     /// <summary>If set, appends fail as if files were missing or corrupt, with this message.</summary>
     public string? Broken { get; set; }
 
@@ -150,6 +153,8 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
 
     /// <summary>Disk space queries await this task first, and fail if it fails.</summary>
     public Task BeforeRoom { get; set; } = Task.CompletedTask;
+
+    public ValueTask<string?> CheckCallerSpaceAsync(CancellationToken cancellationToken) => new(DiskWait);
 
     public async ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)
     {

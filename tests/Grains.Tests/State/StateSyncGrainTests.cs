@@ -96,6 +96,24 @@ public sealed class StateSyncGrainTests
     }
 
     [Fact]
+    public async Task State_sync_waits_with_the_reason_while_disk_space_is_reserved_for_the_tip()
+    {
+        const string reason = "The disk is nearly full.";
+        await using SiloWorld world = await StartAsync();
+        BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
+        world.Store.DiskWait = reason;
+        _peers.Allow(int.MaxValue);
+
+        await States(world).Post(block);
+
+        StateReport waiting = await UntilAsync(world, r => r.Text == reason || r.Stored > 0);
+        Assert.Equal(0, waiting.Stored);
+        world.Store.DiskWait = null;
+        await UntilAsync(world, r => r.State == StateSyncState.Complete);
+        await AssertHoldsAsync(world);
+    }
+
+    [Fact]
     public async Task State_request_is_rejected_without_a_stored_block_and_reports_if_no_peer_serves_state()
     {
         await using SiloWorld world = await StartAsync();

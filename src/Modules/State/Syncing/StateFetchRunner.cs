@@ -39,6 +39,7 @@ internal sealed class StateFetchRunner
 
     private readonly ulong _chainId;
     private readonly ITrieStore _store;
+    private readonly IBlockStore? _blocks;
     private readonly IGrainFactory _grains;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -53,15 +54,19 @@ internal sealed class StateFetchRunner
     private TimeSpan _receivedAt;
     private Hash32 _root;
     private string _storeError = "";
+    private string? _diskWait;
     private bool _isListing;
 
     /// <param name="store">The chain's state store, in which the root is marked as wanted.</param>
+    /// <param name="blocks">The chain's block store, which reserves space on the same disk for the tip.</param>
     /// <param name="bytesMax">Memory limit of the fetch.</param>
     public StateFetchRunner(
-        ulong chainId, Hash32 root, ITrieStore store, long bytesMax, IGrainFactory grains, TimeProvider time, ILogger log)
+        ulong chainId, Hash32 root, ITrieStore store, IBlockStore? blocks, long bytesMax, IGrainFactory grains,
+        TimeProvider time, ILogger log)
     {
         _chainId = chainId;
         _store = store;
+        _blocks = blocks;
         _grains = grains;
         _time = time;
         _log = log;
@@ -77,6 +82,7 @@ internal sealed class StateFetchRunner
         {
             StateFetchStatus status = _core.Status;
             if (status.Result == StateFetchResult.Complete) return status;
+            if (_diskWait is not null && status.Result == StateFetchResult.None) return status with { Text = _diskWait };
             bool noSourceServes = _sources.Length > 0 && Array.TrueForAll(_sources, s => _withoutStates.Contains(s.Peer));
             if (status.Text.Length > 0 && !noSourceServes) return status;
             return status with
@@ -195,9 +201,23 @@ internal sealed class StateFetchRunner
 
     private async Task StoreAsync(StateBatch batch)
     {
+        await RetryStoreAsync(WaitForDiskAsync);
         foreach (TrieItem[] part in batch.Items.Chunk(AppendMax))
             await RetryStoreAsync(async () => await _store.AppendAsync(part, _stopping.Token));
         Step(new StateFetchEvent.Stored(batch.BatchId));
+    }
+
+    /// <summary>Waits while the remaining disk space is reserved for the tip. The memory limit then stops the requests.</summary>
+    private async Task WaitForDiskAsync()
+    {
+        if (_blocks is null) return;
+        while (true)
+        {
+            _diskWait = await _blocks.CheckCallerSpaceAsync(_stopping.Token);
+            if (_diskWait is null) return;
+            _receivedAt = Now;   // the data sources are not the cause of this wait
+            await Task.Delay(StoreRetryDelay, _time, _stopping.Token);
+        }
     }
 
     /// <summary>Retries a store operation until it succeeds, and exposes the error in the status meanwhile.</summary>

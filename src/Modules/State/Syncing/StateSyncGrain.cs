@@ -295,7 +295,7 @@ internal sealed class StateSyncGrain(
         try
         {
             await WantAsync(store, entry);
-            _runner = new StateFetchRunner(ChainId, entry.Root, store, bytes, GrainFactory, time, log);
+            _runner = new StateFetchRunner(ChainId, entry.Root, store, blocks.Find(ChainId), bytes, GrainFactory, time, log);
             while (!_runner.HasFailed)
             {
                 if (changed.IsCancellationRequested)
