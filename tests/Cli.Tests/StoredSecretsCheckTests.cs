@@ -45,13 +45,22 @@ public sealed class StoredSecretsCheckTests
         Assert.True((await FindAsync(ParseSilo(ClusterSecrets.Second, "typo"), "settings of damaged, encrypted.")).NeedsAction);
         Assert.False((await FindAsync(replaced, "still needed for encrypted.")).NeedsAction);
 
+        // A silo that starts with a mistyped previous secret stores the nodes of its file with the current one.
+        SecretBox current = new([EncryptionKeys.Of(replaced).Current]);
+        await StoreAsync("in-file", 2, Encoding.UTF8.GetString(current.Encrypt("node/in-file", "{}"u8.ToArray())));
+        CheckResult mistyped =
+            Assert.Single(await StoredSecretsCheck.CheckKeysAsync(options, ParseSilo(ClusterSecrets.Second, "typo"), Token));
+        Assert.Contains("settings of damaged, encrypted.", mistyped.Text, StringComparison.Ordinal);
+        Assert.True(mistyped.NeedsAction);
+
         Assert.Equal(1, await MemberAdmission.PrepareSiloAsync(replaced, database, Token));
 
+        await FindAsync(replaced, "settings of damaged.");
+        await StoreAsync("damaged", 1, """{"ChainId":10,"Url":"http://c:9545/"}""");
         await FindAsync(replaced, "No stored secret needs cluster.previousSecret");
-        await FindAsync(ParseSilo(ClusterSecrets.Second, "typo"), "settings of damaged.");
         SavedChains chains = JsonSerializer.Deserialize(
             await PostgresStateRows.ReadAsync(options, LastValidChains.Key, Token), SavedChainsJson.Default.SavedChains)!;
-        Assert.True(new SecretBox([EncryptionKeys.Of(replaced).Current]).TryDecrypt("chains", chains.Encrypted!, out _));
+        Assert.True(current.TryDecrypt("chains", chains.Encrypted!, out _));
 
         async Task<CheckResult> FindAsync(ServiceConfig config, string text) => Assert.Single(
             await DatabaseChecks.RunAsync(options, config, Token), c => c.Text.Contains(text, StringComparison.Ordinal));

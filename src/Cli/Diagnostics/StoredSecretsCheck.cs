@@ -51,7 +51,8 @@ internal static class StoredSecretsCheck
         if (nodes.Contains(NeededKey.Unknown))
         {
             // If the keys decrypt other documents, these may be of nodes that were removed under a key that is long gone.
-            bool isKeyProven = nodes.Contains(NeededKey.Current) || nodes.Contains(NeededKey.Previous);
+            // The current key does not prove a previous one, because a silo stores the file's nodes again at its start.
+            bool isKeyProven = nodes.Contains(NeededKey.Previous) || (nodes.Contains(NeededKey.Current) && !hasPreviousSecret);
             yield return new CheckResult(
                 About, isKeyProven ? Severity.Notice : Severity.Warning,
                 $"No configured secret decrypts the stored settings of {Format([.. nodes[NeededKey.Unknown]])}.",
@@ -65,7 +66,7 @@ internal static class StoredSecretsCheck
                 About, Severity.Notice, $"cluster.previousSecret is still needed for {Format([.. nodes[NeededKey.Previous]])}.",
                 "Keep it until a silo has started with it, which re-encrypts them.");
         }
-        else
+        else if (!nodes.Contains(NeededKey.Unknown))
         {
             yield return new CheckResult(
                 About, Severity.Notice, "No stored secret needs cluster.previousSecret.",
