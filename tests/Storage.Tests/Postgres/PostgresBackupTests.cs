@@ -58,7 +58,9 @@ public sealed class PostgresBackupTests
             {
                 WorkingDirectory = temp.Path,
                 RedirectStandardError = true,
-                Environment = { ["DATABASE"] = connection },
+
+                // The search path of psql may select the schema of another deployment.
+                Environment = { ["DATABASE"] = connection, ["PGOPTIONS"] = "-c search_path=another" },
             };
             using Process shell = Process.Start(start)!;
             string errors = await shell.StandardError.ReadToEndAsync(Token);
