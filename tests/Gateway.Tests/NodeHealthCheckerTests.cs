@@ -45,6 +45,23 @@ public sealed class NodeHealthCheckerTests
         Assert.Equal(ServingStatus.Drained, await CheckAsync("a"));
     }
 
+    [Theory]
+    [InlineData(false, ServingStatus.ExcludedBranch)]
+    [InlineData(true, ServingStatus.Unknown)]
+    public async Task Private_branch_stays_excluded_without_silos_until_a_report_lifts_it(bool isReorgedOut, ServingStatus status)
+    {
+        _reports["a"] = Node("a", lag: 1) with { IsOnExcludedBranch = true, IsReorgedOut = isReorgedOut };
+        Assert.Equal(ServingStatus.ExcludedBranch, await CheckAsync("a"));
+        _reports.Clear();
+        _time.Advance(TimeSpan.FromHours(1));
+        Assert.Equal(status, await CheckAsync("a", failsOpen: true));
+
+        _polled = Node("a", lag: 1);
+        Assert.Equal(ServingStatus.Serving, await CheckAsync("a"));
+        _polled = null;
+        Assert.Equal(ServingStatus.Unknown, await CheckAsync("a"));
+    }
+
     [Fact]
     public async Task Halted_chain_fails_open_for_its_best_undrained_nodes()
     {

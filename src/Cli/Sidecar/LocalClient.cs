@@ -24,7 +24,7 @@ internal sealed class LocalClient(JsonRpcClient rpc, Uri url)
         return result.Number();
     }
 
-    /// <summary>Reads the block with a tag, without its L1 origin.</summary>
+    /// <summary>Reads the block with a tag or a hexadecimal height, without its L1 origin.</summary>
     public async Task<(L2BlockRef Block, CallProblem? Problem)> ReadHeadAsync(string tag, CancellationToken cancellationToken)
     {
         (JsonElement result, CallProblem? problem) =

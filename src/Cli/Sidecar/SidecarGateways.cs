@@ -43,7 +43,7 @@ internal sealed class SidecarGateways
     {
         GatewayObservation?[] all = await Task.WhenAll(_settings.Gateways.Select(g => ReadHealthAsync(g, cancellationToken)));
         if (all.Any(static o => o is { IsDenied: true })) RereadToken();
-        return all.OfType<GatewayObservation>().MinBy(static o => (o.Status == ServingStatus.Unknown, o.IsDenied));
+        return GatewayObservation.Best(all);
     }
 
     /// <summary>True only if OpSync requests a restart. A proxy in front of a stopped gateway also returns 503.</summary>
@@ -115,9 +115,10 @@ internal sealed class SidecarGateways
             if (!Enum.TryParse(json.Member("status").Text(), ignoreCase: true, out ServingStatus status)) return null;
             bool isOutdated = json.Member("staleFor").ValueKind == JsonValueKind.Number
                 && status is not (ServingStatus.Drained or ServingStatus.Restarting);
-            return new GatewayObservation(
-                isOutdated ? ServingStatus.Unknown : status, json.Member("keptAt").Text() is not null,
-                BestHead: isOutdated ? null : ParseBestHead(json));
+            bool isKeptBehind = json.Member("keptAt").Text() is not null;
+            return isOutdated
+                ? GatewayObservation.Outdated(status, isKeptBehind)
+                : new GatewayObservation(status, isKeptBehind, BestHead: ParseBestHead(json));
         }
         catch (JsonException)
         {

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Gateway.Endpoints;
 using OpSync.Modules.Fleet.Driving;
 using OpSync.Silo.Http;
@@ -36,8 +37,10 @@ internal sealed class SidecarProbes(
         // Otherwise a drained node would be ready for a moment after its sidecar restarts.
         await _firstGatewayPoll.Task.WaitAsync(cancellationToken);
         (L2BlockRef head, CallProblem? problem) = await client.ReadHeadAsync("latest", cancellationToken);
+        BlockId? atBranchHeight = problem is null ? await ReadBranchBlockAsync(cancellationToken) : null;
         lock (_lock)
         {
+            if (problem is null) _readiness.OnBranch(head.Id, atBranchHeight);
             _verdict = problem switch
             {
                 null => _readiness.OnHead(ToHead(head.Id.Number, head.Timestamp), time.GetUtcNow()),
@@ -71,6 +74,16 @@ internal sealed class SidecarProbes(
         return _mustRestart
             ? (StatusCodes.Status503ServiceUnavailable, NodeHealthEndpoint.RestartRequest)
             : (StatusCodes.Status200OK, "No restart is requested.");
+    }
+
+    /// <summary>Returns the client's block that shows whether it has left an excluded branch; or null.</summary>
+    private async Task<BlockId?> ReadBranchBlockAsync(CancellationToken cancellationToken)
+    {
+        ulong? height;
+        lock (_lock) height = _readiness.BranchHeight;
+        if (height is not { } number) return null;
+        (L2BlockRef block, CallProblem? problem) = await client.ReadHeadAsync($"0x{number:x}", cancellationToken);
+        return problem is null ? block.Id : null;
     }
 
     private async Task<TimedHead?> ReadChainHeadAsync(CancellationToken cancellationToken) =>

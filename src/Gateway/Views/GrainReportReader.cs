@@ -141,7 +141,8 @@ internal sealed class GrainReportReader(
         if (staleFor is not { } age) return new NodeReading(report, await FindCurrentAsync(report));
         NodeReport? polled = (await statusCache.PollAsync(name))?.Value;
         NodeReport shown = AsUnavailable(report, time.GetUtcNow() - age);
-        return new NodeReading(shown with { RpcPort = polled?.RpcPort ?? RpcPortStatus.Unknown }, polled, age);
+        NodeReport? current = polled ?? statusCache.FindExclusion(name)?.Value;
+        return new NodeReading(shown with { RpcPort = polled?.RpcPort ?? RpcPortStatus.Unknown }, current, age);
     }
 
     /// <summary>A grain that has not polled its node yet has only a stored head, which the health check does not use.</summary>

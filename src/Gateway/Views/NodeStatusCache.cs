@@ -34,6 +34,7 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
     private readonly Entry<NodeReport[]?> _pairNodes = new(time, PairTimeout);
     private readonly ConcurrentDictionary<string, NodeEntry> _nodes = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, Entry<NodeReport?>> _polls = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (NodeReport Report, TimeSpan At)> _excluded = new(StringComparer.Ordinal);
     private volatile PairResponse? _lastOfPair;
     private long _reads;
 
@@ -73,6 +74,24 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
     /// <exception cref="TimeoutException">There is no recent report. See also <see cref="TransientErrors"/>.</exception>
     public async Task<Reading<NodeReport?>> FindAsync(string name)
     {
+        if (await FindRecentAsync(name) is not { } recent)
+            return FindExclusion(name) ?? throw new TimeoutException("No silo reports the node.");
+
+        // After a mere reorg, the node rejoins the chain by itself, and may be the last one that serves.
+        if (recent.Value is { IsOnExcludedBranch: true, IsReorgedOut: false } report)
+            _excluded[name] = (report, time.GetElapsedTime(0) - recent.StaleFor.GetValueOrDefault());
+        else
+            _excluded.TryRemove(name, out _);
+        return recent;
+    }
+
+    /// <summary>Returns a node's last report if that excludes its branch. Only a newer report ends an exclusion.</summary>
+    public Reading<NodeReport?>? FindExclusion(string name) => _excluded.TryGetValue(name, out var last)
+        ? new Reading<NodeReport?>(last.Report, time.GetElapsedTime(0) - last.At)
+        : null;
+
+    private async Task<Reading<NodeReport?>?> FindRecentAsync(string name)
+    {
         Reading<NodeReport?>? own = null;
         try
         {
@@ -86,7 +105,7 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
 
         if (await PollAsync(name) is { } polled && (own is null || polled.StaleFor is null || polled.StaleFor <= own?.StaleFor))
             return polled;
-        return own is { } last && last.StaleFor <= ReportAgeMax ? last : throw new TimeoutException("No silo reports the node.");
+        return own is { } last && last.StaleFor <= ReportAgeMax ? last : null;
     }
 
     /// <summary>Has any silo poll a node whose grain does not respond. Returns null if there is no recent result.</summary>
@@ -152,6 +171,7 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
             string[] names = await ListNamesAsync();
             if (!names.Contains(name)) return new Reading<NodeReport?>(null);
             foreach (string removed in _nodes.Keys.Except(names)) _nodes.TryRemove(removed, out _);
+            foreach (string removed in _excluded.Keys.Except(names)) _excluded.TryRemove(removed, out _);
             entry = _nodes.GetOrAdd(name, static (_, clock) => new NodeEntry(clock), time);
         }
 

@@ -19,10 +19,11 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
     {
         if (replica is { Plan.Origin: ReplicaOrigin.Dns, Address: null }) _readiness = new SidecarReadiness(maxLag: null);
 
-        GatewayObservation? gateway = world.Instances.Select(ReadHealth).OfType<GatewayObservation>()
-            .MinBy(static o => (o.Status == ServingStatus.Unknown, o.IsDenied));
+        GatewayObservation? gateway = GatewayObservation.Best(world.Instances.Select(ReadHealth));
         if (gateway is { IsDenied: false } && _readiness.NeedsChainHead) gateway = gateway with { ChainHead = ReadChainHead() };
         _readiness.OnGateway(gateway, world.Scheduler.Now);
+        if (replica.Responds)
+            _readiness.OnBranch(replica.Model.Head, _readiness.BranchHeight is { } height ? replica.Model.At(height) : null);
 
         ServingVerdict verdict = replica.Responds
             ? _readiness.OnHead(ToHead(replica.Model.Head), world.Scheduler.Wall)
@@ -41,7 +42,7 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
 
         bool isOutdated = health is { StaleFor: not null, Status: not (ServingStatus.Drained or ServingStatus.Restarting) };
         return isOutdated
-            ? new GatewayObservation(ServingStatus.Unknown)
+            ? GatewayObservation.Outdated(health.Status)
             : new GatewayObservation(health.Status, BestHead: BestHeadOf(health));
     }
 

@@ -142,6 +142,22 @@ public sealed class CombinedFaultTests
         });
     }
 
+    [Fact]
+    public void Sidecar_keeps_a_replica_on_an_old_branch_excluded_while_OpSync_is_down()
+    {
+        ServiceEvent[] events = [new(60, ServiceEventKind.Reorg, 0, Size: 500), new(70, Kill, 40)];
+        ServiceWorld world = new(new ServicePlan([Driven, new ReplicaPlan(NodeSetup.Observe)], events)
+        {
+            HasSidecars = true,
+            Seconds = 180,
+        });
+        ServingStatus? duringOutage = null;
+        world.Scheduler.AfterAnyway(TimeSpan.FromSeconds(86), () => duringOutage = world.Sidecars[world.Replicas[1]].Status);
+
+        Assert.Empty(world.Run());
+        Assert.Equal(ServingStatus.ExcludedBranch, duringOutage);
+    }
+
     private static ServicePlan Pair(ReplicaPlan client, ServiceEvent[] events) => new([client], events)
     {
         Deployment = Deployment.Pair,

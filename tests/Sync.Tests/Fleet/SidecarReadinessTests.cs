@@ -1,4 +1,6 @@
+using OpSync.Codec.Primitives;
 using OpSync.Modules.Fleet.Driving;
+using OpSync.SimulationKit;
 
 namespace OpSync.Sync.Tests.Fleet;
 
@@ -6,6 +8,7 @@ namespace OpSync.Sync.Tests.Fleet;
 public sealed class SidecarReadinessTests
 {
     private readonly SidecarReadiness _readiness = new(maxLag: 10);
+    private ulong _branch;
 
     [Theory]
     [InlineData(ServingStatus.Drained, 100, 100, false)]
@@ -69,6 +72,41 @@ public sealed class SidecarReadinessTests
         Assert.True(Poll(110, 110));
     }
 
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData(ServingStatus.Unknown, false)]
+    [InlineData(ServingStatus.Unreachable, false)]   // takes precedence over an exclusion
+    [InlineData(ServingStatus.Serving, true)]
+    public void Exclusion_lasts_until_a_gateway_lifts_it(ServingStatus? later, bool passes)
+    {
+        Assert.False(Poll(100, 100, new GatewayObservation(ServingStatus.ExcludedBranch)));
+        Assert.Equal(passes, Poll(5_000, 5_000, later is { } status ? new GatewayObservation(status) : null));
+        Assert.Equal(passes, _readiness.OnRateLimited().Passes);
+    }
+
+    [Fact]
+    public void Exclusion_ends_without_a_silo_once_the_client_has_another_block_at_that_height()
+    {
+        GatewayObservation outdated = GatewayObservation.Outdated(ServingStatus.ExcludedBranch);
+        Assert.False(Poll(100, 100, GatewayObservation.Best([new GatewayObservation(ServingStatus.Unknown), outdated])));
+        Assert.False(Poll(101, 95, outdated));   // it has lost blocks in a restart
+        Assert.False(Poll(200, 200));
+
+        _branch = 1;
+        Assert.True(Poll(201, 201, outdated));
+        Assert.True(Poll(202, 202));
+    }
+
+    [Fact]
+    public void Client_that_changes_to_another_excluded_branch_stays_excluded()
+    {
+        GatewayObservation excluded = new(ServingStatus.ExcludedBranch);
+        Assert.False(Poll(100, 100, excluded));
+        _branch = 1;
+        Assert.False(Poll(101, 101, excluded));
+        Assert.False(Poll(200, 200));
+    }
+
     [Fact]
     public void Node_at_a_lagging_head_is_not_compared_with_the_chain()
     {
@@ -101,6 +139,10 @@ public sealed class SidecarReadinessTests
     private bool Poll(int now, int head, GatewayObservation? gateway = null)
     {
         _readiness.OnGateway(gateway, TimeSpan.FromSeconds(now));
+        ulong? height = _readiness.BranchHeight;
+        _readiness.OnBranch(IdAt((ulong)head), height <= (ulong)head ? IdAt(height.Value) : null);
         return _readiness.OnHead(Block(head), Block(now).Time).Passes;
     }
+
+    private BlockId IdAt(ulong number) => new SimChain(10, static _ => 1, 0).IdAt(number, _branch);
 }

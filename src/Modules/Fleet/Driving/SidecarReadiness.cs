@@ -1,3 +1,5 @@
+using OpSync.Codec.Primitives;
+
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>A block's height and time.</summary>
@@ -13,13 +15,24 @@ internal sealed record GatewayObservation(
 {
     /// <summary>True if the gateway rejected the sidecar's token. Unlike an outage, that does not end by itself.</summary>
     public bool IsDenied { get; init; }
+
+    /// <summary>True if the status is unknown, and the gateway's last one was that the node's branch is excluded.</summary>
+    public bool WasExcluded { get; init; }
+
+    /// <summary>Returns the observation for a gateway that has only a last known status.</summary>
+    public static GatewayObservation Outdated(ServingStatus last, bool isKeptBehind = false) =>
+        new(ServingStatus.Unknown, isKeptBehind) { WasExcluded = last == ServingStatus.ExcludedBranch };
+
+    /// <summary>Returns the most informative of several gateways' responses; null if there is none.</summary>
+    public static GatewayObservation? Best(IEnumerable<GatewayObservation?> all) =>
+        all.OfType<GatewayObservation>().MinBy(static o => (o.Status == ServingStatus.Unknown, !o.WasExcluded, o.IsDenied));
 }
 
 /// <summary>Applies <see cref="ServingPolicy"/> to the head of a sidecar's client, with or without a gateway.</summary>
 /// <param name="maxLag">Maximum age of the head in seconds; null for the policy's default.</param>
 internal sealed class SidecarReadiness(double? maxLag)
 {
-    /// <summary>How long a drain or exclusion outlasts its last report, so that one failed request does not end it.</summary>
+    /// <summary>How long a drain outlasts its last report, so that one failed request does not end it.</summary>
     private static readonly TimeSpan ObstacleHold = TimeSpan.FromSeconds(10);
 
     /// <summary>A gateway's status is a few seconds old, so it reports fail-open only after the head exceeds the limit.</summary>
@@ -29,6 +42,7 @@ internal sealed class SidecarReadiness(double? maxLag)
     private static readonly TimeSpan UnknownGracePeriod = TimeSpan.FromSeconds(10);
 
     private readonly ServingLimits _limits = new(maxLag);
+    private readonly SidecarExclusion _exclusion = new();
     private GatewayObservation? _gateway;
     private ServingStatus _reported;
     private TimeSpan _reportedAt;
@@ -42,11 +56,18 @@ internal sealed class SidecarReadiness(double? maxLag)
     /// <summary>True while the head is too old, and only the chain's head can show whether the chain has halted.</summary>
     public bool NeedsChainHead { get; private set; }
 
+    /// <summary>The height whose block the next call of <see cref="OnBranch"/> needs; or null.</summary>
+    public ulong? BranchHeight => _exclusion.Block?.Number;
+
+    /// <inheritdoc cref="SidecarExclusion.OnBranch"/>
+    public void OnBranch(BlockId head, BlockId? atBranchHeight) => _exclusion.OnBranch(head, atBranchHeight);
+
     /// <param name="gateway">Null if no gateway responded.</param>
     /// <param name="elapsed">Monotonic time.</param>
     public void OnGateway(GatewayObservation? gateway, TimeSpan elapsed)
     {
         _gateway = gateway;
+        _exclusion.OnGateway(gateway);
         _unknownSince = gateway?.Status == ServingStatus.Unknown ? _unknownSince ?? elapsed : null;
         _isInGracePeriod = elapsed - _unknownSince < UnknownGracePeriod;
         if (gateway is { Status: not ServingStatus.Unknown })
@@ -78,7 +99,11 @@ internal sealed class SidecarReadiness(double? maxLag)
     }
 
     /// <summary>Returns the verdict for a client that rate-limits the sidecar. Removing it would overload the others.</summary>
-    public ServingVerdict OnRateLimited() => ServingPolicy.Verdict(_reported == ServingStatus.Unknown ? _last : _reported);
+    public ServingVerdict OnRateLimited()
+    {
+        if (_exclusion.IsExcluded) return ServingPolicy.Verdict(ServingStatus.ExcludedBranch);
+        return ServingPolicy.Verdict(_reported == ServingStatus.Unknown ? _last : _reported);
+    }
 
     /// <returns>Null if the observations allow no new verdict.</returns>
     private ServingStatus? Decide(TimedHead head, DateTimeOffset now)
@@ -88,7 +113,7 @@ internal sealed class SidecarReadiness(double? maxLag)
         {
             IsDrained = _reported == ServingStatus.Drained,
             IsRestarting = _reported == ServingStatus.Restarting,
-            IsOnExcludedBranch = _reported == ServingStatus.ExcludedBranch,
+            IsOnExcludedBranch = _exclusion.IsExcluded,
         };
         ServingStatus local = ServingPolicy.Evaluate(replica, _limits).Status;
         if (local == ServingStatus.Serving && _gateway is null && !_hasAdvanced) return null;

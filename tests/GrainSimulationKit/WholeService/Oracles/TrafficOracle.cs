@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
 using static OpSync.GrainSimulationKit.WholeService.ServiceEventKind;
 
@@ -21,6 +22,9 @@ internal sealed class TrafficOracle(ServiceWorld world)
 
     /// <summary>The heads of the replicas that were ready when a gateway last responded, and have not gone back since.</summary>
     private readonly Dictionary<Replica, ulong> _readyHeads = [];
+
+    /// <summary>The non-canonical heads with which the sidecars have excluded their replicas.</summary>
+    private readonly Dictionary<Replica, BlockId> _excludedHeads = [];
 
     /// <summary>For each chain, the time of its replicas' best head in each second of the last 5 minutes.</summary>
     private readonly Dictionary<TrueChain, List<ulong>> _bestHeadTimes =
@@ -102,11 +106,23 @@ internal sealed class TrafficOracle(ServiceWorld world)
                 world.Violations.FailAfter(0, "G5", "a ready replica is removed while OpSync is down", Sidecars, replica);
         }
 
+        foreach (Replica replica in pool) CheckExclusion(gateways, replica);
         foreach (Replica replica in pool.Where(r => !r.Responds && world.Sidecars[r].IsReady))
             world.Violations.FailAfter(3, "G4", "a sidecar passes a replica that does not respond", Sidecars, replica);
 
         if (!Exempts("G4", Exemption.SidecarWithoutStatus, gateways is []))
             Check(new Balancer(Sidecars, gateways, pool, r => world.Sidecars[r].IsReady));
+    }
+
+    /// <summary>An exclusion outlasts OpSync while the replica stays on its branch.</summary>
+    private void CheckExclusion(Instance[] gateways, Replica replica)
+    {
+        Sidecar sidecar = world.Sidecars[replica];
+        if (gateways is not [] || replica.IsOnCanonicalChain || replica.Has(ReplacePod)) _excludedHeads.Remove(replica);
+        if (sidecar.Status == ServingStatus.ExcludedBranch && !replica.IsOnCanonicalChain)
+            _excludedHeads[replica] = replica.Model.Head;
+        else if (sidecar.IsReady && _excludedHeads.TryGetValue(replica, out BlockId old) && replica.Model.At(old.Number) == old)
+            world.Violations.FailAfter(3, "G5", "an exclusion ends while OpSync is down", Sidecars, replica);
     }
 
     private void Check(Balancer balancer)
