@@ -87,7 +87,7 @@ public sealed class ReloadSafetyTests : IDisposable
     }
 
     [Fact]
-    public async Task Node_added_by_command_remains_after_a_config_entry_with_its_name_is_added_and_removed()
+    public async Task Config_entry_replaces_a_node_added_by_command_and_deleting_the_entry_removes_the_node()
     {
         Files files = new([], [Operator]);
         await using RunningService service = await StartAsync(files);
@@ -100,8 +100,7 @@ public sealed class ReloadSafetyTests : IDisposable
 
         await SaveAsync(service, files);
 
-        Assert.Equal("a", Assert.Single(await grains.GetNodeRegistry().List()));
-        Assert.Equal(HttpStatusCode.NoContent, await service.StatusOfAsync(HttpMethod.Delete, "/v1/nodes/a", Operator));
+        Assert.Empty(await grains.GetNodeRegistry().List());
     }
 
     [Fact]
@@ -142,7 +141,7 @@ public sealed class ReloadSafetyTests : IDisposable
     }
 
     [Fact]
-    public async Task Paused_name_that_a_reload_assigns_to_another_client_stays_paused_with_a_warning()
+    public async Task Paused_node_stays_paused_with_a_new_URL_and_then_with_a_new_name()
     {
         await using RunningService service = await StartAsync(new Files(["a"], [Operator]));
         await PauseAsync(service, "a");
@@ -152,7 +151,10 @@ public sealed class ReloadSafetyTests : IDisposable
         await service.ReloadAsync();
 
         Assert.Equal(["a paused"], await NodesAsync(service));
-        Assert.Contains(service.Lines, static l => l.Contains("Node a is paused, and its URL", StringComparison.Ordinal));
+
+        await SaveAsync(service, new Files(["b", "c"], [Operator]));
+
+        Assert.Equal(["b paused", "c"], await NodesAsync(service));
     }
 
     [Fact]

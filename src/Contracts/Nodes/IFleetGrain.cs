@@ -6,7 +6,7 @@ namespace OpSync.Contracts.Nodes;
 /// <summary>
 /// Fleet-wide operations: rolling restarts, drains and the fleet-wide pause. A singleton: see <see cref="FleetGrainKey"/>.
 /// </summary>
-[Alias("opsync.ITurnGrain"), Version(3)]
+[Alias("opsync.ITurnGrain"), Version(4)]
 public interface IFleetGrain : IGrainWithIntegerKey
 {
     /// <summary>Starts a rolling restart, or resumes an interrupted one. Persisted before it returns.</summary>
@@ -49,6 +49,14 @@ public interface IFleetGrain : IGrainWithIntegerKey
     /// <summary>Drains a node, so that it fails its health check, or ends the drain. Persisted before it returns.</summary>
     [Alias("drain")]
     Task<RollingRestartReport> SetDrained(string node, bool isDrained);
+
+    /// <summary>
+    /// Moves pauses and drains to the names that their clients are about to get. Call it with a whole edit, before any of the
+    /// nodes is changed. It is idempotent, and writes nothing unless a decision is affected.
+    /// </summary>
+    /// <param name="clients">The result of <see cref="NodeSetup.GetClientKey"/> for each name; null to remove the name.</param>
+    [Alias("assign")]
+    Task AssignClients(Dictionary<string, string?> clients);
 }
 
 /// <summary>Builds the reference to the fleet grain.</summary>

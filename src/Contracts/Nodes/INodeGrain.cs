@@ -4,7 +4,7 @@ using Orleans.Concurrency;
 namespace OpSync.Contracts.Nodes;
 
 /// <summary>Keeps one execution client or op-node at the tip of its chain. Keyed by the node's name.</summary>
-[Alias("opsync.INodeGrain"), Version(4)]
+[Alias("opsync.INodeGrain"), Version(5)]
 public interface INodeGrain : IGrainWithStringKey
 {
     /// <summary>Sets the node's address and driver settings, and starts driving it. Persisted before it returns.</summary>
@@ -44,6 +44,18 @@ public interface INodeGrain : IGrainWithStringKey
     /// <returns>The decisions now in effect; null if there is no such node.</returns>
     [Alias("take-pause")]
     Task<NodeOverrides?> ApplyPairPause(bool isPaused, bool isResumed, TimeSpan? remaining, string reason);
+
+    /// <summary>Returns the client that the name stands for, and its pause. A removed or locked node has a pause too.</summary>
+    [Alias("assignment"), AlwaysInterleave]
+    Task<NodeAssignment> GetAssignment();
+
+    /// <summary>
+    /// Replaces the pause with that of the node's next client. The node then gets no write until it is configured with that
+    /// client's URL, or is removed. Only <see cref="IFleetGrain.AssignClients"/> calls this.
+    /// </summary>
+    /// <param name="replaces">The time of the replaced pause or resume. A pause that has begun since is kept.</param>
+    [Alias("assign")]
+    Task Assign(ClientDecisions decisions, DateTimeOffset replaces);
 
     /// <summary>Removes the node from OpSync. The node's own data is not affected.</summary>
     /// <returns>False if there was no such node.</returns>

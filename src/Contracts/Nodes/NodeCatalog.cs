@@ -29,7 +29,7 @@ public sealed class NodeCatalog(IGrainFactory grains)
     public Task<NodeChangeResult> PutAsync(string name, NodeOrigin origin, Func<NodeSetup?, NodeSetup?> define) =>
         ChangeAsync(name, origin, NodeOperation.Put, define);
 
-    /// <summary>Removes a node. If a command added it and the file only overrides it, the file's removal keeps it.</summary>
+    /// <summary>Removes a node.</summary>
     public async Task<NodeChangeResult> DeleteAsync(string name, NodeOrigin origin) =>
         origin == NodeOrigin.Command && !await IsRegisteredAsync(name)
             ? new NodeChangeResult(NodeChangeOutcome.NotFound)
@@ -89,6 +89,10 @@ public sealed class NodeCatalog(IGrainFactory grains)
                     IsConfigured = NodeOwnership.IsConfiguration(origin),
                     IsReplicated = origin == NodeOrigin.Pair,
                 };
+
+                // The file's names are assigned all at once, because they can exchange their clients.
+                if (origin != NodeOrigin.File && current is null or { IsAssignmentPending: true })
+                    await grains.GetFleet().AssignClients(new Dictionary<string, string?> { [name] = setup.GetClientKey() });
                 return await StoreAsync(name, setup, current);
             case NodeAction.Store:
                 return new NodeChangeResult(NodeChangeOutcome.Skipped, current);
@@ -98,8 +102,6 @@ public sealed class NodeCatalog(IGrainFactory grains)
                 if (action == NodeAction.Remove) await grains.GetNode(name).Remove();
                 await UnregisterAsync(name);
                 return new NodeChangeResult(NodeChangeOutcome.Done, current);
-            case NodeAction.Defer:
-                return new NodeChangeResult(NodeChangeOutcome.Deferred, current);
             default:
                 return new NodeChangeResult(NodeChangeOutcome.Refused, current);
         }

@@ -12,9 +12,6 @@ public enum NodeChangeOutcome
     /// <summary>The change is stored.</summary>
     Done,
 
-    /// <inheritdoc cref="NodeAction.Defer"/>
-    Deferred,
-
     /// <inheritdoc cref="NodeAction.Refuse"/>
     Refused,
 

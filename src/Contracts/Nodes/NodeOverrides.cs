@@ -22,14 +22,17 @@ public sealed record NodeOverrides
     /// <summary>True if the node was resumed explicitly, rather than by the expiry of a pause.</summary>
     [Id(5)] public bool IsResumed { get; init; }
 
-    /// <summary>
-    /// True if a command added the node before the configuration defined it. Stays true after its entry is deleted, until a
-    /// command changes the node.
-    /// </summary>
+    /// <summary>True if 0.7.0 or earlier stored the node as added by a command, and it has not been configured since.</summary>
     [Id(6)] public bool WasAddedByCommand { get; init; }
 
     /// <summary>When an operator ended a fleet-wide pause for this node alone; null if a new one has begun since.</summary>
     [Id(7)] public DateTimeOffset? ExemptSince { get; init; }
+
+    /// <summary>True if the pause, or its absence, came with the node's client after an edit, and not from a command.</summary>
+    [Id(8)] public bool IsPauseMoved { get; init; }
+
+    /// <inheritdoc cref="NodeAssignment.IsPending"/>
+    [Id(9)] public bool IsAssignmentPending { get; init; }
 
     /// <summary>The driver that a command set, while the service's observe mode overrides it; otherwise null.</summary>
     [Id(160)] public string? OverriddenDriver { get; init; }

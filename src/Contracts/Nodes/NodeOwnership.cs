@@ -1,7 +1,7 @@
 namespace OpSync.Contracts.Nodes;
 
 /// <summary>Decides which origin may change a node's definition. <see cref="NodeCatalog"/> executes the decision.</summary>
-/// <remarks>The file takes precedence over commands, and commands take precedence over DNS discovery.</remarks>
+/// <remarks>An entry in the file replaces a command's definition, and commands take precedence over DNS discovery.</remarks>
 public static class NodeOwnership
 {
     /// <summary>Returns the action for a request to define or delete a node.</summary>
@@ -21,11 +21,9 @@ public static class NodeOwnership
 
     private static NodeAction DecideConfigured(NodeOwner owner, NodeOrigin origin, NodeOperation operation)
     {
-        // A node that a command added outlives its entry in the file.
-        bool outlivesEntry = owner == NodeOwner.ConfigurationOverCommand;
-        if (!IsConfiguration(origin)) return origin == NodeOrigin.Pair && outlivesEntry ? NodeAction.Defer : NodeAction.Refuse;
+        if (!IsConfiguration(origin)) return NodeAction.Refuse;
         if (operation == NodeOperation.Put) return NodeAction.Store;
-        return outlivesEntry ? NodeAction.Release : NodeAction.Remove;
+        return owner == NodeOwner.ConfigurationOverCommand ? NodeAction.Release : NodeAction.Remove;
     }
 }
 
@@ -60,7 +58,10 @@ public enum NodeOwner
     /// <summary>The file or DNS discovery.</summary>
     Configuration,
 
-    /// <summary>The file, which overrides a node that a command added.</summary>
+    /// <summary>
+    /// The file and a command, as stored by 0.7.0 or earlier. Those releases keep such a node without its entry, so one whose
+    /// entry is missing at the upgrade is kept. Otherwise the file becomes its only owner.
+    /// </summary>
     ConfigurationOverCommand,
 }
 
@@ -88,9 +89,6 @@ public enum NodeAction
 
     /// <summary>Keep the settings, and return the node to the control of commands.</summary>
     Release,
-
-    /// <summary>Change nothing until the node's entry has left the file.</summary>
-    Defer,
 
     /// <summary>Change nothing, because another origin owns the node.</summary>
     Refuse,

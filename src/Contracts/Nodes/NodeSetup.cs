@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json.Serialization;
 
 namespace OpSync.Contracts.Nodes;
@@ -113,6 +115,18 @@ public sealed record NodeSetup
             if (TryReadUrl(text, out Uri? url) && url is not { UserInfo: "", PathAndQuery: "/" }) yield return url.AbsoluteUri;
         }
     }
+
+    /// <summary>Returns the scheme, host and port of <see cref="Url"/>, which contain no secret.</summary>
+    public string GetAddress() => new Uri(Url).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+
+    /// <summary>Returns a key that identifies the client under any node name; null without a valid URL.</summary>
+    /// <remarks>
+    /// It is stored unencrypted. It omits the user and the password, so it neither confirms a guess nor changes with them. The
+    /// path is needed because a proxy can select a client by it, and is hashed because it may contain a key.
+    /// </remarks>
+    public string? GetClientKey() => TryReadUrl(Url, out Uri? url)
+        ? Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{url.IdnHost} {url.Port} {url.PathAndQuery}")))
+        : null;
 
     /// <summary>Parses a node URL with scheme http, https, ws or wss. An Engine API accepts all of them on one port.</summary>
     public static bool TryReadUrl(string? text, [NotNullWhen(true)] out Uri? url) =>

@@ -54,6 +54,15 @@ public sealed record RollingRestartReport
     /// <summary>The rolling restarts of single chains, which this report combines; null if unknown.</summary>
     [Id(11), JsonIgnore] public Dictionary<ulong, RollingRestartReport>? ByChain { get; init; }
 
+    /// <summary>Nodes whose drain, or its absence, came with their client after an edit, and not from a command.</summary>
+    [Id(12), JsonIgnore] public string[]? MovedDrains { get; init; }
+
+    /// <summary>Changes whenever an existing node is about to get another client.</summary>
+    [Id(13), JsonIgnore] public long AssignmentRevision { get; init; }
+
+    /// <summary>True while some nodes do not have the decisions of their next clients yet.</summary>
+    [Id(14), JsonIgnore] public bool IsAssigning { get; init; }
+
     /// <summary>True in an HA pair, whose commands must go through <see cref="IPairGrain.Decide"/>.</summary>
     [Id(20), JsonIgnore] public bool AcceptsPairCommands { get; init; }
 

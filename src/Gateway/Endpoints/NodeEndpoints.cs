@@ -108,7 +108,7 @@ internal static class NodeEndpoints
             return change.Outcome switch
             {
                 NodeChangeOutcome.Done => success(change),
-                NodeChangeOutcome.Refused or NodeChangeOutcome.Deferred =>
+                NodeChangeOutcome.Refused =>
                     Problem.Conflict("node-configured", "This node is defined in the configuration. Change it there."),
                 NodeChangeOutcome.NotFound or NodeChangeOutcome.Skipped => NoNode(node),
                 NodeChangeOutcome.Full =>

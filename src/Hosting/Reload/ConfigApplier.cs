@@ -21,6 +21,9 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     /// <summary>The latest change of each node, until it has been stored.</summary>
     private readonly ConcurrentDictionary<string, Func<Task>> _pendingNodeChanges = new();
 
+    /// <summary>The key of each name's next client, until the pauses and drains have moved accordingly.</summary>
+    private readonly ConcurrentDictionary<string, string?> _unassigned = new();
+
     /// <summary>Runs all steps even if the store fails for some, and then throws the first of those failures.</summary>
     public static async Task RunAllAsync(IEnumerable<Func<Task>> steps)
     {
@@ -46,6 +49,7 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     /// <summary>Retries the changes of nodes that failed, and that no later change has replaced.</summary>
     public async Task RetryNodeChangesAsync()
     {
+        await AssignClientsAsync([]);
         foreach ((string node, Func<Task> change) in _pendingNodeChanges) await TryAsync(node, change);
     }
 
@@ -95,6 +99,36 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         if (await grains.GetPeer(id).Forget()) await grains.GetChain(chain.Spec.ChainId).ForgetPeer(id);
     }
 
+    /// <summary>
+    /// Moves pauses and drains to the names that an edit gives their clients. If that fails, those names keep their current
+    /// clients until a later call succeeds.
+    /// </summary>
+    /// <param name="nodes">The new settings of each name; null for a name that is removed.</param>
+    /// <param name="isRemoved">Selects further names that are removed from the registered ones; or null.</param>
+    public async Task AssignClientsAsync(IEnumerable<(string Name, NodeSetup? Setup)> nodes, Func<string, bool>? isRemoved = null)
+    {
+        foreach ((string name, NodeSetup? setup) in nodes) _unassigned[name] = setup?.GetClientKey();
+        if (isRemoved is not null)
+        {
+            foreach (string name in (await grains.GetNodeRegistry().List()).Where(isRemoved)) _unassigned[name] = null;
+        }
+
+        Dictionary<string, string?> clients = new(_unassigned);
+        if (clients.Count == 0) return;
+        try
+        {
+            await grains.GetFleet().AssignClients(clients);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // The fleet's stored state is corrupt or from a newer version. Nodes that keep their clients do not need it.
+            LogMessages.Warning(log, $"Failed to read the fleet's drains and pauses: {e.Message}");
+            return;
+        }
+
+        foreach (KeyValuePair<string, string?> client in clients) _unassigned.TryRemove(client);
+    }
+
     /// <summary>Sets up a node.</summary>
     public Task SetAsync(string name, NodeSetup setup) => SetAsync(name, _ => setup);
 
@@ -102,14 +136,8 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     /// <param name="define">Receives the current settings or null, and returns the new ones, or null to change nothing.</param>
     public Task SetAsync(string name, Func<NodeSetup?, NodeSetup?> define) => TryAsync(name, async () =>
     {
+        await ThrowIfUnassignedAsync(name);
         NodeChangeResult change = await _nodes.PutAsync(name, NodeOrigin.File, define);
-        if (change.Previous is { IsPaused: true } paused && paused.Setup.Url != define(paused.Setup)?.Url)
-        {
-            LogMessages.Warning(
-                log, $"Node {name} is paused, and its URL has changed. The pause stays with the name, not with the "
-                    + "previous client. Entries without a name are named by their position.");
-        }
-
         if (change.Outcome == NodeChangeOutcome.Full)
             LogMessages.Warning(log, $"Node {name} was skipped: the limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
     });
@@ -136,10 +164,21 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         return usesOther ? SecretRenewal.UsesPreviousSecret : SecretRenewal.Pending;
     }
 
-    /// <summary>
-    /// Removes a node that came from the configuration. A node added by command is kept, with its current settings.
-    /// </summary>
-    public Task RemoveAsync(string name) => TryAsync(name, () => _nodes.DeleteAsync(name, NodeOrigin.File));
+    /// <summary>Removes a node that the configuration has defined. A stored node is kept.</summary>
+    public Task RemoveAsync(string name) => TryAsync(name, async () =>
+    {
+        await ThrowIfUnassignedAsync(name);
+        await _nodes.DeleteAsync(name, NodeOrigin.File);
+    });
+
+    /// <summary>Lets only a change pass that keeps the node's client, such as a rotated secret.</summary>
+    private async Task ThrowIfUnassignedAsync(string name)
+    {
+        if (!_unassigned.TryGetValue(name, out string? client)) return;
+        NodeAssignment node = await grains.GetNode(name).GetAssignment();
+        if (client is null ? node.IsRemovable : node.IsPending || node.Decisions.Client != client)
+            throw new IOException($"Node {name} is unchanged until the pauses and drains of the edited nodes can be stored.");
+    }
 
     private async Task TryAsync(string node, Func<Task> change)
     {

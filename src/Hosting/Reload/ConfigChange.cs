@@ -34,9 +34,17 @@ internal abstract record ConfigChange
     /// <summary>A node was added or changed, or was removed, in which case the setup is null.</summary>
     public sealed record Node(string Name, NodeSetup? Setup) : ConfigChange
     {
+        /// <summary>True if the name is new, is removed, or stands for another client.</summary>
+        public bool ChangesClient { get; init; }
+
         public override string Subject => $"node {Name}";
 
         protected override bool HasSecret => Setup?.JwtSecret is not null;
+
+        public override ConfigChange After(ConfigChange earlier) => (Node)base.After(earlier) with
+        {
+            ChangesClient = ChangesClient || earlier is Node { ChangesClient: true, AppliesAfterClientRestart: false },
+        };
     }
 
     /// <summary>A DNS-discovered node group was added, changed or removed.</summary>
@@ -45,6 +53,9 @@ internal abstract record ConfigChange
         public override string Subject => $"group {(Previous ?? Current)!.Name}";
 
         protected override bool HasSecret => Current?.Setup.JwtSecret is not null;
+
+        /// <summary>True for the name of a node that only the previous group has.</summary>
+        public bool Removes(string node) => Previous?.Has(node) == true && Current?.Has(node) != true;
 
         public override ConfigChange After(ConfigChange earlier) => (Group)base.After(earlier) with
         {

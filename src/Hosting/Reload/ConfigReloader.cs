@@ -136,8 +136,15 @@ internal sealed class ConfigReloader(
         // because a group may reuse the name of a removed node.
         _hasFailed = false;
         _usersOfPreviousSecrets.Clear();
+        bool hasAssigned = false;
         foreach (IGrouping<int, ConfigChange> phase in _steps.ToArray().GroupBy(PhaseOf).OrderBy(static p => p.Key))
         {
+            if (phase.Key > 0 && !hasAssigned)
+            {
+                await TryAssignClientsAsync(stop);
+                hasAssigned = true;
+            }
+
             ConcurrentQueue<ConfigChange> waiting = new(phase);
             int workers = phase.First() is ConfigChange.Node ? NodeConcurrencyMax : 1;
             await Task.WhenAll(Enumerable.Range(0, workers).Select(async _ =>
@@ -223,6 +230,25 @@ internal sealed class ConfigReloader(
             lock (_steps) LogFailure(e);
         }
     }
+
+    /// <summary>Moves pauses and drains for all pending steps at once, because the nodes may exchange their clients.</summary>
+    private async Task TryAssignClientsAsync(CancellationToken stop)
+    {
+        ConfigChange[] due = [.. _steps.Where(static s => !s.AppliesAfterClientRestart)];
+        ConfigChange.Group[] groups = [.. due.OfType<ConfigChange.Group>()];
+        try
+        {
+            await services.GetRequiredService<ConfigApplier>().AssignClientsAsync(
+                due.OfType<ConfigChange.Node>().Where(static n => n.ChangesClient).Select(static n => (n.Name, n.Setup)),
+                groups is [] ? null : name => groups.Any(g => Removes(g, name)));
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            lock (_steps) LogFailure(e);
+        }
+    }
+
+    private bool Removes(ConfigChange.Group step, string node) => step.Removes(node) && !Running.Nodes.ContainsKey(node);
 
     private static int PhaseOf(ConfigChange step) => step switch
     {
@@ -340,8 +366,8 @@ internal sealed class ConfigReloader(
                 await services.GetRequiredService<ConfigApplier>().SetAsync(
                     name, current => change.HasNewSecret ? WithSecretInUse(setup, current) : setup);
                 break;
-            case ConfigChange.Group(var previous, var current):
-                await ApplyGroupAsync(previous, change.HasNewSecret ? current! with { KeepsNodeSecrets = true } : current);
+            case ConfigChange.Group group:
+                await ApplyGroupAsync(group);
                 break;
         }
     }
@@ -349,18 +375,20 @@ internal sealed class ConfigReloader(
     private static NodeSetup WithSecretInUse(NodeSetup setup, NodeSetup? current) =>
         current is { JwtSecret: { } used } && current.Url == setup.Url ? setup with { JwtSecret = used } : setup;
 
-    private async Task ApplyGroupAsync(NodeGroup? previous, NodeGroup? current)
+    private async Task ApplyGroupAsync(ConfigChange.Group step)
     {
         INodeFinders finders = services.GetRequiredService<INodeFinders>();
-        if (previous is not null)
+        if (step.Previous is { } previous)
         {
             await finders.EndAsync(previous.Name);
-            string[] all = await grains.GetNodeRegistry().List();
-            foreach (string name in all.Where(n => previous.Has(n) && current?.Has(n) != true).Except(_running!.Nodes.Keys))
-                await services.GetRequiredService<ConfigApplier>().RemoveAsync(name);
+            ConfigApplier applier = services.GetRequiredService<ConfigApplier>();
+            string[] removed = [.. (await grains.GetNodeRegistry().List()).Where(name => Removes(step, name))];
+            await applier.AssignClientsAsync(removed.Select(static name => (name, (NodeSetup?)null)));
+            foreach (string name in removed) await applier.RemoveAsync(name);
         }
 
-        if (current is not null) await finders.BeginAsync(current);
+        if (step.Current is { } current)
+            await finders.BeginAsync(step.HasNewSecret ? current with { KeepsNodeSecrets = true } : current);
     }
 
     private async Task ApplyAsync(ConfigChange.Chain change, ConfigApplier applier)

@@ -50,6 +50,7 @@ internal sealed class NodeConfigDiff
             if (AreEqual(previous, current)) continue;
             yield return (name, new ConfigChange.Node(name, current)
             {
+                ChangesClient = previous?.GetClientKey() != current?.GetClientKey(),
                 HasNewSecret = HasNewSecret(previous, current),
                 AppliesAfterClientRestart = HasOtherSecret(previous, current),
             });

@@ -117,20 +117,24 @@ internal sealed class StartupConfigService(
 
         IEnumerable<Func<Task>> settings = config.Nodes.Select(n => WithRetries(() => applier.SetAsync(n.Key, n.Value)));
         int batchSize = Math.Max(NodesPerBatchMin, (config.Nodes.Count + BatchesMax - 1) / BatchesMax);
-        List<Func<Task>> steps = [() => Task.WhenAll(settings.Chunk(batchSize).Select(ConfigApplier.RunAllAsync))];
         string[] registered = [];
         await RetryAsync(async () => registered = await grains.GetNodeRegistry().List(), cancellationToken);
-        foreach (string name in registered.Except(config.Nodes.Keys))
-        {
-            // A discovered node's name starts with that of its entry.
-            bool isSkipped = config.SkippedNodes.Any(s => name == s || name.StartsWith($"{s}-", StringComparison.Ordinal));
-            if (!isSkipped && !config.NodeGroups.Any(g => g.Has(name))) steps.Add(WithRetries(() => applier.RemoveAsync(name)));
-        }
-
-        await ConfigApplier.RunAllAsync(steps);
+        string[] removed = [.. registered.Where(name => !IsListed(name))];
+        IEnumerable<(string, NodeSetup?)> all =
+            config.Nodes.Keys.Concat(removed).Select(name => (name, config.Nodes.GetValueOrDefault(name)));
+        await ConfigApplier.RunAllAsync(
+        [
+            WithRetries(() => applier.AssignClientsAsync(all)),
+            () => Task.WhenAll(settings.Chunk(batchSize).Select(ConfigApplier.RunAllAsync)),
+            .. removed.Select(name => WithRetries(() => applier.RemoveAsync(name))),
+        ]);
 
         Func<Task> WithRetries(Func<Task> step) => () => RetryAsync(step, cancellationToken);
     }
+
+    /// <summary>A discovered node's name starts with that of its entry.</summary>
+    private bool IsListed(string name) => config.Nodes.ContainsKey(name) || config.NodeGroups.Any(g => g.Has(name))
+        || config.SkippedNodes.Any(s => name == s || name.StartsWith($"{s}-", StringComparison.Ordinal));
 
     public Task StopAsync(CancellationToken cancellationToken) => _stop.CancelAsync();
 }

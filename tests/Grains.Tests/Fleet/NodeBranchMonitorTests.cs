@@ -45,7 +45,21 @@ public sealed class NodeBranchMonitorTests
             time.Advance(TimeSpan.FromSeconds(1));
         }
 
-        await monitor.CheckAsync(client, TestChain.Right.Spec, report.Stored, CancellationToken.None);
-        Assert.False(monitor.IsExcluded);
+        // After a restart, the stored exclusion holds before fork choice has responded, and without another grace period.
+        using SyncTargetWatcher restarted = new(grains, links, time);
+        NodeBranchMonitor next = new(new NodeServices(links, restarted, null!, null!, null!, null!, grains, time));
+        if (monitor.Exclusion is { } stored) next.Restore(stored);
+        for (ulong head = 31; head < 33; head++)
+        {
+            await next.CheckAsync(client, TestChain.Right.Spec, TestChain.Wrong.IdAt(head), CancellationToken.None);
+            Assert.Equal((isExcluded, false), (next.IsExcluded, next.IsReorgedOut));
+            await restarted.FindAsync(TestChain.Id);
+        }
+
+        foreach (NodeBranchMonitor either in (NodeBranchMonitor[])[monitor, next])
+        {
+            await either.CheckAsync(client, TestChain.Right.Spec, report.Stored, CancellationToken.None);
+            Assert.Equal((false, null), (either.IsExcluded, either.Exclusion));
+        }
     }
 }

@@ -53,6 +53,24 @@ public sealed class NodeGrainTests
     }
 
     [Fact]
+    public async Task Node_with_the_decisions_of_its_next_client_only_polls_its_previous_one()
+    {
+        await using SiloWorld world = await StartAsync(100);
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        INodeGrain node = await FeedAsync(world, engine, "http", isSoleDriver: true);
+        await SiloWorld.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
+
+        await node.Assign(new ClientDecisions { Client = "next" }, replaces: default);
+        await world.Store.AppendAsync(TestChain.Right.ItemsOf(101, 110, TrustRank.Signed), Token);
+
+        // A driven client would get the next block long before another node has received all of them.
+        await using ScriptedEngine other = new(TestChain.Right.Spec);
+        await FeedAsync(world, other, "http", "other", isSoleDriver: true);
+        await SiloWorld.UntilAsync(() => Task.FromResult(other.Model.Head.Number == 110), () => $"{other.Model.Head}");
+        Assert.Equal(100UL, engine.Model.Head.Number);
+    }
+
+    [Fact]
     public async Task Client_whose_head_is_past_a_gap_in_the_store_is_driven_to_the_tip()
     {
         await using SiloWorld world = await StartAsync(100);

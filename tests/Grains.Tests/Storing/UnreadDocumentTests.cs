@@ -1,4 +1,5 @@
 using OpSync.Contracts.Nodes;
+using OpSync.Modules.Fleet.Restarts;
 using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
@@ -58,6 +59,28 @@ public sealed class UnreadDocumentTests
 
         Assert.True(restored?.IsPaused);
     }
+
+    [Fact]
+    public Task Pause_follows_its_client_to_another_name_with_a_wrong_key() => RunWithWrongKeyAsync(async node =>
+    {
+        NodeAssignment locked = await node.GetAssignment();
+        ClientAssignmentPlanner planner = new(
+            new FleetDocument(), new Dictionary<string, string?> { ["replica"] = null, ["renamed"] = _setup.GetClientKey() },
+            new Dictionary<string, NodeAssignment>
+            {
+                ["replica"] = locked,
+                ["renamed"] = new(new ClientDecisions(), IsPending: false, IsRemovable: false),
+            });
+
+        // The locked node may be a command's, so it is left as it is.
+        PendingAssignment assignment = Assert.Single(planner.Plan()!.Assignments!);
+        Assert.Equal(("renamed", true), (assignment.Name, assignment.Decisions.IsPaused));
+    });
+
+    [Fact]
+    public void Client_key_does_not_depend_on_the_credentials_of_the_URL() => Assert.Equal(
+        (_setup with { Url = "http://node:8551/" }).GetClientKey(),
+        (_setup with { Url = "http://user:password@node:8551/" }).GetClientKey());
 
     [Fact]
     public async Task Node_that_is_removed_with_a_wrong_key_does_not_return() =>

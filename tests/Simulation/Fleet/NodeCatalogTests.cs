@@ -1,5 +1,7 @@
 using System.Reflection;
+using System.Text;
 using OpSync.Contracts.Nodes;
+using OpSync.GrainSimulationKit.Hosting;
 using OpSync.SimulationKit;
 using static OpSync.Simulation.Service;
 
@@ -11,6 +13,8 @@ public sealed class NodeCatalogTests
     private const string None = "none";
     private const string Command = "old, by command";
     private const string Configured = "old, configured";
+
+    /// <summary>As 0.7.0 has stored a node that was added with <c>--save</c>.</summary>
     private const string Both = "old, configured over a command";
 
     private static readonly NodeSetup Old = new() { ChainId = Scenario.ChainId, Kind = NodeKind.Engine, Url = "http://old/" };
@@ -23,7 +27,7 @@ public sealed class NodeCatalogTests
         { None, NodeOrigin.Dns, "new, configured", None },
         { None, NodeOrigin.Command, "new, by command", None },
         { None, NodeOrigin.Pair, "new, by command", None },
-        { Command, NodeOrigin.File, "new, configured over a command", Command },
+        { Command, NodeOrigin.File, "new, configured", Command },
         { Command, NodeOrigin.Dns, Command, Command },
         { Command, NodeOrigin.Command, "new, by command", None },
         { Command, NodeOrigin.Pair, "new, by command", None },
@@ -31,8 +35,8 @@ public sealed class NodeCatalogTests
         { Configured, NodeOrigin.Dns, "new, configured", None },
         { Configured, NodeOrigin.Command, Configured, Configured },
         { Configured, NodeOrigin.Pair, Configured, Configured },
-        { Both, NodeOrigin.File, "new, configured over a command", Command },
-        { Both, NodeOrigin.Dns, "new, configured over a command", Command },
+        { Both, NodeOrigin.File, "new, configured", Command },
+        { Both, NodeOrigin.Dns, "new, configured", Command },
         { Both, NodeOrigin.Command, Both, Both },
         { Both, NodeOrigin.Pair, Both, Both },
     };
@@ -107,8 +111,9 @@ public sealed class NodeCatalogTests
         {
             GrainWorld world = Start();
             NodeCatalog catalog = new(world.Grains);
-            if (before is Command or Both) world.Wait(catalog.PutAsync("a", NodeOrigin.Command, Old));
-            if (before is Configured or Both) world.Wait(catalog.PutAsync("a", NodeOrigin.File, Old));
+            if (before == Command) world.Wait(catalog.PutAsync("a", NodeOrigin.Command, Old));
+            if (before == Configured) world.Wait(catalog.PutAsync("a", NodeOrigin.File, Old));
+            if (before == Both) StoreWithBothOwners(world);
             Assert.Equal(before, Describe(world));
 
             NodeCatalog failing = new(FailingAt(world.Grains, call: attempt / 2, takesEffect: attempt % 2 == 1));
@@ -125,11 +130,24 @@ public sealed class NodeCatalogTests
         }
     }
 
+    private static void StoreWithBothOwners(GrainWorld world)
+    {
+        string document = $$"""
+            {"ChainId":{{Old.ChainId}},"Kind":{{(int)Old.Kind}},"Url":"{{Old.Url}}","IsConfigured":true,"WasAddedByCommand":true}
+            """;
+        world.Disk.Put(SimSilo.IdOf(world.Grains.GetNode("a")), 1, Encoding.UTF8.GetBytes(document));
+        world.Wait(world.Grains.GetNodeRegistry().Add("a"));
+    }
+
     private static IGrainFactory FailingAt(IGrainFactory grains, int call, bool takesEffect)
     {
         int calls = 0;
-        return StubProxy.Of<IGrainFactory>((get, key) =>
-            get.ReturnType == typeof(INodeGrain) ? Wrap(grains.GetNode((string)key[0]!)) : Wrap(grains.GetNodeRegistry()));
+        return StubProxy.Of<IGrainFactory>((get, key) => get.ReturnType.Name switch
+        {
+            nameof(INodeGrain) => Wrap(grains.GetNode((string)key[0]!)),
+            nameof(IFleetGrain) => Wrap(grains.GetFleet()),
+            _ => (object)Wrap(grains.GetNodeRegistry()),
+        });
 
         T Wrap<T>(T grain)
             where T : class => StubProxy.Over(grain, (method, arguments) =>

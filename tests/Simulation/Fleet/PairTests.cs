@@ -7,6 +7,8 @@ namespace OpSync.Simulation.Fleet;
 /// <summary>Tests a high-availability pair.</summary>
 public sealed class PairTests
 {
+    private static readonly NodeSetup Setup = new() { ChainId = Scenario.ChainId, Kind = NodeKind.Engine, Url = "http://node/" };
+
     private readonly PairLine _there = new(), _back = new();
     private readonly GrainWorld _one, _other;
 
@@ -136,7 +138,7 @@ public sealed class PairTests
 
     /// <summary>A command adds the node, then both configuration files define it, as with <c>nodes add --save</c>.</summary>
     /// <param name="secondsUnsaved">Time between the command and the first file entry.</param>
-    /// <param name="remover">The instance on which <c>nodes remove</c> runs.</param>
+    /// <param name="remover">The instance whose entry is deleted first.</param>
     [Theory]
     [InlineData(0, 0)]
     [InlineData(0, 1)]
@@ -145,24 +147,36 @@ public sealed class PairTests
     public void Removed_node_does_not_return_when_the_other_instance_drops_its_file_entry(int secondsUnsaved, int remover)
     {
         (GrainWorld one, GrainWorld other) = (Both[remover], Both[1 - remover]);
-        _one.AddNode("a");
+        _one.Command(static c => c.PutAsync("a", static _ => Setup));
         _one.Pass(secondsUnsaved);
         _one.AddNode("a", isConfigured: true);
         if (secondsUnsaved == 0) _other.AddNode("a");
         _other.AddNode("a", isConfigured: true);
         AreAtBoth(false, null);
 
-        DropEntry(one);
         one.RemoveNode("a");
         _one.Pass(10);
         Assert.Equal((null, false), (one.IsPaused("a"), other.IsPaused("a")));
-        DropEntry(other);
+        other.RemoveNode("a");
         AreAtBoth(null, null);
 
         other.AddNode("a");
         AreAtBoth(false, null);
+    }
 
-        static void DropEntry(GrainWorld world) => world.AddNode("a");   // as a reload does for a node that a command added
+    [Fact]
+    public void Node_saved_in_one_file_stays_on_the_other_instance_until_its_entry_is_deleted()
+    {
+        _one.Command(static c => c.PutAsync("a", static _ => Setup));
+        _one.AddNode("a", isConfigured: true);
+        AreAtBoth(false, null);
+        foreach (GrainWorld world in Both) world.Deactivate(world.Grains.GetPair());
+        foreach (GrainWorld world in Both) world.Wait(world.Grains.GetPair().ExchangeStatus("", []));
+        AreAtBoth(false, null);
+        Assert.False(_other.Node("a")!.IsConfigured);
+
+        _one.RemoveNode("a");
+        AreAtBoth(null, null);
     }
 
     /// <summary>

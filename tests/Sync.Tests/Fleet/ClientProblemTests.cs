@@ -28,6 +28,41 @@ public sealed class ClientProblemTests
         world.RunUntilTip();
     }
 
+    [Theory]
+    [InlineData(ClientKind.Reth, true, "receipt root mismatch: got 0x01, expected 0x02", true)]
+    [InlineData(ClientKind.Reth, true, "links to previously rejected block", true)]
+    [InlineData(ClientKind.Reth, true, "mismatched block state root", false)]
+    [InlineData(ClientKind.Reth, false, "receipt root mismatch: got 0x01, expected 0x02", false)]
+    [InlineData(ClientKind.Geth, true, "receipt root mismatch: got 0x01, expected 0x02", false)]
+    internal void Only_op_reth_that_rejects_receipts_before_Canyon_gets_the_advice_to_sync_itself(
+        ClientKind kind, bool isBeforeCanyon, string reason, bool isOwnFault)
+    {
+        EngineWorld world = new(new EngineDriverOptions { IsBeforeCanyon = _ => isBeforeCanyon }, kind);
+        NodeRpcResponse invalid = new(NodeStatusCode.Invalid, reason);
+        world.Intercept = step =>
+            step is NodeStep.Push ? new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, invalid, world.At(1)) : null;
+
+        world.RunUntil(() => world.Driver.Status.State == NodeState.Stopped);
+
+        Assert.Equal(isOwnFault, world.Driver.Status.Text.Contains("fault of op-reth", StringComparison.Ordinal));
+        Assert.Equal(isOwnFault, world.Driver.Status.Text.Contains("syncMode to execution-layer", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Client_with_a_stored_rejection_reaches_the_tip_without_that_payload_in_execution_layer_mode()
+    {
+        EngineDriverOptions options = new() { Mode = NodeSyncMode.ExecutionLayer, Refused = new EngineWorld().At(1) };
+        EngineWorld world = new(options, ClientKind.Reth) { HasPeers = true };
+        world.Top--;
+
+        world.RunUntilTip();
+        world.Top++;
+        world.RunUntilTip();
+
+        Assert.DoesNotContain(world.Steps, static step => step is NodeStep.Push { First: 1 } or NodeStep.Resend);
+        Assert.Null(world.Driver.Refused);
+    }
+
     /// <summary>op-reth accepts a sibling of an invalid block after a forkchoice update to a lower head.</summary>
     [Fact]
     public void Client_is_sent_a_forkchoice_update_for_the_parent_of_an_invalid_block()

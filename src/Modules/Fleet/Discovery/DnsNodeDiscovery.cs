@@ -148,9 +148,15 @@ internal sealed class DnsNodeDiscovery(
     {
         foreach (string node in nodes)
         {
+            // The client's pause and drain pass to its pod name when that is added.
+            bool isRenamed = group.AddressOf(node) is { } address && resolved?.ContainsValue(address) == true;
+            if (isRenamed)
+                await grains.GetFleet().AssignClients(new Dictionary<string, string?> { [node] = null }).ConfigureAwait(false);
             await RemoveAsync(node).ConfigureAwait(false);
             Log.NodeRemoved(log, node, group.Host);
-            ReportRemoval(node, resolved);
+
+            // Does not wait, because discovery must continue while the health monitor is busy.
+            if (!isRenamed) grains.GetHealthMonitor().ReportDnsRemoval(node, group.Setup.ChainId).Ignore();
         }
     }
 
@@ -195,13 +201,6 @@ internal sealed class DnsNodeDiscovery(
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && IPAddress.TryParse(url.Host, out IPAddress? address)
             ? address
             : null;
-
-    /// <summary>Does not wait, because discovery must continue while the health monitor is busy.</summary>
-    private void ReportRemoval(string node, Dictionary<string, IPAddress>? resolved)
-    {
-        bool isRenamed = group.AddressOf(node) is { } address && resolved?.ContainsValue(address) == true;
-        if (!isRenamed) grains.GetHealthMonitor().ReportDnsRemoval(node, group.Setup.ChainId).Ignore();
-    }
 
     private Task SetUpAsync(string node, NodeSetup setup) => PutAsync(node, _ => setup);
 

@@ -51,6 +51,9 @@ internal sealed record ClientTraits
         // Recorded with 64 blocks of state, in "a reorg of 200 blocks".
         StatesMin = 64,
 
+        // Seen with v2.12.0. Commit 2930d33d45 of the optimism repository corrects its receipt root, and is in no release.
+        RejectsPayloadsBeforeCanyon = true,
+
         // Its stage command. Not recorded.
         Rewind = static to => $"stop it, run `op-reth stage unwind --chain CHAIN --datadir DIR to-block {to}` with the chain and "
             + "data directory of its start command, and start it again",
@@ -85,6 +88,9 @@ internal sealed record ClientTraits
     /// not do that.
     /// </summary>
     public ulong? StatesMin { get; private init; }
+
+    /// <summary>True if the client may reject valid payloads before Canyon. Its own sync accepts those blocks.</summary>
+    public bool RejectsPayloadsBeforeCanyon { get; private init; }
 
     /// <summary>Why the client may return SYNCING for the first block after genesis, or null.</summary>
     public string? EmptyDatabaseAdvice { get; private init; }

@@ -277,7 +277,7 @@ internal sealed class EngineDriver : NodeDriver
         if (rejectsStoredBlock && _rejection.TryBeginRecheck(top, now)) return new NodeStep.Compare(delivered.Number + 1);
         if (rejectsStoredBlock || rejectsSignedBlock)
         {
-            SetStatus(NodeState.Stopped, RejectedBlockRetry.Describe(Refused, RefusalText), now);
+            SetStatus(NodeState.Stopped, DescribeRejection(), now);
         }
         else if (IsReorging)
         {
@@ -294,6 +294,11 @@ internal sealed class EngineDriver : NodeDriver
         if (Refused is not null && untilResend > TimeSpan.Zero && untilResend < timeout) timeout = untilResend;
         return new NodeStep.Wait(timeout, WakesOnUpdate: true);
     }
+
+    private string DescribeRejection() =>
+        Refused is { } block && _heads.Traits.RejectsPayloadsBeforeCanyon && _options.IsBeforeCanyon(block.Number)
+            ? RejectedBlockRetry.DescribeBeforeCanyon(block, RefusalText)
+            : RejectedBlockRetry.Describe(Refused, RefusalText);
 
     protected override void OnReconnected() => _rejection.Expedite();
 

@@ -58,6 +58,9 @@ internal sealed record EngineDriverOptions
     /// <summary>A block that the client rejected before this driver started, or null.</summary>
     public BlockId? Refused { get; init; }
 
+    /// <summary>Returns true for the height of a block before the Canyon hardfork.</summary>
+    public Func<ulong, bool> IsBeforeCanyon { get; init; } = static _ => false;
+
     /// <summary>A failover that had no failback before this driver started, or null.</summary>
     public Failover? OpenFailover { get; init; }
 

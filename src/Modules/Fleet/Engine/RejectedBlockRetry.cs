@@ -24,6 +24,20 @@ internal sealed class RejectedBlockRetry
             + "block, restart the client, which may have cached a temporary error. If the rejection persists, upgrade it "
             + "or correct the hardfork times in its genesis. The block is resent every 10 s.";
 
+    /// <summary>Returns the status text of an op-reth that rejects a block before Canyon.</summary>
+    public static string DescribeBeforeCanyon(BlockId block, string reason)
+    {
+        // op-reth gives the cause only once, which may have been before OpSync's last start.
+        bool isMismatch = reason.Contains("receipt root mismatch", StringComparison.OrdinalIgnoreCase);
+        bool isCauseLost = reason.Length == 0 || reason.Contains("previously rejected", StringComparison.OrdinalIgnoreCase);
+        if (!isMismatch && !isCauseLost) return Describe(block, reason);
+
+        return $"The client rejects block {block.Number} {block.Hash} as invalid: {reason}. "
+            + $"{(isMismatch ? "This is" : "This is probably")} a fault of op-reth: up to v2.12.0, it computes a wrong receipt "
+            + "root for a block before Canyon that it receives through the Engine API. Set the node's syncMode to "
+            + "execution-layer, so that it syncs from its own peers, or restore it from a snapshot taken after Canyon.";
+    }
+
     /// <summary>Records a rejection that replaces the previous one, if there was one.</summary>
     public void OnRejected(BlockId block, BlockId? previous)
     {

@@ -20,6 +20,7 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
 
     private (long At, BlockId? Stored)? _divergence;
     private BlockId? _stoppedAt;
+    private bool _isRestored;   // an earlier activation has proven the divergence
     private BlockId? _wrongBlock;   // the latest evidence against the node's branch
 
     public bool IsExcluded { get; private set; }
@@ -30,13 +31,34 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
     /// <summary>The latest head that was merely reorged out. It is stored, because finality removes the evidence.</summary>
     public BlockId? ReorgedOutHead { get; set; }
 
+    /// <summary>The evidence for an exclusion other than a mere reorg. It is stored, so that no restart lifts it.</summary>
+    public BranchExclusion? Exclusion =>
+        IsExcluded && !IsReorgedOut && _wrongBlock is { } block ? new BranchExclusion(block, _stoppedAt) : null;
+
+    /// <summary>Excludes the node until a check shows that it has left its branch.</summary>
+    public void Restore(BranchExclusion exclusion)
+    {
+        if (IsExcluded) return;
+        _wrongBlock = exclusion.WrongBlock;
+        _stoppedAt = exclusion.StoppedAt;
+        _isRestored = true;
+        IsExcluded = true;
+    }
+
     /// <param name="head">The node's head; null if it is unknown, or known to be canonical.</param>
     public async Task CheckAsync(NodeAddress port, ChainSpec chain, BlockId? head, CancellationToken stop)
     {
-        if (head is not { } block || silo.Targets.Latest(port.ChainId) is not { } heads || block == heads.Stored
+        HeadsReport? heads = silo.Targets.Latest(port.ChainId);
+        if (head is not { } block || block == heads?.Stored
             || silo.Links.GetTip(port.ChainId).Relate(block) == TipRelation.Linked)
         {
             Clear();
+            return;
+        }
+
+        if (heads is null)
+        {
+            if (await HasLeftWrongBlockAsync(port, block, stop)) Clear();
             return;
         }
 
@@ -48,7 +70,7 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         // The stored branch disproves another one only if it is still growing.
         _divergence ??= (silo.Time.GetTimestamp(), heads.Stored);
         bool isProven = hasExcluded == true || heads.Stored != _divergence.Value.Stored;
-        IsExcluded = isProven && silo.Time.GetElapsedTime(_divergence.Value.At) >= ReorgGracePeriod;
+        IsExcluded = _isRestored || (isProven && silo.Time.GetElapsedTime(_divergence.Value.At) >= ReorgGracePeriod);
 
         // Fork choice also excludes a reorged branch once it has finalized a block beside it, which shows no fault in its blocks.
         bool isSuperseded = (IsReorgedOut || block == ReorgedOutHead) && _wrongBlock?.Number <= heads.Finalized?.Id.Number;
@@ -71,6 +93,7 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         _divergence = null;
         _stoppedAt = null;
         _wrongBlock = null;
+        _isRestored = false;
         IsExcluded = false;
         IsReorgedOut = false;
     }
@@ -117,3 +140,8 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
     private Task<NodeStepResult> ReadBlockAsync(NodeAddress port, ulong number, CancellationToken stop) =>
         silo.Links.DoAsync(port, new NodeStep.Compare(number) { Store = StoreAccess.None }, stop);
 }
+
+/// <summary>The stored evidence that a node is on a non-canonical branch.</summary>
+/// <param name="WrongBlock">A non-canonical block that the node has.</param>
+/// <param name="StoppedAt">The node's head when the signed blocks of that branch ended.</param>
+internal sealed record BranchExclusion(BlockId WrongBlock, BlockId? StoppedAt);

@@ -39,10 +39,7 @@ internal sealed record NodeDocument : IDocument
 
     public bool IsConfigured { get; set; }
 
-    /// <summary>
-    /// True if a command added the node before the configuration defined it. Stays true after its entry is deleted, until a
-    /// command changes the node.
-    /// </summary>
+    /// <inheritdoc cref="NodeOverrides.WasAddedByCommand"/>
     public bool WasAddedByCommand { get; set; }
 
     /// <summary>Human-readable description of what the setup is missing; or null.</summary>
@@ -55,7 +52,7 @@ internal sealed record NodeDocument : IDocument
     /// <summary>The configured lagging head at which the node is held; null for the tip.</summary>
     public string? KeptAt { get; set; }
 
-    /// <summary>The node's pauses. The next eight properties are their stored form.</summary>
+    /// <summary>The node's pauses. The next nine properties are their stored form.</summary>
     [JsonIgnore]
     public NodePauseState Pause { get; set; } = new();
 
@@ -93,6 +90,15 @@ internal sealed record NodeDocument : IDocument
 
     public DateTimeOffset? ExemptSince { get => Pause.ExemptSince; set => Pause = Pause with { ExemptSince = value }; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsPauseMoved { get => Pause.IsMoved; set => Pause = Pause with { IsMoved = value }; }
+
+    /// <summary>
+    /// The key of the client to which the pauses belong, while that is not the client at <see cref="Url"/>; otherwise null. The
+    /// node gets no write meanwhile.
+    /// </summary>
+    public string? AssignedClient { get; set; }
+
     /// <summary>
     /// The node's head at the time of writing, displayed while it is unreachable. Sync resumes from the head that the node
     /// reports.
@@ -123,6 +129,9 @@ internal sealed record NodeDocument : IDocument
     /// <inheritdoc cref="NodeBranchMonitor.ReorgedOutHead"/>
     public BlockId? ReorgedOutHead { get; set; }
 
+    /// <inheritdoc cref="NodeBranchMonitor.Exclusion"/>
+    public BranchExclusion? Exclusion { get; set; }
+
     /// <summary>The latest failover, until its failback. A restart must not resolve its incident.</summary>
     public Failover? OpenFailover { get; set; }
 
@@ -145,6 +154,12 @@ internal sealed record NodeDocument : IDocument
     public bool Exists => ChainId != 0;
 
     public IEnumerable<string> GetSecrets() => ToSetup().GetSecrets();
+
+    /// <summary>Returns the key of the client to which the pauses belong; null if there is none.</summary>
+    public string? GetClientKey() => AssignedClient ?? ToSetup().GetClientKey();
+
+    public NodeDocument AssignTo(string? client) =>
+        this with { AssignedClient = client == ToSetup().GetClientKey() ? null : client };
 
     public PersistedNodeState ToProgress() =>
         new(Head, Refused, IsAlone, Reconnects, OpenFailover, IsStandby, IsOpNodeIdentified);
@@ -198,7 +213,7 @@ internal sealed record NodeDocument : IDocument
             HasStartupGrace = setup.HasStartupGrace,
             TakesNoTraffic = setup.TakesNoTraffic,
             IsConfigured = setup.IsConfigured,
-            WasAddedByCommand = IsConfigured ? WasAddedByCommand : setup.IsConfigured && Exists,
+            WasAddedByCommand = false,
             Rpc = setup.Rpc,
             SetupProblem = setup.SetupProblem,
             HasSupernode = setup.HasSupernode,

@@ -125,6 +125,10 @@ internal sealed class NodeGrain
         if (setup.Expected is { } expected && Document.WithSetup(expected).ToSetup() != Document.ToSetup())
             throw new DBConcurrencyException("The node was changed or removed by another request.");
 
+        // Silos with different files can interleave their edits. The caller assigns its clients again before it retries.
+        if (setup.IsConfigured && Document.AssignedClient is { } assigned && assigned != setup.GetClientKey())
+            throw new OrleansException("The node is being given another client by another edit of the configuration.");
+
         // While the service observes, a command cannot start to drive a node: removing the setting must not cause first writes.
         bool wasDriven = Document.Exists && (Document.OverriddenDriver is not null || !Document.ToSetup().IsReadOnly);
         if (IsServiceObserving && !wasDriven && !setup.IsReplicated) setup = setup.AsReadOnly();
@@ -151,7 +155,7 @@ internal sealed class NodeGrain
 
         return _reports.Build();
 
-        NodeDocument Change(NodeDocument document) => ApplyObserveMode(document.WithSetup(setup));
+        NodeDocument Change(NodeDocument document) => ApplyObserveMode(document.WithSetup(setup) with { AssignedClient = null });
     }
 
     public async Task<NodeReport?> Pause(bool on)
@@ -191,8 +195,26 @@ internal sealed class NodeGrain
         IsResumed = Document.Pause.IsResumed,
         WasAddedByCommand = Document.WasAddedByCommand,
         ExemptSince = Document.Pause.ExemptSince,
+        IsPauseMoved = Document.Pause.IsMoved,
+        IsAssignmentPending = Document.AssignedClient is not null,
         OverriddenDriver = Document.OverriddenDriver,
     });
+
+    public Task<NodeAssignment> GetAssignment()
+    {
+        bool isPending = Document.AssignedClient is not null;
+        bool isRemovable =
+            Document.Exists ? Document is { IsConfigured: true, WasAddedByCommand: false } : isPending && !IsLocked;
+        return Task.FromResult(new NodeAssignment(Document.Pause.ToDecisions(Document.GetClientKey()), isPending, isRemovable));
+    }
+
+    public async Task Assign(ClientDecisions decisions, DateTimeOffset replaces)
+    {
+        // A repeated call must not undo a command since the first one.
+        bool isRepeated = Document.GetClientKey() == decisions.Client;
+        NodePauseState pause = isRepeated ? Document.Pause : Document.Pause.Assign(decisions, replaces);
+        if (!isRepeated || _isInDoubt) await ChangeAsync(d => d.AssignTo(decisions.Client) with { Pause = pause });
+    }
 
     public async Task<NodeOverrides?> ApplyPairPause(bool isPaused, bool isResumed, TimeSpan? remaining, string reason)
     {
@@ -228,9 +250,16 @@ internal sealed class NodeGrain
 
     /// <summary>With a wrong key, the file defines its nodes again, and must not resume those that are paused.</summary>
     protected override NodeDocument? GetPublicPart() =>
-        Document.Pause.IsPaused ? new NodeDocument { Pause = Document.Pause } : null;
+        Document.Pause.IsPaused ? new NodeDocument { Pause = Document.Pause, AssignedClient = Document.GetClientKey() } : null;
 
-    protected override void RestorePublicPart(NodeDocument part) => Document = Document with { Pause = part.Pause };
+    protected override void RestorePublicPart(NodeDocument part)
+    {
+        Document = Document with { Pause = part.Pause };
+
+        // Only the configuration would define the node again, which ends an assignment.
+        bool isCommandNode = Document is { Exists: true, IsConfigured: false };
+        if (part.AssignedClient is { } client && !isCommandNode) Document = Document.AssignTo(client);
+    }
 
     /// <summary>Returns the previous activation's last report until the node has been polled.</summary>
     private NodeReport GetLatestReport() =>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using OpSync.Contracts.Nodes;
 
 namespace OpSync.Modules.Fleet.Nodes;
 
@@ -15,6 +16,9 @@ internal sealed record NodePauseState
 
     /// <summary>When an operator ended a fleet-wide pause for this node alone; null if a new one has begun since.</summary>
     public DateTimeOffset? ExemptSince { get; init; }
+
+    /// <inheritdoc cref="NodeOverrides.IsPauseMoved"/>
+    public bool IsMoved { get; init; }
 
     /// <summary>True if the node must not be sent anything.</summary>
     public bool IsPaused => Individual.IsPaused || Fleet is not null;
@@ -57,8 +61,29 @@ internal sealed record NodePauseState
     /// <summary>Replaces the individual pause. An explicit resume also exempts the node from the fleet-wide pause.</summary>
     public NodePauseState SetIndividual(IndividualPause pause, bool isResumed)
     {
-        NodePauseState next = this with { Individual = pause, IsResumed = isResumed };
+        NodePauseState next = this with { Individual = pause, IsResumed = isResumed, IsMoved = false };
         return isResumed && Fleet is not null ? next with { Fleet = null, ExemptSince = pause.At } : next;
+    }
+
+    public ClientDecisions ToDecisions(string? client) => new()
+    {
+        Client = client,
+        IsPaused = Individual.IsPaused,
+        At = Individual.At,
+        Until = Individual.Until,
+        Why = Individual.Why,
+        ExemptSince = ExemptSince,
+    };
+
+    /// <summary>Takes over the individual pause of another client, and its exemption from the fleet-wide pause.</summary>
+    /// <param name="replaces">The time of the replaced pause or resume. A pause that has begun since is kept.</param>
+    public NodePauseState Assign(ClientDecisions client, DateTimeOffset replaces)
+    {
+        IndividualPause pause = new(client.IsPaused, client.At, client.Until, client.Why);
+        bool isKept = Individual.IsPaused ? Individual == pause || Individual.At != replaces : !pause.IsPaused;
+        NodePauseState next = isKept ? this : this with { Individual = pause, IsResumed = false, IsMoved = true };
+        bool isNewlyExempt = client.ExemptSince is not null && client.ExemptSince != ExemptSince;
+        return isNewlyExempt ? next with { Fleet = null, ExemptSince = client.ExemptSince, IsMoved = true } : next;
     }
 
     public NodePauseState ExpireIndividual(DateTimeOffset now) =>
@@ -70,8 +95,8 @@ internal sealed record NodePauseState
     public NodePauseState ResumeWithFleet() => this with { Fleet = null };
 
     /// <summary>
-    /// Returns the pauses of a removed node. They belong to the name, so that a deployment that drops and restores the node's
-    /// entry does not resume it. Removing a node by command ends its individual pause.
+    /// Returns the pauses of a removed node. They stay with the name, so that a pod that leaves DNS and returns is not
+    /// resumed. Removing a node by command ends its individual pause.
     /// </summary>
     public NodePauseState AfterRemoval(bool isConfigured) =>
         isConfigured ? this : this with { Individual = IndividualPause.None, IsResumed = false };

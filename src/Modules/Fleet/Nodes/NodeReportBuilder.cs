@@ -32,7 +32,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             Name = session.Name,
             ChainId = Settings.ChainId,
             Kind = Settings.Kind,
-            Address = new Uri(Settings.Url).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped),
+            Address = Settings.ToSetup().GetAddress(),
             EndpointKeys = NodeEndpointKeys.Of(Settings.ToSetup(), session.Driver?.Server?.Address),
             Silo = silo.Placement.SiloName,
             SettingsRevision = session.SettingsRevision,
@@ -200,6 +200,8 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             return new NodeStatusView(NodeState.Paused, $"{Settings.Pause.Text} {unreachable}".Trim(), Settings.Pause.Since);
         }
 
+        if (Settings.AssignedClient is not null)
+            return new NodeStatusView(NodeState.Waiting, "The node gets no blocks until an edit of its entry is applied.", now);
         if (spec is null && silo.Placement.IsOnlyServedElsewhere(Settings.ChainId))
             return new NodeStatusView(NodeState.Starting, "Moving to a silo that serves its chain.", now);
         if (spec is null) return new NodeStatusView(NodeState.Stopped, $"Chain {Settings.ChainId} is not served here.", now);

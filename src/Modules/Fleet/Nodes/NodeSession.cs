@@ -119,6 +119,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         if (settings.RpcHistory != Rpc.History) Rpc = new RpcPortMonitor(silo, settings.RpcHistory);
         if (settings.Url != Settings.Url || settings.ChainId != ChainId) _finality = new NodeFinalityMonitor(silo);
         _branch.ReorgedOutHead = settings.ReorgedOutHead;
+        if (settings.Exclusion is { } exclusion) _branch.Restore(exclusion);
         Settings = settings;
         SettingsRevision = Guid.NewGuid();
         StartedAt = Now;
@@ -128,8 +129,12 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     }
 
     /// <summary>Returns a document with the current observations.</summary>
-    public NodeDocument AddProgress(NodeDocument document) =>
-        document.WithProgress(Progress) with { RpcHistory = Rpc.History, ReorgedOutHead = _branch.ReorgedOutHead };
+    public NodeDocument AddProgress(NodeDocument document) => document.WithProgress(Progress) with
+    {
+        RpcHistory = Rpc.History,
+        ReorgedOutHead = _branch.ReorgedOutHead,
+        Exclusion = _branch.Exclusion,
+    };
 
     /// <summary>Cancels the call in flight, and returns once no further call can be made.</summary>
     public async Task StopAsync()
@@ -314,8 +319,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private async Task CheckBranchAsync(CancellationToken stop)
     {
         BlockId? before = _branch.ReorgedOutHead;
+        bool hadExclusion = _branch.Exclusion is not null;
         await CompareBranchAsync(stop);
-        if (_branch.ReorgedOutHead != before) writer.RequestWrite();
+        if (_branch.ReorgedOutHead != before || hadExclusion != (_branch.Exclusion is not null)) writer.RequestWrite();
     }
 
     private Task CompareBranchAsync(CancellationToken stop)
@@ -349,7 +355,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         ulong newest = chain.ExpectedNumberAt((ulong)silo.Time.GetUtcNow().ToUnixTimeSeconds()) ?? chain.Genesis.Number;
         TimeSpan blockTime = chain.TimeOf(newest + 1) - chain.TimeOf(newest);
         NodeSetup setup = Settings.ToSetup();
-        if (Settings.Pause.IsPaused || setup.IsReadOnly)
+        if (Settings.Pause.IsPaused || setup.IsReadOnly || Settings.AssignedClient is not null)
         {
             bool detectsStalls = setup.Driver == NodeSetup.Observe && !Settings.Pause.IsPaused;
             return new PassiveNodeDriver(Settings.Kind, _progress.Refused, Now, detectsStalls ? blockTime : null)
@@ -377,6 +383,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 Refused = _progress.Refused,
                 OpenFailover = failover,
                 BlockTime = blockTime,
+                IsBeforeCanyon = number => chain.ForkAt(chain.TimestampOf(number)) < Fork.Canyon,
                 IsAlone = _progress.IsSoleDriver,
                 IsSoleDriver = Settings.IsSoleDriver,
                 Spread = Spread,

@@ -8,14 +8,25 @@ namespace OpSync.Modules.Fleet.Pair;
 /// <remarks>
 /// Resuming a node during a fleet-wide pause exempts it from that version of the pause only. Each instance reports its exemptions
 /// and adopts the other's for the same version, so a resume cannot end a pause that its instance has not received yet.
+/// <para>
+/// After an edit of its file, each instance moves the decisions to their clients' new names itself. Messages identify a node only
+/// by name, so a decision is not sent while its name stands for another client on the other instance.
+/// </para>
 /// </remarks>
 /// <param name="grains">Throws once the activation has ended, so that its unfinished work applies nothing.</param>
-internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGrainFactory> grains, SteadyTime clock)
+internal sealed class PairDecisionApplier(
+    PairDecisionReplica replica, Func<IGrainFactory> grains, SteadyTime clock, PairView? view)
 {
     /// <summary>Maximum error in the relative age of two decisions in one message.</summary>
     private static readonly TimeSpan AgeTolerance = TimeSpan.FromMilliseconds(100);
 
     private readonly Dictionary<string, NodeOverrides> _nodes = [];
+
+    /// <summary>Nodes that may have got another client since they were read.</summary>
+    private readonly HashSet<string> _outdated = [];
+
+    private long _assignmentRevision;
+    private bool _isAssigning;
 
     /// <summary>From the last response; null if there was none.</summary>
     public PauseExemptions? RemoteExemptions { get; set; }
@@ -28,16 +39,44 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
     public void EvictNodesExcept(IEnumerable<string> names)
     {
         foreach (string name in _nodes.Keys.Except(names).ToArray()) _nodes.Remove(name);
+        _outdated.IntersectWith(_nodes.Keys);
+    }
+
+    public bool NeedsScan(string name) => FindNode(name) is null or { IsAssignmentPending: true } || _outdated.Contains(name);
+
+    /// <summary>Returns true if nodes have got other clients since the last call. All nodes then need a scan.</summary>
+    public bool DetectAssignments(RollingRestartReport fleet)
+    {
+        _isAssigning = fleet.IsAssigning;
+        if (fleet.AssignmentRevision == _assignmentRevision) return false;
+        _assignmentRevision = fleet.AssignmentRevision;
+        _outdated.UnionWith(_nodes.Keys);
+        return true;
+    }
+
+    /// <summary>False if the other instance might apply a pause or a drain to another client.</summary>
+    public bool MaySend(PairDecision decision)
+    {
+        if (DecisionKey.Parse(decision.Key) is not { Subject: DecisionSubject.Pause or DecisionSubject.Drain } key) return true;
+        if (MayShare(key.Node, IsMoved(decision, clock.Now))) return true;
+
+        // The difference may be that DNS discovery has changed the node since it was read.
+        if (MatchOf(key.Node) == ClientMatch.Different) _outdated.Add(key.Node);
+        return false;
     }
 
     public PauseExemptions GetExemptions(FleetPauseReport? pause)
     {
         bool isApplied = FleetPause?.Mark == PauseMarkOf(pause);
+        IEnumerable<string> exempt =
+            from node in _nodes
+            where node.Value.ExemptSince >= pause?.Begun && MayShare(node.Key, node.Value.IsPauseMoved)
+            select node.Key;
         return new PauseExemptions
         {
             Own = FleetPause?.Own ?? 0,
             Others = FleetPause?.Others ?? 0,
-            Nodes = isApplied ? [.. _nodes.Where(n => n.Value.ExemptSince >= pause?.Begun).Select(static n => n.Key)] : [],
+            Nodes = isApplied ? [.. exempt] : [],
         };
     }
 
@@ -45,7 +84,8 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
     public string[] FindRemoteExemptions()
     {
         if (RemoteExemptions is not { } remote || FleetPause is not { Mark: not null } fleet) return [];
-        return (fleet.Own, fleet.Others) == (remote.Others, remote.Own) ? [.. _nodes.Keys.Intersect(remote.Nodes)] : [];
+        if ((fleet.Own, fleet.Others) != (remote.Others, remote.Own)) return [];
+        return [.. _nodes.Keys.Intersect(remote.Nodes).Where(name => MayShare(name, isMoved: false))];
     }
 
     /// <summary>Applies a pending decision of either instance. It stays pending if its node or settings are missing.</summary>
@@ -89,15 +129,27 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
         else if (fleet.Drained is not null)
         {
             string value = fleet.IsDrained(key.Node) ? Drained : "";
-            Record(key, mark: value, value, remaining: null);
+            if (fleet.MovedDrains?.Contains(key.Node) == true) RecordMoved(key, mark: value, value, remaining: null);
+            else Record(key, mark: value, value, remaining: null);
         }
     }
+
+    /// <summary>A moved decision needs proof of the same client, because the other instance has its own copy to move.</summary>
+    private bool MayShare(string name, bool isMoved)
+    {
+        if (_isAssigning || _outdated.Contains(name) || FindNode(name) is { IsAssignmentPending: true }) return false;
+        ClientMatch match = MatchOf(name);
+        return match == ClientMatch.Same || (match == ClientMatch.Unknown && !isMoved);
+    }
+
+    private ClientMatch MatchOf(string name) => PairClientMatcher.Compare(name, _nodes, view?.GetSnapshot().Nodes);
 
     private async Task ScanDefinitionAsync(string name, NodeOverrides? node, bool isDefined)
     {
         DecisionKey key = DecisionKey.DefinitionOf(name);
         PairDecision? known = replica.Find(key.Text);
         bool isCommandState;
+        _outdated.Remove(name);
         if (node is null)
         {
             // A registered node is still being added, or its encryption keys are lost.
@@ -106,10 +158,10 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
         }
         else
         {
-            // The command that added a node is a decision, but a file entry that overrides it for a while is not.
+            // A file entry that replaces a command's node is no decision, so the other instance keeps its stored node.
             _nodes[name] = node;
-            bool isDeferred = node.WasAddedByCommand && known?.Mark == Deferred;
-            isCommandState = node.WasAddedByCommand ? !isDeferred && known is null or { Value: "" } : !node.Setup.IsConfigured;
+            bool isDeferred = known?.Mark == Deferred;
+            isCommandState = !node.Setup.IsConfigured && !isDeferred;
             if (isDeferred && !node.Setup.IsConfigured) replica.MarkPending(key.Text);
         }
 
@@ -129,6 +181,11 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
     {
         DecisionKey key = DecisionKey.PauseOf(name);
         string mark = PauseMarkOf(node);
+        if (node.IsPauseMoved)
+        {
+            RecordMoved(key, mark, PauseValueOf(node), node.Left);
+            return;
+        }
 
         // A node that the file adds again has lost its pause, which no operator decided.
         bool isReadded = node.Setup.IsConfigured && node.At == default;
@@ -138,6 +195,15 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
 
     private void Record(DecisionKey key, string mark, string value, TimeSpan? remaining) =>
         replica.RecordLocal(key.Text, mark, value, clock.Now + remaining, clock.Now);
+
+    private void RecordMoved(DecisionKey key, string mark, string value, TimeSpan? remaining)
+    {
+        // An entry that was deleted and restored has the decision of its name again.
+        bool isUnchanged = replica.Find(key.Text) is { Mark: not null } known
+            && known.Value == value && known.End.HasValue == remaining.HasValue;
+        if (isUnchanged) replica.MarkApplied(key.Text, mark);
+        else replica.RecordLocal(key.Text, mark, value, clock.Now + remaining, clock.Now, TimeOfMoved(value, clock.Now));
+    }
 
     private async Task<string?> ApplyDefinitionAsync(string name, PairDecision decision, NodeSetup? setup)
     {
@@ -150,8 +216,6 @@ internal sealed class PairDecisionApplier(PairDecisionReplica replica, Func<IGra
         return (change.Outcome, exists) switch
         {
             (NodeChangeOutcome.Done, true) => Fingerprint(setup),
-            (NodeChangeOutcome.Deferred, true) => Fingerprint(change.Previous!.Setup),
-            (NodeChangeOutcome.Deferred, false) => Deferred,
             (NodeChangeOutcome.Refused, true) => Configured,
             (NodeChangeOutcome.Done or NodeChangeOutcome.Refused, false) => "",
             _ => null,

@@ -62,6 +62,12 @@ internal sealed class PairDecisionCoordinator(
         });
     }
 
+    /// <summary>Schedules a scan of the pauses and drains that an edit of the file may have moved.</summary>
+    public void OnFleetReport(RollingRestartReport fleet)
+    {
+        if (applier.DetectAssignments(fleet)) _unsettled.UnionWith((fleet.MovedDrains ?? []).Select(DecisionKey.DrainOf));
+    }
+
     /// <summary>Retries unapplied decisions, and scans new nodes. The first call scans everything.</summary>
     public async Task ReconcileAsync()
     {
@@ -81,7 +87,7 @@ internal sealed class PairDecisionCoordinator(
         HashSet<DecisionKey> due =
         [
             .. _unsettled,
-            .. names.Where(n => applier.FindNode(n) is null || _inDoubt.Contains(n)).Select(DecisionKey.DefinitionOf),
+            .. names.Where(n => applier.NeedsScan(n) || _inDoubt.Contains(n)).Select(DecisionKey.DefinitionOf),
             .. FindQueues((key, known) => NeedsWork(key, known, names.Contains(key.Node))),
         ];
         if (applier.FindRemoteExemptions().Length > 0) due.Add(DecisionKey.FleetPause);

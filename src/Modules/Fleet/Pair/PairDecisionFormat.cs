@@ -17,8 +17,19 @@ internal static class PairDecisionFormat
     /// <summary>Marks a node defined in the local configuration, which takes precedence over any command.</summary>
     public const string Configured = "configured";
 
-    /// <summary>Marks a removal that waits until the node's entry leaves the local configuration.</summary>
+    /// <summary>Marks a removal that 0.7.0 or earlier has deferred until the node's entry leaves the local file.</summary>
     public const string Deferred = "deferred";
+
+    /// <summary>
+    /// The age of a pause or drain that has only moved to its client's new name. Any concurrent command is later, and wins.
+    /// </summary>
+    private static readonly TimeSpan MovedAge = TimeSpan.FromDays(7_000);
+
+    /// <summary>Returns the time of a moved decision. Of two that conflict, the pause or drain is later, and wins.</summary>
+    public static Instant TimeOfMoved(string value, Instant now) => now - (value.Length > 0 ? MovedAge : MovedAge * 1.2);
+
+    /// <summary>True if an edit of the file has made the decision. The margin covers adjustments of the clock.</summary>
+    public static bool IsMoved(PairDecision decision, Instant now) => now - decision.At > MovedAge * 0.9;
 
     /// <summary>True for a pause that has not expired.</summary>
     public static bool IsPause(PairDecision decision, Instant now) =>

@@ -61,7 +61,7 @@ internal sealed class PairGrain(
         _runId = $"{Document.Id}-{Guid.NewGuid():N}";
         _replica = new PairDecisionReplica(Document.Decisions.Select(d => d.Read(_steady)));
         _storedVersions = VersionsOf(_replica.All);
-        _applier = new PairDecisionApplier(_replica, () => GrainFactory, _steady);
+        _applier = new PairDecisionApplier(_replica, () => GrainFactory, _steady, view);
         _decisions = new PairDecisionCoordinator(_replica, _applier, StoreAsync, () => GrainFactory, _steady, time);
         if (link.Address is null) return Task.CompletedTask;
 
@@ -87,6 +87,7 @@ internal sealed class PairGrain(
         // The response acknowledges the decisions, and the sender relies on their having been applied.
         await _decisions.MergeAsync(entries);
         RollingRestartReport fleet = await GrainFactory.GetFleet().GetReport();
+        _decisions.OnFleetReport(fleet);
         return BuildMessage(fleet, [], isRequest: false) with
         {
             Exemptions = _applier.GetExemptions(fleet.Pause),
@@ -146,6 +147,7 @@ internal sealed class PairGrain(
         {
             if (_pendingSend is { } reported) await HandleResponseAsync(await reported.Answer, reported.Sent, reported.At);
             RollingRestartReport fleet = await GrainFactory.GetFleet().GetReport();
+            _decisions.OnFleetReport(fleet);
             PairEntry[] due = [.. _replica.All.Where(IsDue).Take(PairSyncMessage.DecisionsMax).Select(ToEntry)];
             if (due.Any(IsResume)) view?.SetResumePending(true);
             _pendingSend = (link.SendAsync(BuildMessage(fleet, due, isRequest: true)), due, Now);
@@ -233,13 +235,13 @@ internal sealed class PairGrain(
 
         // After a crash, a version that was not stored would be used again for another decision.
         if (_storedVersions.GetValueOrDefault(known.Key) != (known.Own, known.Others)) return false;
-        return AddedNodeOf(known) is not { } node || _applier.FindNode(node) is not null;
+        return AddedNodeOf(known) is { } node ? _applier.FindNode(node) is not null : _applier.MaySend(known);
     }
 
     private bool IsAcknowledged(PairDecision known) => _acknowledged.GetValueOrDefault(known.Key) == (known.Own, known.Others);
 
     private bool IsUnacknowledgedPause(PairDecision known) =>
-        known.Mark is not null && !IsAcknowledged(known) && IsPause(known.Key);
+        known.Mark is not null && !IsAcknowledged(known) && IsPause(known.Key) && !PairDecisionFormat.IsMoved(known, Now);
 
     private PairEntry ToEntry(PairDecision known) => new()
     {

@@ -25,7 +25,7 @@ internal static class PairNodeMapper
         // An instance on standby must have the pause too, because it would take over the stalled client. So must a stopped one,
         // because it may return while this one is down.
         bool isConfirmed = (other.IsStopped ? other.NodesAtStop : other.Nodes) is { } nodes && other.Age <= sinceChange
-            && nodes.GetValueOrDefault(report.Name) is null or { State: NodeState.Paused };
+            && IsPausedIn(nodes, report);
 
         // Its report may show an earlier pause, which that resume will end.
         if (other.ResumePendingFor >= sinceChange) isConfirmed = false;
@@ -33,6 +33,17 @@ internal static class PairNodeMapper
         if (isConfirmed || sinceChange < ConfirmationDelay) return report;
         const string warning = "Unconfirmed: the other instance of the HA pair may still send blocks.";
         return report with { Text = $"{warning} {report.Text}".TrimEnd() };
+    }
+
+    /// <summary>The client has another name there while only one instance has loaded an edit of the file.</summary>
+    private static bool IsPausedIn(IReadOnlyDictionary<string, NodeReport> nodes, NodeReport report)
+    {
+        NodeReport? named = nodes.GetValueOrDefault(report.Name);
+        NodeReport[] sameClient =
+            named?.Address == report.Address ? [] : [.. nodes.Values.Where(n => n.Address == report.Address)];
+        return sameClient is []
+            ? named is null or { State: NodeState.Paused }
+            : Array.TrueForAll(sameClient, static n => n.State == NodeState.Paused);
     }
 
     private static bool IsDrivenBy(PairSnapshot other, string name) =>

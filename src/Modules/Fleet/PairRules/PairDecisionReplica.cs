@@ -48,7 +48,8 @@ internal sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     /// </summary>
     /// <param name="mark">Changes whenever a decision is applied locally.</param>
     /// <param name="value">The decided value; empty for the default.</param>
-    public void RecordLocal(string key, string mark, string value, Instant? end, Instant now)
+    /// <param name="at">The time with which a new decision competes in a conflict; null for now.</param>
+    public void RecordLocal(string key, string mark, string value, Instant? end, Instant now, Instant? at = null)
     {
         PairDecision? last = Find(key);
         if (last is null ? value.Length == 0 : last.Mark is null || last.Mark == mark) return;
@@ -56,7 +57,7 @@ internal sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         // An expired pause is not a decision. Otherwise it would win as the later change and end a newer pause on the other
         // instance.
         if (value.Length == 0 && last?.End <= now + SameEnd) MarkApplied(key, mark);
-        else Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end, Mark = mark });
+        else Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, at ?? now) { End = end, Mark = mark });
     }
 
     /// <summary>Records a command as a pending decision, which replaces every version that this instance has received.</summary>

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
+using OpSync.Contracts.Nodes;
 using OpSync.Grains.Documents;
 using OpSync.Modules.Fleet.RestartRules;
 
@@ -26,8 +27,30 @@ internal sealed record FleetDocument : IDocument
     /// <summary>Names of the drained nodes; null if there never was one.</summary>
     public string[]? Drained { get; init; }
 
+    /// <inheritdoc cref="RollingRestartReport.MovedDrains"/>
+    public string[]? MovedDrains { get; init; }
+
+    /// <summary>The decisions for clients that have left the configuration, which apply again if they return.</summary>
+    public FormerClient[]? FormerClients { get; init; }
+
+    /// <summary>
+    /// The node that has received a client's decisions, by the client's key. A silo with an older file may list the client under
+    /// another name.
+    /// </summary>
+    public Dictionary<string, string>? Holders { get; init; }
+
+    /// <summary>The assignments of the last edit, until every node has stored its own; otherwise null.</summary>
+    public PendingAssignment[]? Assignments { get; init; }
+
     public long Epoch { get; set; }
 }
+
+/// <summary>A client that no node has.</summary>
+/// <param name="Name">The name of its removed node; null if that name has had another client since.</param>
+internal sealed record FormerClient(string? Name, ClientDecisions Decisions);
+
+/// <summary>The arguments of <see cref="INodeGrain.Assign"/> for one node.</summary>
+internal sealed record PendingAssignment(string Name, ClientDecisions Decisions, DateTimeOffset Replaces);
 
 /// <summary>A fleet-wide pause.</summary>
 /// <param name="Names">Nodes to which the pause has been applied. One that is resumed individually stays resumed.</param>

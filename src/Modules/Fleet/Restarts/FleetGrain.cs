@@ -1,3 +1,4 @@
+using System.Text.Json;
 using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
@@ -46,6 +47,7 @@ internal sealed class FleetGrain(
     private long? _polledAt;
     private IReadOnlyDictionary<string, Instant> _stored = null!;   // restarts as last persisted
     private Instant? _pauseEnd;
+    private long _assignmentRevision;
     private (RemoteRestarts Restarts, Instant At) _remote = (new RemoteRestarts(), default);   // on the other instance
 
     private Instant Now => _steady.Now;
@@ -172,9 +174,33 @@ internal sealed class FleetGrain(
             others = others.Intersect(await GrainFactory.GetNodeRegistry().List());
         }
 
-        await ReplaceAsync(Document with { Drained = isDrained ? [.. others, node] : [.. others] });
+        await ReplaceAsync(Document with
+        {
+            Drained = isDrained ? [.. others, node] : [.. others],
+            MovedDrains = Document.MovedDrains?.Except([node]).ToArray(),
+        });
         _polledAt = null;
         return BuildReport();
+    }
+
+    /// <remarks>
+    /// One write stores the whole plan. An interrupted plan is completed first, because until then only this document has the
+    /// pauses that some nodes have given up.
+    /// </remarks>
+    public async Task AssignClients(Dictionary<string, string?> clients)
+    {
+        await CompleteAssignmentsAsync();
+        IEnumerable<string?> holders = clients.Values.OfType<string>().Select(c => Document.Holders?.GetValueOrDefault(c));
+        string[] names = [.. clients.Keys.Union(holders.OfType<string>())];
+        NodeAssignment?[] nodes = await Task.WhenAll(names.Select(TryGetAssignmentAsync));
+        ClientAssignmentPlanner planner = new(
+            Document, clients,
+            names.Zip(nodes).Where(static n => n.Second is not null).ToDictionary(static n => n.First, static n => n.Second!));
+        if (planner.ChangesClients) _assignmentRevision++;
+        if (planner.Plan() is not { } plan) return;
+
+        await ReplaceAsync(plan);
+        await CompleteAssignmentsAsync();
     }
 
     public void Dispose() => _restarts?.Dispose();
@@ -216,15 +242,59 @@ internal sealed class FleetGrain(
         string[] names = [.. (await GrainFactory.GetNodeRegistry().List()).Union(previous)];
         string[] added = [.. names.Except(pause.Names)];
         if (added.Length == 0) return;
+        await Task.WhenAll(added.Select(n => PauseWithFleetAsync(n, pause)));
+        await ReplaceAsync(Document with { Pause = WithNames(pause, names) });
+    }
+
+    private Task PauseWithFleetAsync(string name, FleetPause pause)
+    {
         // The clock may have been adjusted.
         DateTimeOffset until = _pauseEnd is { } end ? _bootClock.TimeOfDay(end) : pause.Until;
-        await Task.WhenAll(added.Select(n => GrainFactory.GetNode(n).PauseWithFleet(until, pause.Why)));
+        return GrainFactory.GetNode(name).PauseWithFleet(until, pause.Why);
+    }
 
-        // A removed node keeps the pause, so its name is needed to end it. Beyond the limit, the pause expires on its own.
+    /// <summary>A removed node keeps the pause, so its name is needed to end it. Beyond the limit, the pause expires.</summary>
+    private static FleetPause WithNames(FleetPause pause, IEnumerable<string> names) =>
+        pause with { Names = [.. names.Union(pause.Names).Take(2 * INodeRegistryGrain.NodesMax)] };
+
+    /// <summary>Returns null for a node whose stored state is corrupt or from a newer version. It cannot be changed.</summary>
+    private async Task<NodeAssignment?> TryGetAssignmentAsync(string name)
+    {
+        try
+        {
+            return await GrainFactory.GetNode(name).GetAssignment();
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    private async Task CompleteAssignmentsAsync()
+    {
+        if (Document.Assignments is not { } assignments) return;
+        await Task.WhenAll(assignments.Select(AssignAsync));
+        _assignmentRevision++;
+        _polledAt = null;
         await ReplaceAsync(Document with
         {
-            Pause = pause with { Names = [.. names.Union(pause.Names).Take(2 * INodeRegistryGrain.NodesMax)] },
+            Assignments = null,
+            Pause = Document.Pause is { } pause ? WithNames(pause, assignments.Select(static a => a.Name)) : null,
         });
+    }
+
+    private async Task AssignAsync(PendingAssignment assignment)
+    {
+        // If the file is edited again before the node is defined, the next start must find these decisions.
+        (string name, ClientDecisions decisions, DateTimeOffset replaces) = assignment;
+        if (decisions.Client != ClientDecisions.NoClient) await GrainFactory.GetNodeRegistry().Add(name);
+        if (Document.Pause is { } pause && !(decisions.ExemptSince >= pause.Begun))
+        {
+            await PauseWithFleetAsync(name, pause);
+            decisions = decisions with { ExemptSince = null };
+        }
+
+        await GrainFactory.GetNode(name).Assign(decisions, replaces);
     }
 
     private async Task AdvanceAsync()
@@ -354,6 +424,9 @@ internal sealed class FleetGrain(
         AcceptsPairCommands = pair.Address is not null,
         Elsewhere = Remote,
         Drained = Drained,
+        MovedDrains = Document.MovedDrains,
+        AssignmentRevision = _assignmentRevision,
+        IsAssigning = Document.Assignments is not null,
         PlannedRestarts = _planned.List(),
         Stuck = _stuck.Current(_fleet, Now),
         Pause = Document.Pause is { } pause && _pauseEnd is { } end
