@@ -171,6 +171,22 @@ public sealed class RangeSync
                 _requests.OnSiloLost(_range.Now);
                 _promotions.OnSiloLost();
                 break;
+            case RangeEvent.AnchorReorged left:
+                Finish(RangeResult.AnchorMismatch, left.Reason);
+                break;
+            case RangeEvent.Cancel cancel:
+                OnCancel(cancel);
+                break;
+            default:
+                ApplySetting(e);
+                break;
+        }
+    }
+
+    private void ApplySetting(RangeEvent e)
+    {
+        switch (e)
+        {
             case RangeEvent.Pause pause:
                 _requests.IsPaused = pause.On;
                 break;
@@ -185,12 +201,6 @@ public sealed class RangeSync
                 break;
             case RangeEvent.Deadline deadline:
                 _deadline = deadline.At;
-                break;
-            case RangeEvent.AnchorReorged left:
-                Finish(RangeResult.AnchorMismatch, left.Reason);
-                break;
-            case RangeEvent.Cancel cancel:
-                OnCancel(cancel);
                 break;
             default:
                 throw new UnreachableException();
