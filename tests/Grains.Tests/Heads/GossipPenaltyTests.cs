@@ -5,7 +5,6 @@ using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Modules.Heads.Gossip;
 using OpSync.Silo.Chains;
-using OpSync.Silo.Cluster;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Peers;
 using OpSync.SiloKit;

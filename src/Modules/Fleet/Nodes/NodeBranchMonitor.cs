@@ -67,14 +67,19 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         if (hasDiverged == false || (hasDiverged is null && await HasLeftWrongBlockAsync(port, block, stop))) Clear();
         if (hasDiverged != true) return;   // a failed call changes nothing
 
+        RecordDivergence(port.ChainId, block, heads, hasExcludedBlock: hasExcluded == true);
+    }
+
+    private void RecordDivergence(ulong chainId, BlockId block, HeadsReport heads, bool hasExcludedBlock)
+    {
         // The stored branch disproves another one only if it is still growing.
         _divergence ??= (silo.Time.GetTimestamp(), heads.Stored);
-        bool isProven = hasExcluded == true || heads.Stored != _divergence.Value.Stored;
+        bool isProven = hasExcludedBlock || heads.Stored != _divergence.Value.Stored;
         IsExcluded = _isRestored || (isProven && silo.Time.GetElapsedTime(_divergence.Value.At) >= ReorgGracePeriod);
 
         // Fork choice also excludes a reorged branch once it has finalized a block beside it, which shows no fault in its blocks.
         bool isSuperseded = (IsReorgedOut || block == ReorgedOutHead) && _wrongBlock?.Number <= heads.Finalized?.Id.Number;
-        TrackBranchEnd(port.ChainId, block, isRejected: hasExcluded == true && !isSuperseded);
+        TrackBranchEnd(chainId, block, isRejected: hasExcludedBlock && !isSuperseded);
         if (IsReorgedOut) ReorgedOutHead = block;
         else if (IsExcluded && heads.Finalized is not null) ReorgedOutHead = null;
     }

@@ -122,12 +122,7 @@ internal sealed class NodeGrain
 
     public async Task<NodeReport> Configure(NodeSetup setup)
     {
-        if (setup.Expected is { } expected && Document.WithSetup(expected).ToSetup() != Document.ToSetup())
-            throw new DBConcurrencyException("The node was changed or removed by another request.");
-
-        // Silos with different files can interleave their edits. The caller assigns its clients again before it retries.
-        if (setup.IsConfigured && Document.AssignedClient is { } assigned && assigned != setup.GetClientKey())
-            throw new OrleansException("The node is being given another client by another edit of the configuration.");
+        RejectConcurrentChange(setup);
 
         // While the service observes, a command cannot start to drive a node: removing the setting must not cause first writes.
         bool wasDriven = Document.Exists && (Document.OverriddenDriver is not null || !Document.ToSetup().IsReadOnly);
@@ -156,6 +151,16 @@ internal sealed class NodeGrain
         return _reports.Build();
 
         NodeDocument Change(NodeDocument document) => ApplyObserveMode(document.WithSetup(setup) with { AssignedClient = null });
+    }
+
+    private void RejectConcurrentChange(NodeSetup setup)
+    {
+        if (setup.Expected is { } expected && Document.WithSetup(expected).ToSetup() != Document.ToSetup())
+            throw new DBConcurrencyException("The node was changed or removed by another request.");
+
+        // Silos with different files can interleave their edits. The caller assigns its clients again before it retries.
+        if (setup.IsConfigured && Document.AssignedClient is { } assigned && assigned != setup.GetClientKey())
+            throw new OrleansException("The node is being given another client by another edit of the configuration.");
     }
 
     public async Task<NodeReport?> Pause(bool on)
