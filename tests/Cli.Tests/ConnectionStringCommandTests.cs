@@ -48,6 +48,12 @@ public sealed class ConnectionStringCommandTests : IDisposable
         Opsync.Result refused = (await CheckAsync($"sslmode=require&sslrootcert={wrong.Authority}")).ExpectExit(1);
         Assert.Contains("TLS handshake", refused.Output, StringComparison.Ordinal);
 
+        // An empty variable counts as unset, so the system's CAs apply.
+        string system = $"postgresql://postgres:p@127.0.0.1:{server.Port}/postgres?sslrootcert=system";
+        Opsync.Result unset =
+            await Opsync.RunBehindAsync(["env", "PGSSLROOTCERT="], ["upgrade-check", "--json", "--postgres", system]);
+        Assert.Contains("TLS handshake", unset.Output, StringComparison.Ordinal);
+
         // A member's check reports both causes at once.
         string[] gateway = ["--role", "gateway", "--network", "op-mainnet", "--cluster-secret", "x"];
         Opsync.Result member = (await CheckAsync($"sslmode=require&sslrootcert={wrong.Authority}", gateway)).ExpectExit(1);

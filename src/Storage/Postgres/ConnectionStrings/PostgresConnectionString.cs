@@ -26,7 +26,16 @@ public sealed class PostgresConnectionString
     internal NpgsqlConnectionStringBuilder Settings { get; }
 
     /// <exception cref="DatabaseRefusedException">The text is invalid. The message includes none of its values.</exception>
-    public static PostgresConnectionString Parse(string text) => Parse(text, Environment.GetEnvironmentVariable);
+    public static PostgresConnectionString Parse(string text)
+    {
+        // Npgsql reads these itself, and takes an empty value, as Compose passes it, for a path. To psql, it means unset.
+        foreach (string name in (string[])["PGSSLROOTCERT", "PGSSLCERT", "PGSSLKEY"])
+        {
+            if (Environment.GetEnvironmentVariable(name) is "") Environment.SetEnvironmentVariable(name, null);
+        }
+
+        return Parse(text, Environment.GetEnvironmentVariable);
+    }
 
     /// <summary>Returns the parts of a connection string that must not be shown. For an invalid one, that is all of it.</summary>
     public static IEnumerable<string> SecretsOf(string text)
