@@ -180,8 +180,8 @@ internal static class ServerHost
         if (config.Silo.Cluster is not null) MemberConnections.CloseWhenDead(builder.Services);
         if (config.Role == Role.Silo) RejectedMemberLog.AddTo(builder.Services);
 
-        // Before Orleans, whose start blocks in a gateway until it has connected to a silo.
-        if (config.Role == Role.Gateway) builder.Services.AddHostedService<SiloCompatibilityMonitor>();
+        // Before Orleans, whose start blocks until the member has connected to the running silos.
+        if (config.Role != Role.Up) builder.Services.AddHostedService<SiloCompatibilityMonitor>();
         if (stores is not null)
         {
             builder.AddOpSyncSilo(config.Silo with

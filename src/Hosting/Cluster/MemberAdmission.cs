@@ -12,11 +12,13 @@ internal static class MemberAdmission
     /// <summary>Rejects a cluster whose live silos have an incompatible version or settings. Changes nothing.</summary>
     /// <exception cref="DatabaseRefusedException">Lists those silos and explains the fix.</exception>
     /// <exception cref="StoreUnavailableException">The database is unreachable.</exception>
-    public static Task CheckAsync(ServiceConfig config, CancellationToken cancellationToken)
-    {
-        string? self = config.Role == Role.Silo ? config.ProcessName : null;
-        return PostgresMembers.CheckAsync(config.Postgres!, config.Silo.Cluster!.ClusterId, self, cancellationToken);
-    }
+    public static Task CheckAsync(ServiceConfig config, CancellationToken cancellationToken) =>
+        PostgresMembers.CheckAsync(config.Postgres!, config.Silo.Cluster!.ClusterId, SiloName(config), cancellationToken);
+
+    /// <inheritdoc cref="PostgresMembers.RecheckAsync"/>
+    public static Task RecheckAsync(ServiceConfig config, PostgresDatabase database, CancellationToken cancellationToken) =>
+        PostgresMembers.RecheckAsync(
+            database, config.Postgres!.Manner!, config.Silo.Cluster!.ClusterId, SiloName(config), cancellationToken);
 
     /// <summary>Makes a gateway wait for the schema, which it does not create.</summary>
     /// <exception cref="StoreUnavailableException">The database is unreachable, or has no schema.</exception>
@@ -38,4 +40,6 @@ internal static class MemberAdmission
         await LastValidChains.ReencryptAsync(config.Postgres!, database, keys, cancellationToken);
         return await StoredNodes.ReencryptAsync(config.Postgres!, database, keys.Current, keys.Previous, cancellationToken);
     }
+
+    private static string? SiloName(ServiceConfig config) => config.Role == Role.Silo ? config.ProcessName : null;
 }

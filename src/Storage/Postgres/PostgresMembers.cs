@@ -33,14 +33,15 @@ public static class PostgresMembers
         Check(live, options.Manner, clusterId, self);
     }
 
-    /// <summary>Repeats the check for a running gateway, on an open pool.</summary>
+    /// <summary>Repeats the check for a running gateway or a joining silo, on an open pool.</summary>
+    /// <remarks>Only active silos count, because a joining one with other settings is the one that must stop.</remarks>
     /// <exception cref="DatabaseRefusedException">Lists the incompatible silos and explains the fix.</exception>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
     public static async Task RecheckAsync(
-        PostgresDatabase database, MemberSettings own, string clusterId, CancellationToken cancellationToken)
+        PostgresDatabase database, MemberSettings own, string clusterId, string? self, CancellationToken cancellationToken)
     {
         List<Member> live = await database.RunAsync(database.StateGate, ReadLiveAsync, cancellationToken).ConfigureAwait(false);
-        Check(live, own, clusterId, self: null);
+        Check(live.FindAll(static m => m.IsActive), own, clusterId, self);
     }
 
     /// <summary>Returns whether the membership table exists.</summary>
@@ -118,16 +119,17 @@ public static class PostgresMembers
         return await connection.ListAsync(
             """
             SELECT deploymentid, siloname, coalesce((to_jsonb(m) ->> 'contract')::integer, 0),
-              greatest(0, extract(epoch FROM now() - iamalivetime))::integer, coalesce(to_jsonb(m) ->> 'manner', '')
+              greatest(0, extract(epoch FROM now() - iamalivetime))::integer, coalesce(to_jsonb(m) ->> 'manner', ''), status = 3
             FROM orleansmembershiptable m
             WHERE status BETWEEN 2 AND 5 AND iamalivetime > now() - $1
             ORDER BY siloname
             """,
             static r => new Member(
-                r.GetString(0), r.GetString(1), r.GetInt32(2), r.GetInt32(3), MemberSettings.Parse(r.GetString(4))),
+                r.GetString(0), r.GetString(1), r.GetInt32(2), r.GetInt32(3), MemberSettings.Parse(r.GetString(4)),
+                r.GetBoolean(5)),
             HeartbeatTimeout)
             .ConfigureAwait(false);
     }
 
-    private sealed record Member(string ClusterId, string Name, int Contract, int Age, MemberSettings Settings);
+    private sealed record Member(string ClusterId, string Name, int Contract, int Age, MemberSettings Settings, bool IsActive);
 }

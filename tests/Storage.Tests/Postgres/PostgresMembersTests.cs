@@ -7,7 +7,7 @@ namespace OpSync.Storage.Tests.Postgres;
 /// <summary>Which silos may join a cluster with live members.</summary>
 public sealed class PostgresMembersTests : IAsyncLifetime
 {
-    private const int Active = 3, Dead = 6;
+    private const int Joining = 2, Active = 3, Dead = 6;
 
     private PostgresOptions _options = null!;
 
@@ -44,6 +44,18 @@ public sealed class PostgresMembersTests : IAsyncLifetime
         await AddAsync("left", Dead, ageSeconds: 1);
         await AddAsync("silent", Active, ageSeconds: 100);
         await PostgresMembers.CheckAsync(_options, "c", "self", Token);
+    }
+
+    [Fact]
+    public async Task Incompatible_silo_stops_a_running_member_only_once_it_is_active()
+    {
+        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(_options, cancellationToken: Token);
+        MemberSettings own = new(HasCertificates: false, IsFast: true, "a");
+        await AddAsync("joining", Joining, ageSeconds: 1);
+        await PostgresMembers.RecheckAsync(database, own, "c", "self", Token);
+
+        await AddAsync("active", Active, ageSeconds: 2);
+        await Assert.ThrowsAsync<DatabaseRefusedException>(() => PostgresMembers.RecheckAsync(database, own, "c", "self", Token));
     }
 
     [Theory]
