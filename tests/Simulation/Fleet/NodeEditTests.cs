@@ -110,6 +110,27 @@ public sealed class NodeEditTests
     }
 
     [Fact]
+    public void Commands_reach_both_instances_of_a_pair_if_each_has_another_client_on_loopback()
+    {
+        NodeEntry one = new("one", "a");
+        NodeEntry two = new("two", "b");
+        _file = [one, two];
+        StartPair();
+        Watch(_instances[0].Reload([one with { Host = "localhost" }, two]));
+        Watch(_instances[1].Reload([one, two with { Host = "localhost" }]));
+        PassAndPoll(3);
+
+        World.Pause("one", true);
+        World.Decide(PairCommandKind.Drain, "two");
+        PassAndPoll(8);
+
+        GrainWorld other = _instances[1].World;
+        Assert.True(other.IsPaused("one"));
+        Assert.True(World.Node("one")!.IsPauseConfirmed);
+        Assert.True(other.Wait(other.FleetGrain.GetReport()).IsDrained("two"));
+    }
+
+    [Fact]
     public void Instance_that_has_missed_the_commands_and_the_edit_gets_the_decisions_under_the_new_names()
     {
         PairLine[] lines = StartPair();

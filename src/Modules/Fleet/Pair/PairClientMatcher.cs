@@ -23,6 +23,8 @@ internal static class PairClientMatcher
         if (remote is null || local.GetValueOrDefault(name)?.Setup.GetAddress() is not { } ours) return ClientMatch.Unknown;
 
         string? theirs = remote.GetValueOrDefault(name)?.Address;
+        if (!AreComparable(ours, theirs)) return ClientMatch.Unknown;
+
         bool hasOtherRemoteName = remote.Values.Any(n => n.Name != name && n.Address == ours);
         bool hasOtherLocalName = local.Any(n => n.Key != name && n.Value.Setup.GetAddress() == theirs);
         if (theirs != ours) return hasOtherRemoteName || hasOtherLocalName ? ClientMatch.Different : ClientMatch.Unknown;
@@ -30,4 +32,13 @@ internal static class PairClientMatcher
         // Clients behind one proxy differ only in their paths, which a report omits.
         return hasOtherRemoteName || hasOtherLocalName ? ClientMatch.Unknown : ClientMatch.Same;
     }
+
+    /// <summary>
+    /// False if only one instance reaches a node through loopback. Each instance may then run beside another client, so that
+    /// one address stands for two clients.
+    /// </summary>
+    /// <param name="theirs">The address on the other instance; null if it has no node of that name.</param>
+    public static bool AreComparable(string ours, string? theirs) => theirs is null || IsLoopback(ours) == IsLoopback(theirs);
+
+    private static bool IsLoopback(string address) => NodeSetup.TryReadUrl(address, out Uri? url) && url.IsLoopback;
 }

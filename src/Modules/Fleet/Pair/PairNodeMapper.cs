@@ -39,8 +39,8 @@ internal static class PairNodeMapper
     private static bool IsPausedIn(IReadOnlyDictionary<string, NodeReport> nodes, NodeReport report)
     {
         NodeReport? named = nodes.GetValueOrDefault(report.Name);
-        NodeReport[] sameClient =
-            named?.Address == report.Address ? [] : [.. nodes.Values.Where(n => n.Address == report.Address)];
+        bool mayBeRenamed = named?.Address != report.Address && PairClientMatcher.AreComparable(report.Address, named?.Address);
+        NodeReport[] sameClient = mayBeRenamed ? [.. nodes.Values.Where(n => n.Address == report.Address)] : [];
         return sameClient is []
             ? named is null or { State: NodeState.Paused }
             : Array.TrueForAll(sameClient, static n => n.State == NodeState.Paused);
