@@ -145,8 +145,3 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
     private Task<NodeStepResult> ReadBlockAsync(NodeAddress port, ulong number, CancellationToken stop) =>
         silo.Links.DoAsync(port, new NodeStep.Compare(number) { Store = StoreAccess.None }, stop);
 }
-
-/// <summary>The stored evidence that a node is on a non-canonical branch.</summary>
-/// <param name="WrongBlock">A non-canonical block that the node has.</param>
-/// <param name="StoppedAt">The node's head when the signed blocks of that branch ended.</param>
-internal sealed record BranchExclusion(BlockId WrongBlock, BlockId? StoppedAt);
