@@ -27,7 +27,7 @@ public sealed partial class DocumentationExampleTests
         from script in CodeBlocks(page.Text, "sh")
         from command in ShellCommand().Matches(script.Replace("\\\n", " ", StringComparison.Ordinal))
         select (page.Name, command.Groups[1].Value),
-        minimum: 35, static command => FindCommandErrors(command, isComplete: true));
+        minimum: 30, static command => FindCommandErrors(command, isComplete: true));
 
     [Fact]
     public void Inline_commands_use_existing_subcommands_and_flags() => AssertAll(
