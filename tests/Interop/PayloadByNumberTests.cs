@@ -72,6 +72,9 @@ public sealed class PayloadByNumberTests : IDisposable
         await using Swarm swarm = new(Patient.Swarm, identity, NullLogger.Instance, TimeProvider.System, null);
         PeerId peer = await DialAsync(swarm, js);
 
+        // js-libp2p aborts a connection on which more than 10 streams arrive before it has finished setting it up.
+        (await FetchAsync(swarm, peer, ids, 0)).Dispose();
+
         for (int round = 0; round < 10; round++)
         {
             PooledResponse[] responses = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => FetchAsync(swarm, peer, ids, 0)));
