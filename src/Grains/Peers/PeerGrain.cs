@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Storing;
@@ -13,20 +12,7 @@ using Orleans.Runtime.Placement;
 
 namespace OpSync.Grains.Peers;
 
-/// <summary>The grain of one peer or other data source. The silo owns the sockets (<see cref="IPeerLinks"/>).</summary>
-/// <remarks>
-/// <code>
-/// dialed   PeerConnection   if it has an address and no ban, once this activation has stored its epoch or found the
-///                           store full; each tick retries
-/// asked    PeerDispatcher   while it is connected, the epoch is held, and PeerPolicy grants a request for blocks
-///                           or for a range; other requests need no grant
-/// banned   PeerPolicy       by an operator, or for reported outcomes and proven misbehavior unless it is static or
-///                           protected; a tick detects the expiry
-/// stored   FlushAsync       immediately after a setup, a ban or an operator's action; a changed score within 5 s
-/// moved    IPeerPlacement   to a silo with fewer peers, or to one that is connected if dials fail here, once its requests
-///                           have ended and its score is stored
-/// </code>
-/// </remarks>
+/// <summary>The grain of one peer or other data source. Executes the commands of its <see cref="PeerSupervisor"/>.</summary>
 [GrainType("peer")]
 internal sealed class PeerGrain(
     [PersistentState("peer", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
@@ -46,31 +32,19 @@ internal sealed class PeerGrain(
     private const int AddressesMax = 8;
     private const int ChainsMax = 128;
 
-    /// <summary>Interval for persisting a changed score. A ban is persisted immediately.</summary>
-    private static readonly TimeSpan FlushPeriod = TimeSpan.FromSeconds(5);
-
-    /// <summary>
-    /// Maximum time that the grain stays active to observe the end of a ban. No ban is longer, and a longer operator block stays
-    /// in effect without the grain.
-    /// </summary>
-    private static readonly TimeSpan KeepActiveMax = TimeSpan.FromHours(25);
-
     /// <summary>The response while the grain waits to move. After this reason, a range may send the same request again.</summary>
     private static readonly FetchBatchResult Moving = new(0, TimeSpan.FromMilliseconds(250), RefusalReason.InFlightFull);
 
     private readonly long _start = time.GetTimestamp();
-    private readonly PeerConnection _connection = new();
     private readonly PenaltyEvidenceFinder _evidence = new(stores, log);
     private PeerPolicyOptions _options = null!;   // set on activation, once the state is loaded
-    private PeerPolicy _policy = null!;
+    private PeerSupervisor _core = null!;
     private PeerStatusPublisher _publisher = null!;
     private PeerDispatcher _dispatcher = null!;
     private LinkState _link = new(false, "not connected yet", false, [], "");
     private IGrainTimer? _timer;
     private (Guid Sender, long Sequence) _lastBatch;
     private int _openSends;
-    private bool _dirty;   // true if the document or the score has changed since the last write
-    private TimeSpan _flushedAt;
 
     /// <summary>A new activation must write before it dials, so an unreliable store would keep the peer disconnected.</summary>
     protected override bool SurvivesLostResponses => true;
@@ -86,7 +60,14 @@ internal sealed class PeerGrain(
 
     private bool HasOpenRequests => _openSends > 0 || links.CountOpen(Key) > 0;
 
-    private bool HasAddress => Document.Addresses.Count > 0;
+    private PeerFacts Facts => new(HasAddress: Document.Addresses.Count > 0, EpochStatus);
+
+    private PeerEpochStatus EpochStatus => Epoch switch
+    {
+        { IsHeld: true } => PeerEpochStatus.Held,
+        { Value: 0 } => PeerEpochStatus.Unwritten,
+        _ => PeerEpochStatus.InDoubt,
+    };
 
     private ulong[] GossipOnlyChains => _link.Connected
         ? [.. Document.Chains.Where(chain => !PeerStatus.Serves(_link, chain) && links.IsGossipOnly(Key, chain))]
@@ -110,19 +91,22 @@ internal sealed class PeerGrain(
         _publisher = new PeerStatusPublisher(GrainFactory, time);
         _dispatcher = new PeerDispatcher(Key, links, sender, Epoch);
         _options = CurrentOptions;
-        _policy = new PeerPolicy(_options with { Configured = IsStatic }, Document.Policy, time.GetUtcNow(), Now);
-        SyncChainRules();
+        _core = new PeerSupervisor(_options with { Configured = IsStatic }, Document.Policy, Now, time.GetUtcNow());
         StartTimer();
-        return ConnectAsync();
+        List<(ulong, string)> rules = [];
+        foreach (ulong chain in Document.Chains.Union(stores.ChainIds))
+        {
+            if (stores.RulesOf(chain) is { } current) rules.Add((chain, current));
+        }
+
+        return StepAsync(new PeerEvent.Activated(rules, HasBlockedAddresses: Document.BlockedAddresses.Count > 0));
     }
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
-        _connection.OnDeactivating();
-
         // An idle activation has no in-flight requests. Its link stays and reactivates the grain when the connection changes.
         if (reason.ReasonCode != DeactivationReasonCode.ActivationIdle) links.Release(Key, Epoch.Value);
-        return _dirty ? TryAsync(FlushAsync()) : Task.CompletedTask;
+        return StepAsync(new PeerEvent.Deactivating());
     }
 
     public void OnDehydrate(IDehydrationContext dehydrationContext)
@@ -155,9 +139,7 @@ internal sealed class PeerGrain(
             StartTimer();
         }
 
-        await FlushAsync();
-        await ConnectAsync();
-        Publish(force: true);
+        await StepAsync(new PeerEvent.Configured());
         return BuildReport();
     }
 
@@ -166,7 +148,7 @@ internal sealed class PeerGrain(
         // A gap of the fleet delays the move instead, because this peer may be its only source.
         if (IsMoving && !RangePriority.IsFleet(fetch.Priority)) return Moving;
         return await ConfirmEpochAsync()
-            ? _dispatcher.Fetch(fetch, _link, _policy, Now) with { Silo = silo.SiloName }
+            ? _dispatcher.Fetch(fetch, _link, _core.Policy, Now) with { Silo = silo.SiloName }
             : PeerDispatcher.NotConnected;
     }
 
@@ -177,7 +159,7 @@ internal sealed class PeerGrain(
         _openSends++;
         try
         {
-            return await _dispatcher.SendAsync(chainId, request, _link, _policy, Now);
+            return await _dispatcher.SendAsync(chainId, request, _link, _core.Policy, Now);
         }
         finally
         {
@@ -191,49 +173,26 @@ internal sealed class PeerGrain(
         if (batch.Sender == _lastBatch.Sender && batch.Sequence <= _lastBatch.Sequence) return;
         _lastBatch = (batch.Sender, batch.Sequence);
 
-        TimeSpan now = Now;
-        DateTimeOffset wall = time.GetUtcNow();
-        PeerSanction worst = PeerSanction.None;
-        int ceiling = _policy.InFlightCeiling;
-        foreach (CompletedRequest request in batch.Items)
-        {
-            PeerSanction sanction = _policy.Report(ToResult(request), now, wall);
-            if (sanction > worst) worst = sanction;
-        }
-
-        _dirty = true;
-        if (_policy.InFlightCeiling != ceiling) Publish(force: false);
-        await OnSanctionAsync(worst);
+        await StepAsync(new PeerEvent.Completed(Array.ConvertAll(batch.Items, ToResult)));
         await MoveIfDrainedAsync();
     }
 
-    public Task ReportVerified(int blocks)
-    {
-        _dirty = true;
-        _policy.CreditVerified(blocks, time.GetUtcNow());
-        return Task.CompletedTask;
-    }
+    public Task ReportVerified(int blocks) => StepAsync(new PeerEvent.Verified(blocks));
 
-    public Task ReportMisbehavior(ulong chainId)
-    {
-        _dirty = true;
-        return OnSanctionAsync(_policy.Penalize(FetchOutcome.Malformed, Now, time.GetUtcNow(), chainId));
-    }
+    public Task ReportMisbehavior(ulong chainId) => StepAsync(new PeerEvent.Misbehaved(FetchOutcome.Malformed, chainId));
 
     public async Task ReportHashMismatch(HashMismatchReport report)
     {
-        _dirty = true;
         if (report.Rank >= TrustRank.Finalized)
         {
             Log.PeerSentWrongBlock(log, Key.Value, report.Sent.Number, report.Sent.Hash, report.Trusted);
-            await OnSanctionAsync(
-                _policy.Penalize(FetchOutcome.HashMismatch, Now, time.GetUtcNow(), report.ChainId, report.Sent.Number));
+            await StepAsync(new PeerEvent.Misbehaved(FetchOutcome.HashMismatch, report.ChainId, report.Sent.Number));
             return;
         }
 
         // A block that is not finalized may have been reorged out since the range started, and the peer may serve the new one.
         if (!await _evidence.IsFinalizedAsync(report.ChainId, report.Sent.Number)) return;
-        _policy.DeferPenalty(report.ChainId, report.Sent);
+        await StepAsync(new PeerEvent.Suspected(report.ChainId, report.Sent));
         await ResolvePenaltiesAsync();
     }
 
@@ -249,41 +208,31 @@ internal sealed class PeerGrain(
         return Task.CompletedTask;
     }
 
-    public Task<long> LinkChanged(LinkState link, long epoch)
+    public async Task<long> LinkChanged(LinkState link, long epoch)
     {
         // The link belongs to another activation: one that went idle, or one on a frozen silo. This activation's link will report
         // the same change.
-        if (epoch != Epoch.Value) return Task.FromResult(Epoch.Value);
+        if (epoch != Epoch.Value) return Epoch.Value;
         bool sameHeaders = (_link.HeaderChains ?? []).AsSpan().SequenceEqual(link.HeaderChains ?? []);
         bool sameProblem = link.Problem == _link.Problem && link.Limit == _link.Limit;
-        _link = _connection.IsBanned ? link.AsBanned() : link;
-        _policy.SetMayGrantMore(link.MayGrantMore);
-        _policy.SetServesRuns(link.HeaderChains is [_, ..]);
-        _policy.SetLimit(link.Limit, Now);
-        Publish(force: !sameHeaders || !sameProblem);
-        return Task.FromResult(Epoch.Value);
+        _link = _core.IsBanned ? link.AsBanned() : link;
+        PeerCapabilities capabilities = new(link.MayGrantMore, ServesRuns: link.HeaderChains is [_, ..], link.Limit);
+        await StepAsync(new PeerEvent.LinkChanged(capabilities, IsDescriptionChanged: !sameHeaders || !sameProblem));
+        return Epoch.Value;
     }
 
-    public Task<PeerReport> Block(DateTimeOffset? until)
-    {
-        _policy.Block(until, time.GetUtcNow());
-        return ApplyOperatorActionAsync(LedgerAction.Blocked);
-    }
+    public Task<PeerReport> Block(DateTimeOffset? until) =>
+        ApplyOperatorActionAsync(LedgerAction.Blocked, new PeerEvent.Blocked(until));
 
     public Task<PeerReport> Unblock()
     {
-        _policy.Unblock(time.GetUtcNow());
         _publisher.RepeatUnban();
-        if (_link.IsBanned)
-            _link = _link with { Problem = HasAddress ? "" : "no address is known" };
-        return ApplyOperatorActionAsync(LedgerAction.Unblocked);
+        if (_link.IsBanned) _link = _link with { Problem = Facts.HasAddress ? "" : "no address is known" };
+        return ApplyOperatorActionAsync(LedgerAction.Unblocked, new PeerEvent.Unblocked());
     }
 
-    public Task<PeerReport> Protect(bool on)
-    {
-        _policy.Protect(on, time.GetUtcNow());
-        return ApplyOperatorActionAsync(on ? LedgerAction.Protected : LedgerAction.Unprotected);
-    }
+    public Task<PeerReport> Protect(bool on) =>
+        ApplyOperatorActionAsync(on ? LedgerAction.Protected : LedgerAction.Unprotected, new PeerEvent.Protected(on));
 
     public Task<PeerReport> GetReport() => Task.FromResult(BuildReport());
 
@@ -291,31 +240,16 @@ internal sealed class PeerGrain(
     public async Task<bool> Forget()
     {
         if (IsStatic && !links.IsGone(Key)) return false;
+
+        // A public network supplies new peers endlessly, so only those with a penalty keep their state.
         bool isUnstored = Document is { Policy: null, Chains: [] };
-        bool isDeletable = (Document.Found || isUnstored) && !_connection.IsBanned
-            && _policy.Persist() is { Bans: 0, Lies: 0, Protected: false };
+        bool isDeleted = (Document.Found || isUnstored) && !_core.HasRecord;
         Document.Configured = false;
         Document.Addresses.Clear();
         Document.Chains.Clear();
-        if (_connection.TryDisconnect())
-        {
-            // Together, these calls close the connection and stop dialing without leaving the peer blocked.
-            links.Block(Key, time.GetUtcNow(), []);
-            links.Unblock(Key);
-            _link = _link with { Connected = false, Problem = "removed" };
-        }
-
-        // A public network supplies new peers endlessly, so only those with a penalty keep their state.
-        if (isDeletable)
-        {
-            _dirty = false;
-            DeactivateOnIdle();
-            if (!isUnstored) await ClearAsync();
-            return true;
-        }
-
-        await FlushAsync();
-        if (NodeSourceKey.Is(Key.Value)) DeactivateOnIdle();   // its timer would keep it active
+        await StepAsync(new PeerEvent.Forgotten(isDeleted));
+        if (isDeleted || NodeSourceKey.Is(Key.Value)) DeactivateOnIdle();   // the timer of a node would keep it active
+        if (isDeleted && !isUnstored) await ClearAsync();
         return true;
     }
 
@@ -328,15 +262,86 @@ internal sealed class PeerGrain(
             return;
         }
 
-        if (Epoch.Value > 0 && !Epoch.IsHeld && !await ConfirmEpochAsync()) return;
+        if (EpochStatus == PeerEpochStatus.InDoubt && !await ConfirmEpochAsync()) return;
         Epoch.Renew();
         if (_options != CurrentOptions) RenewPolicy();
-        if (_connection.NeedsCheck(HasAddress)) await ConnectAsync();
-        if (_evidence.IsDue(_policy.PendingPenalties, Now)) await ResolvePenaltiesAsync();
-        Publish(force: _publisher.IsDue);
-        if (_dirty && Now - _flushedAt >= FlushPeriod) await TryAsync(FlushAsync());
+        if (_evidence.IsDue(_core.Policy.PendingPenalties, Now)) await ResolvePenaltiesAsync();
+        await StepAsync(new PeerEvent.Tick(_publisher.IsDue));
         await MoveIfDrainedAsync();
     }
+
+    /// <summary>Passes an event to the core, and executes its commands.</summary>
+    /// <returns>False if a write was attempted and has failed.</returns>
+    private async Task<bool> StepAsync(PeerEvent input)
+    {
+        PeerCommands todo = _core.Step(input, Facts, Now, time.GetUtcNow());
+        if (todo.IsPardoned) Log.RulesChanged(log, Key.Value);
+        if (todo.IsNewlyBanned) Log.PeerBanned(log, Key.Value, _core.BannedUntil);
+        if (todo.StayActiveFor is { } duration) DelayDeactivation(duration);
+
+        ChangeBlock(todo.Block);
+
+        Task write = todo.Write == PeerWrite.None ? Task.CompletedTask : SaveAsync();
+        bool isWritten = await TryAsync(write);
+
+        bool isStoreFull = write.Exception?.InnerException?.GetBaseException() is StoreFullException;
+        if (todo.Dial && _core.TryDial(Facts, isStoreFull)) links.Connect(Key, Document.Addresses, Epoch.Value);
+
+        if (todo.Write == PeerWrite.Required) await write;   // rethrows its failure
+        if (todo.Publish != PeerPublication.None) Publish(force: todo.Publish == PeerPublication.Always);
+        return isWritten;
+    }
+
+    private void ChangeBlock(PeerBlockChange change) => _link = change switch
+    {
+        PeerBlockChange.None => _link,
+        PeerBlockChange.Block => BlockLink(),
+        PeerBlockChange.Unblock => UnblockLink(),
+        PeerBlockChange.Disconnect => DisconnectLink(),
+    };
+
+    private LinkState BlockLink()
+    {
+        DateTimeOffset? until = _core.BannedUntil == DateTimeOffset.MaxValue ? null : _core.BannedUntil;
+        IReadOnlyList<string> addresses = links.Block(Key, until, Document.BlockedAddresses);
+        if (!addresses.SequenceEqual(Document.BlockedAddresses)) _core.OnChanged();
+        Document.BlockedAddresses = [.. addresses];
+        return _link.AsBanned();
+    }
+
+    private LinkState UnblockLink()
+    {
+        links.Unblock(Key);
+        Document.BlockedAddresses = [];
+        return _link;
+    }
+
+    private LinkState DisconnectLink()
+    {
+        // Together, these calls close the connection and stop dialing without leaving the peer blocked.
+        links.Block(Key, time.GetUtcNow(), []);
+        links.Unblock(Key);
+        return _link with { Connected = false, Problem = "removed" };
+    }
+
+    private async Task SaveAsync()
+    {
+        Document.Policy = _core.BeginWrite(Now);
+        await WriteAsync();
+        _core.OnWritten();
+    }
+
+    private void Publish(bool force)
+    {
+        ulong[] chains = _core.IsBanned && Document.Chains.Count == 0 ? [.. stores.ChainIds] : [.. Document.Chains];
+        _publisher.Publish(Key, Document, GetStatus(), chains, _core.Policy.InFlightCeiling, force);
+    }
+
+    /// <summary>
+    /// Call before this activation uses the link. If a later activation may have taken over, checks by writing the state.
+    /// </summary>
+    /// <returns>False if one has taken over, or if the check failed.</returns>
+    private async Task<bool> ConfirmEpochAsync() => Epoch.IsHeld || await StepAsync(new PeerEvent.WriteNeeded());
 
     /// <summary>Leaving would cancel open requests, and the next activation has only what is stored.</summary>
     private async Task MoveIfDrainedAsync()
@@ -344,47 +349,24 @@ internal sealed class PeerGrain(
         if (placement.FindDestination(Key) is not { } silo || HasOpenRequests) return;
 
         // Send interleaves, so a request may start during the write.
-        if (!await TryAsync(FlushAsync()) || HasOpenRequests) return;
+        if (!await StepAsync(new PeerEvent.WriteNeeded()) || HasOpenRequests) return;
         GrainContext.Migrate(new Dictionary<string, object> { [IPlacementDirector.PlacementHintKey] = silo });
+    }
+
+    private async Task ResolvePenaltiesAsync() =>
+        await StepAsync(new PeerEvent.EvidenceFound(await _evidence.FindAsync(_core.Policy.PendingPenalties, Now)));
+
+    private async Task<PeerReport> ApplyOperatorActionAsync(LedgerAction action, PeerEvent input)
+    {
+        Log.PeerOperatorAction(log, Key.Value, action.ToString());
+        await StepAsync(input);
+        return BuildReport();
     }
 
     private void RenewPolicy()
     {
         _options = CurrentOptions;
-        _policy = new PeerPolicy(_options with { Configured = IsStatic }, _policy.Persist(), time.GetUtcNow(), Now);
-        _policy.SetMayGrantMore(_link.MayGrantMore);
-        _policy.SetServesRuns(_link.HeaderChains is [_, ..]);
-        _policy.SetLimit(_link.Limit, Now);
-    }
-
-    /// <summary>If a chain's rules have changed, clears the penalties incurred under the old rules, and their ban.</summary>
-    private void SyncChainRules()
-    {
-        long pardons = _policy.Snapshot(Now, time.GetUtcNow()).Pardons;
-        foreach (ulong chain in Document.Chains.Union(stores.ChainIds))
-        {
-            if (stores.RulesOf(chain) is { } rules) _dirty |= _policy.SetRules(chain, rules, time.GetUtcNow());
-        }
-
-        PeerSnapshot now = _policy.Snapshot(Now, time.GetUtcNow());
-        if (now.Pardons == pardons) return;
-        Log.RulesChanged(log, Key.Value);
-        if (now.BannedUntil is not null || Document.BlockedAddresses.Count == 0) return;
-        Document.BlockedAddresses = [];
-        links.Unblock(Key);
-    }
-
-    private async Task ResolvePenaltiesAsync()
-    {
-        PeerSanction worst = PeerSanction.None;
-        foreach ((ulong chainId, BlockId finalized) in await _evidence.FindAsync(_policy.PendingPenalties, Now))
-        {
-            PeerSanction sanction = _policy.ResolvePending(chainId, finalized, Now, time.GetUtcNow());
-            if (sanction > worst) worst = sanction;
-            _dirty = true;
-        }
-
-        await OnSanctionAsync(worst);
+        _core.SetOptions(_options with { Configured = IsStatic }, Now, time.GetUtcNow());
     }
 
     private void StartTimer()
@@ -400,78 +382,7 @@ internal sealed class PeerGrain(
             });
     }
 
-    private async Task<PeerReport> ApplyOperatorActionAsync(LedgerAction action)
-    {
-        Log.PeerOperatorAction(log, Key.Value, action.ToString());
-        await ConnectAsync();
-        await FlushAsync();
-        Publish(force: true);
-        return BuildReport();
-    }
-
-    private async Task OnSanctionAsync(PeerSanction sanction)
-    {
-        if (sanction == PeerSanction.None) return;
-        bool banned = sanction == PeerSanction.Banned;
-        if (banned)
-        {
-            Log.PeerBanned(log, Key.Value, BuildReport().BannedUntil);
-            await ConnectAsync();
-        }
-
-        Publish(force: banned);
-        if (banned) await TryAsync(FlushAsync());
-    }
-
-    /// <summary>Keeps the peer connected, or disconnected while it is banned or blocked. The timer detects the expiry.</summary>
-    private async Task ConnectAsync()
-    {
-        DateTimeOffset wall = time.GetUtcNow();
-        DateTimeOffset? until = _policy.Snapshot(Now, wall).BannedUntil;
-        if (_connection.SetBan(until)) ApplyBan(until);
-        if (until is { } end)
-        {
-            _link = _link.AsBanned();
-
-            // A banned peer gets no requests, so nothing would reactivate its grain when the ban expires.
-            TimeSpan left = end - wall;
-            DelayDeactivation(left < KeepActiveMax ? left + PeerStatusPublisher.Interval : KeepActiveMax);
-            return;
-        }
-
-        bool isFirst = Epoch.Value == 0;   // the first write triggers the dial
-        if (HasAddress && await ConfirmEpochAsync() && !isFirst) Dial();
-    }
-
-    private void ApplyBan(DateTimeOffset? until)
-    {
-        if (until is not null)
-        {
-            IReadOnlyList<string> from =
-                links.Block(Key, until == DateTimeOffset.MaxValue ? null : until, Document.BlockedAddresses);
-            _dirty |= !from.SequenceEqual(Document.BlockedAddresses);
-            Document.BlockedAddresses = [.. from];
-        }
-        else
-        {
-            links.Unblock(Key);
-            Document.BlockedAddresses = [];
-            _dirty = true;
-        }
-    }
-
-    /// <summary>
-    /// Call before this activation uses the link. If a later activation may have taken over, checks by writing the state.
-    /// </summary>
-    /// <returns>False if one has taken over, or if the check failed.</returns>
-    private async Task<bool> ConfirmEpochAsync() => Epoch.IsHeld || await TryAsync(FlushAsync());
-
-    private void Dial()
-    {
-        if (_connection.TryDial(HasAddress)) links.Connect(Key, Document.Addresses, Epoch.Value);
-    }
-
-    private static RequestResult ToResult(in CompletedRequest request) => new(request.Outcome, request.Bytes, request.Elapsed)
+    private static RequestResult ToResult(CompletedRequest request) => new(request.Outcome, request.Bytes, request.Elapsed)
     {
         FirstByteAfter = request.FirstByteAfter,
         IsLate = request.Late,
@@ -481,34 +392,7 @@ internal sealed class PeerGrain(
         AwaitsVerification = request.AwaitsVerification,
     };
 
-    private async Task FlushAsync()
-    {
-        _flushedAt = Now;
-        Document.Policy = _policy.Persist();
-        bool isFirst = Epoch.Value == 0;
-        try
-        {
-            await WriteAsync();
-        }
-        catch (Exception e) when (isFirst && e.GetBaseException() is StoreFullException)
-        {
-            // Gossip needs only a connection. Requests wait until a later tick has stored the epoch.
-            _dirty = true;
-            if (!_connection.IsDialed) Dial();
-            throw;
-        }
-
-        _dirty = false;
-        if (isFirst) Dial();   // the link needs the new epoch before it reports anything
-    }
-
-    private void Publish(bool force)
-    {
-        ulong[] chains = _connection.IsBanned && Document.Chains.Count == 0 ? [.. stores.ChainIds] : [.. Document.Chains];
-        _publisher.Publish(Key, Document, GetStatus(), chains, _policy.InFlightCeiling, force);
-    }
-
-    private PeerStatus GetStatus() => new(_link, _policy.Snapshot(Now, time.GetUtcNow()), GossipOnlyChains);
+    private PeerStatus GetStatus() => new(_link, _core.Policy.Snapshot(Now, time.GetUtcNow()), GossipOnlyChains);
 
     private PeerReport BuildReport() =>
         GetStatus().ToReport(Key, Document, links.CountOpen(Key), _dispatcher.Work.GetRecent(Now)) with

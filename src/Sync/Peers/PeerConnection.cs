@@ -16,6 +16,8 @@ public sealed class PeerConnection
 
     public bool IsBanned => _state is State.Banned;
 
+    public DateTimeOffset? BannedUntil => (_state as State.Banned)?.Until;
+
     /// <summary>True if a tick must evaluate the ban and dial: a ban can expire, and the write before a dial can fail.</summary>
     public bool NeedsCheck(bool hasAddress) => IsBanned || (!IsDialed && hasAddress);
 
@@ -23,7 +25,7 @@ public sealed class PeerConnection
     /// <param name="until">Null if the peer is not banned.</param>
     public bool SetBan(DateTimeOffset? until)
     {
-        if (until == (_state as State.Banned)?.Until) return false;
+        if (until == BannedUntil) return false;
         _state = until is { } end ? new State.Banned(end) : new State.Undialed();
         return true;
     }
@@ -45,7 +47,7 @@ public sealed class PeerConnection
     /// <summary>Prevents further dials, which the grain's last write would otherwise trigger.</summary>
     public void OnDeactivating() => _mayDial = false;
 
-    private abstract record State
+    private closed record State
     {
         public sealed record Undialed : State;
 
