@@ -6,6 +6,9 @@ public static class RangePriority
     /// <summary>A caller's priority is at most this, and at least its negative.</summary>
     public const int CallerMax = 100;
 
+    /// <summary>Priority with which a range that receives no blocks competes for memory.</summary>
+    public const int Lowest = -CallerMax - 1;
+
     /// <summary>Priority of a gap for which the fleet's nodes wait.</summary>
     public const int Fleet = CallerMax + 1;
 

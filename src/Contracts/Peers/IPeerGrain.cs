@@ -137,6 +137,9 @@ public sealed record FetchBatch(
 {
     /// <summary>The caller whose share the range uses when demand exceeds the peer's capacity.</summary>
     [Id(4)] public string Caller { get; init; } = "";
+
+    /// <summary>True if the range is receiving no blocks from this peer, or has received none yet.</summary>
+    [Id(5)] public bool IsUnproductive { get; init; }
 }
 
 /// <summary>How many leading items of a <see cref="FetchBatch"/> were accepted.</summary>

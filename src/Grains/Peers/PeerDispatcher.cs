@@ -16,11 +16,14 @@ internal sealed class PeerDispatcher(PeerKey peer, IPeerLinks links, IPeerReques
 
     public RecentWork Work { get; } = new();
 
+    public static PeerRequester RequesterOf(FetchBatch fetch) =>
+        new(NameOf(fetch.Range), fetch.Priority, fetch.Caller) { IsUnproductive = fetch.IsUnproductive };
+
     /// <summary>Passes the granted part of a range's block requests to the link, which delivers the responses.</summary>
     public FetchBatchResult Fetch(FetchBatch fetch, LinkState link, PeerPolicy policy, TimeSpan now)
     {
         bool ready = link.Connected && PeerStatus.Serves(link, fetch.Range.ChainId);
-        PeerRequester requester = new(NameOf(fetch.Range), fetch.Priority, fetch.Caller);
+        PeerRequester requester = RequesterOf(fetch);
         RequestGrant grant = Admit(policy, ready ? fetch.Items.Length : 0, requester, now);
         if (!ready && grant.Reason != RefusalReason.Banned)
             return link.Connected ? new(0, PeerStatusPublisher.Interval, RefusalReason.Unsupported) : NotConnected;
@@ -29,7 +32,7 @@ internal sealed class PeerDispatcher(PeerKey peer, IPeerLinks links, IPeerReques
         {
             BlockRequest[] items = new BlockRequest[grant.Granted];
             for (int i = 0; i < items.Length; i++)
-                items[i] = fetch.Items[i] with { Priority = requester.Priority, Rank = fetch.Rank };
+                items[i] = fetch.Items[i] with { Priority = requester.MemoryPriority, Rank = fetch.Rank };
 
             Work.Add(fetch.Range.ChainId, fetch.Range.RangeId, now);
             links.Fetch(peer, fetch.Range, items, policy.Timeout, epoch.Value);

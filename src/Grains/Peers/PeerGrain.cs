@@ -146,7 +146,7 @@ internal sealed class PeerGrain(
     public async Task<FetchBatchResult> Fetch(FetchBatch fetch)
     {
         // A gap of the fleet delays the move instead, because this peer may be its only source.
-        if (IsMoving && !RangePriority.IsFleet(fetch.Priority)) return Moving;
+        if (IsMoving && !PeerDispatcher.RequesterOf(fetch).IsFleet) return Moving;
         return await ConfirmEpochAsync()
             ? _dispatcher.Fetch(fetch, _link, _core.Policy, Now) with { Silo = silo.SiloName }
             : PeerDispatcher.NotConnected;

@@ -215,8 +215,10 @@ internal sealed class SyncRangeGrain(
             : Task.FromResult(report);
     }
 
-    void IRangeRunnerHost.RequestBlocks(PeerKey peer, BlockRequest[] items, int priority) =>
-        _ = FetchAsync(peer, new FetchBatch(_key, items, priority, Document.AnchorRank) { Caller = _caller });
+    void IRangeRunnerHost.RequestBlocks(PeerKey peer, BlockRequest[] items, int priority, bool isUnproductive) =>
+        _ = FetchAsync(
+            peer,
+            new FetchBatch(_key, items, priority, Document.AnchorRank) { Caller = _caller, IsUnproductive = isUnproductive });
 
     void IRangeRunnerHost.Promote(BlockId[] blocks) => _ = PromoteAsync(blocks);
 

@@ -129,14 +129,13 @@ internal sealed class RequestScheduler
 
     /// <summary>Returns this sync's effective priority, which is the lowest while it receives no blocks.</summary>
     /// <param name="priority">The base priority.</param>
-    public int PriorityOf(int priority) => _emptyStreak < EmptyStreakMin ? priority : PeerRequester.LowestPriority;
+    public int PriorityOf(int priority) => _emptyStreak < EmptyStreakMin ? priority : RangePriority.Lowest;
 
-    /// <summary>Returns the effective priority at one peer. Syncs that receive blocks from that peer go first.</summary>
+    /// <summary>Returns true if this sync receives blocks from a peer. Such syncs go first at that peer.</summary>
     /// <remarks>A gap of the fleet is often only a few blocks long, so it need not receive one before it goes first.</remarks>
-    public int PriorityAt(PeerKey peer, int priority) =>
+    public bool IsProductiveAt(PeerKey peer, int priority) =>
         Peers.TryFind(peer, out int number) && Peers[number] is { NotFoundStreak: < EmptyStreakMin } entry
-        && (entry.Blocks > 0 || RangePriority.IsFleet(priority))
-            ? priority : PeerRequester.UnproductivePriority(priority);
+        && (entry.Blocks > 0 || RangePriority.IsFleet(priority));
 
     /// <summary>Replaces the set of peers. Requests to removed peers are retried elsewhere.</summary>
     public void SetPeers(IReadOnlyList<AvailablePeer> offers)

@@ -164,7 +164,7 @@ internal sealed class FairShare
         if (!_claimants.TryGetValue(requester.Id, out Claimant? claimant) || claimant.Caller.Name != requester.Caller)
             claimant = Add(requester, now);
 
-        int priority = requester.OwnPriority;
+        int priority = requester.Priority;
         if (!requester.IsUnproductive || (claimant.IsNew && priority > 0)) claimant.Rank = Rank.Served;
         else claimant.Rank = claimant.IsNew ? Rank.New : Rank.Unproductive;
         int steps = requester.IsFleet ? priority - RangePriority.Fleet : priority;

@@ -125,7 +125,7 @@ public sealed class PeerPolicy
         Advance(wall);
         if (IsExcluded) return new RequestGrant(0, _bans.ExclusionLeft, RefusalReason.Banned);
         PeerRequester requester = claim ?? PeerRequester.Sole;
-        TimeSpan cooldown = PeerRequester.MayUseLastResort(requester.OwnPriority) ? TimeoutCooldownLeft(now) : CooldownLeft(now);
+        TimeSpan cooldown = PeerRequester.MayUseLastResort(requester.Priority) ? TimeoutCooldownLeft(now) : CooldownLeft(now);
         if (cooldown > TimeSpan.Zero) return new RequestGrant(0, cooldown, RefusalReason.Resting);
 
         while (_inFlight.TryPeek(out TimeSpan since) && now - since >= PeerPolicyOptions.InFlightTimeout) _inFlight.Dequeue();

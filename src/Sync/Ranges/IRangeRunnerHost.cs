@@ -30,7 +30,8 @@ public interface IRangeRunnerHost
     void Cancel(PeerKey peer, ulong[]? requestIds);
 
     /// <summary>Requests blocks from a peer. <see cref="RangeRunner.OnAccepted"/> follows.</summary>
-    void RequestBlocks(PeerKey peer, BlockRequest[] items, int priority);
+    /// <param name="isUnproductive">The value for <see cref="PeerRequester.IsUnproductive"/>.</param>
+    void RequestBlocks(PeerKey peer, BlockRequest[] items, int priority, bool isUnproductive);
 
     /// <summary>Claims a share of the silo's memory.</summary>
     /// <param name="held">Bytes that the range has requested or holds.</param>

@@ -112,7 +112,8 @@ public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
         foreach (RequestBatch requests in todo.Requests)
         {
             _requestedPeers.Add(requests.Peer);
-            host.RequestBlocks(requests.Peer, [.. requests.Items], core.PriorityAt(requests.Peer, Priority));
+            bool isUnproductive = !core.IsProductiveAt(requests.Peer, Priority);
+            host.RequestBlocks(requests.Peer, [.. requests.Items], Priority, isUnproductive);
         }
 
         host.OnStepped(todo);

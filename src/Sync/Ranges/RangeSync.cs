@@ -93,8 +93,8 @@ public sealed class RangeSync
     /// <param name="priority">The base priority.</param>
     public int PriorityOf(int priority) => _requests.PriorityOf(priority);
 
-    /// <summary>Returns the effective priority at one peer. Syncs that receive blocks from that peer go first.</summary>
-    public int PriorityAt(PeerKey peer, int priority) => _requests.PriorityAt(peer, priority);
+    /// <inheritdoc cref="RequestScheduler.IsProductiveAt"/>
+    public bool IsProductiveAt(PeerKey peer, int priority) => _requests.IsProductiveAt(peer, priority);
 
     /// <summary>Returns a status snapshot for display and for the API, without side effects.</summary>
     public RangeStatus GetStatus(TimeSpan now) => _report.Build(Result, _endText, now);

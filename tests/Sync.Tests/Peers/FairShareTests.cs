@@ -75,8 +75,8 @@ public sealed class FairShareTests
     [Fact]
     public void Unproductive_claims_share_one_sixteenth_under_contention_and_get_everything_alone()
     {
-        PeerRequester busy = new("busy"), here = new("here", PeerRequester.UnproductivePriority(0)),
-            there = new("there", PeerRequester.UnproductivePriority(0));
+        PeerRequester busy = new("busy"), here = new("here") { IsUnproductive = true },
+            there = new("there") { IsUnproductive = true };
         for (int i = 0; i < 1_700; i++) Round(1, here, there, busy);
         Assert.Equal(1_600, _got["busy"], tolerance: 20.0);
         Assert.Equal(1_700, _got.Values.Sum());
@@ -93,7 +93,7 @@ public sealed class FairShareTests
     public void Many_new_claims_share_a_quarter_until_each_was_served_once()
     {
         PeerRequester[] peers =
-            [.. Enumerable.Range(0, 100).Select(i => new PeerRequester($"{i}", PeerRequester.UnproductivePriority(0)))];
+            [.. Enumerable.Range(0, 100).Select(i => new PeerRequester($"{i}") { IsUnproductive = true })];
         for (int i = 0; i < 100; i++) Round(1, [new PeerRequester("busy"), .. peers]);
         Assert.Equal(100, _got["busy"]);
         Assert.Equal(8 + 33, peers.Sum(c => _got[c.Id]), tolerance: 3.0);   // 8 are served immediately
@@ -105,7 +105,7 @@ public sealed class FairShareTests
     public void Single_new_claim_gets_its_first_request_immediately()
     {
         for (int i = 0; i < 100; i++) Round(1, new PeerRequester("busy"));
-        Round(1, new PeerRequester("busy"), new PeerRequester("new", PeerRequester.UnproductivePriority(0)));
+        Round(1, new PeerRequester("busy"), new PeerRequester("new") { IsUnproductive = true });
         Assert.Equal(1, _got["new"]);
     }
 
@@ -129,7 +129,7 @@ public sealed class FairShareTests
     [Fact]
     public void New_and_unproductive_ranges_take_nothing_from_the_fleet()
     {
-        PeerRequester idle = new("idle", PeerRequester.UnproductivePriority(0), "a");
+        PeerRequester idle = new("idle", 0, "a") { IsUnproductive = true };
         for (int i = 0; i < 1_600; i++) Round(1, idle with { Id = $"new-{i}" }, idle, new PeerRequester("busy", 0, "a"), Gap);
 
         Assert.Equal(1_500, _got[Gap.Id], tolerance: 16.0);
@@ -139,7 +139,7 @@ public sealed class FairShareTests
     [Fact]
     public void Gap_whose_blocks_the_peer_lacks_does_not_go_first()
     {
-        PeerRequester lacking = Gap with { Priority = PeerRequester.UnproductivePriority(Gap.Priority) };
+        PeerRequester lacking = Gap with { IsUnproductive = true };
         Round(1, Gap);
         for (int i = 0; i < 1_700; i++) Round(1, lacking, new PeerRequester("busy", 0, "a"));
         Assert.Equal(1_600, _got["busy"], tolerance: 20.0);

@@ -52,7 +52,7 @@ public sealed class RangeRunnerTests
 
         public void Promote(BlockId[] blocks) => Promoted.AddRange(blocks);
 
-        public void RequestBlocks(PeerKey peer, BlockRequest[] items, int priority) =>
+        public void RequestBlocks(PeerKey peer, BlockRequest[] items, int priority, bool isUnproductive) =>
             Asked.AddRange(items.Select(i => (peer, i)));
 
         public WindowShare Claim(int priority, WindowShare wanted, long held) => wanted;
