@@ -3,13 +3,9 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>The closed set of input events of a range.</summary>
-public abstract record RangeEvent
+/// <summary>An input event of a range.</summary>
+public closed record RangeEvent
 {
-    private RangeEvent()
-    {
-    }
-
     /// <summary>Time passed; nothing else happened. Steps are idempotent under extra ticks.</summary>
     public sealed record Tick : RangeEvent;
 

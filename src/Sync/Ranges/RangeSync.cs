@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Fetching;
 using static OpSync.Sync.Fetching.Monotonic;
@@ -118,7 +117,7 @@ public sealed class RangeSync
             return _range.Out;
         }
 
-        Apply(e);
+        SelectHandler(e).Invoke();
         if (Result == RangeResult.None && _range.Now >= _deadline) MissDeadline();
         if (Result == RangeResult.None) Advance();
         if (Result == RangeResult.None)
@@ -134,77 +133,38 @@ public sealed class RangeSync
         return _range.Out;
     }
 
-    private void Apply(RangeEvent e)
+    private Action SelectHandler(RangeEvent e) => e switch
     {
-        switch (e)
-        {
-            case RangeEvent.Tick:
-                break;
-            case RangeEvent.PeersChanged changed:
-                OnPeersChanged(changed);
-                break;
-            case RangeEvent.Refused refused:
-                _requests.OnRefused(refused.Peer, refused.RequestIds, refused.RetryAfter, refused.Reason, _range.Now);
-                break;
-            case RangeEvent.Replied replied:
-                foreach (FetchReply reply in replied.Items) OnReply(in reply);
-                break;
-            case RangeEvent.PromoteAnswered completed:
-                OnPromoteAnswered(completed);
-                break;
-            case RangeEvent.Acknowledged acknowledged:
-                OnAcknowledged(acknowledged);
-                break;
-            case RangeEvent.RunStored stored:
-                _linker.AddRun(stored.Run);
-                break;
-            case RangeEvent.HashesKnown known:
-                _linker.OnHashesKnown(known.Top, known.Hashes);
-                break;
-            case RangeEvent.Withheld withheld:
-                _linker.SetWithheld(withheld.Ranges);
-                break;
-            case RangeEvent.StoreState state:
-                _promotions.OnStoreState(state.Reason);
-                break;
-            case RangeEvent.SiloLost:
-                _requests.OnSiloLost(_range.Now);
-                _promotions.OnSiloLost();
-                break;
-            case RangeEvent.AnchorReorged left:
-                Finish(RangeResult.AnchorMismatch, left.Reason);
-                break;
-            case RangeEvent.Cancel cancel:
-                OnCancel(cancel);
-                break;
-            default:
-                ApplySetting(e);
-                break;
-        }
+        RangeEvent.Tick => static () => { },
+        RangeEvent.PeersChanged changed => () => OnPeersChanged(changed),
+        RangeEvent.Refused refused => () =>
+            _requests.OnRefused(refused.Peer, refused.RequestIds, refused.RetryAfter, refused.Reason, _range.Now),
+        RangeEvent.Replied replied => () => OnReplied(replied),
+        RangeEvent.PromoteAnswered completed => () => OnPromoteAnswered(completed),
+        RangeEvent.Acknowledged acknowledged => () => OnAcknowledged(acknowledged),
+        RangeEvent.RunStored stored => () => _linker.AddRun(stored.Run),
+        RangeEvent.HashesKnown known => () => _linker.OnHashesKnown(known.Top, known.Hashes),
+        RangeEvent.Withheld withheld => () => _linker.SetWithheld(withheld.Ranges),
+        RangeEvent.StoreState state => () => _promotions.OnStoreState(state.Reason),
+        RangeEvent.SiloLost => OnSiloLost,
+        RangeEvent.AnchorReorged reorged => () => Finish(RangeResult.AnchorMismatch, reorged.Reason),
+        RangeEvent.Cancel cancel => () => OnCancel(cancel),
+        RangeEvent.Pause pause => () => _requests.IsPaused = pause.On,
+        RangeEvent.DiskWait wait => () => _requests.DiskWait = wait.Reason,
+        RangeEvent.WindowResized resized => () => _requests.Bytes.Share = resized.Share,
+        RangeEvent.Preferred preferred => () => _requests.Preferred = preferred.Peer,
+        RangeEvent.Deadline deadline => () => _deadline = deadline.At,
+    };
+
+    private void OnReplied(RangeEvent.Replied replied)
+    {
+        foreach (FetchReply reply in replied.Items) OnReply(in reply);
     }
 
-    private void ApplySetting(RangeEvent e)
+    private void OnSiloLost()
     {
-        switch (e)
-        {
-            case RangeEvent.Pause pause:
-                _requests.IsPaused = pause.On;
-                break;
-            case RangeEvent.DiskWait wait:
-                _requests.DiskWait = wait.Reason;
-                break;
-            case RangeEvent.WindowResized resized:
-                _requests.Bytes.Share = resized.Share;
-                break;
-            case RangeEvent.Preferred preferred:
-                _requests.Preferred = preferred.Peer;
-                break;
-            case RangeEvent.Deadline deadline:
-                _deadline = deadline.At;
-                break;
-            default:
-                throw new UnreachableException();
-        }
+        _requests.OnSiloLost(_range.Now);
+        _promotions.OnSiloLost();
     }
 
     private void OnPeersChanged(RangeEvent.PeersChanged changed)
