@@ -15,16 +15,21 @@ internal sealed class SimWriter(GrainWorld world) : IStoreQueue
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     private readonly Queue<StoreJob> _queue = new();
-    private readonly Dictionary<(ulong Chain, Hash32 Hash), TrustRank> _queued = [];   // with the highest rank that was claimed
+    private readonly QueuedBlocks _queued = new();
     private readonly List<RangeKey> _stalled = [];
+    private bool _isNotifying;
 
-    public bool IsQueued(ulong chainId, Hash32 hash) => _queued.ContainsKey((chainId, hash));
+    public bool IsEvacuating { get; set; }
+
+    public bool IsQueued(ulong chainId, Hash32 hash) => _queued.Contains(chainId, hash);
+
+    public bool TryJoin(RangeKey range, Hash32 hash, TrustRank rank) => _queued.TryJoin(range.ChainId, hash, rank, range);
 
     public bool TryEnqueue(StoreJob job)
     {
         if (world.UnwritableChains.Contains(job.ChainId)) return false;
+        if (job.Range is not null && IsEvacuating) return false;
 
-        (ulong, Hash32) key = (job.ChainId, job.Item.Block.Hash);
         if (job.Done is not null && !world.IsDiskFull)
         {
             // Complete synchronously, because an awaiting caller would resume on the thread pool.
@@ -32,18 +37,27 @@ internal sealed class SimWriter(GrainWorld world) : IStoreQueue
             return true;
         }
 
-        if (_queued.TryGetValue(key, out TrustRank known))
+        if (_queued.TryJoin(job.ChainId, job.Item.Block.Hash, job.Item.Rank, job.Range))
         {
-            if (job.Item.Rank > known) _queued[key] = job.Item.Rank;
             job.Lease.Dispose();
             return true;
         }
 
         if (_queue.Count >= world.Plan.WriterQueueMax) return false;
         if (_queue.Count == 0) world.Scheduler.After(Linger + world.Plan.CommitTime, Commit);
-        _queued.Add(key, job.Item.Rank);
+        _queued.Add(job);
         _queue.Enqueue(job);
+        if (!_isNotifying) world.Scheduler.After(QueuedBlocks.NoticePeriod, NotifyWaiting);
+        _isNotifying = true;
         return true;
+    }
+
+    private void NotifyWaiting()
+    {
+        foreach (IGrouping<RangeKey, ulong> range in IsEvacuating ? _queued.ReleaseRanges() : _queued.FindDelayed())
+            _ = world.Silo.Grains.GetRange(range.Key).ReportQueued(new QueueNotice([.. range], IsEvacuating));
+        _isNotifying = _queue.Count > 0;
+        if (_isNotifying) world.Scheduler.After(QueuedBlocks.NoticePeriod, NotifyWaiting);
     }
 
     private void Commit()
@@ -60,9 +74,10 @@ internal sealed class SimWriter(GrainWorld world) : IStoreQueue
         List<(RangeKey Range, StoreAck Ack)> acks = [];
         for (int i = 0; i < GroupMax && _queue.TryDequeue(out StoreJob? job); i++)
         {
-            _queued.Remove((job.ChainId, job.Item.Block.Hash), out TrustRank rank);
-            AppendResult result = Store(job, rank);
-            if (job.Range is { } range) acks.Add((range, new StoreAck(result.Block, result.Conflict)));
+            AppendItem item = _queued.WithHighestRank(job.ChainId, job.Item);
+            AppendResult result = Store(job, item.Rank);
+            foreach (RangeKey range in job.FindRecipients(result, _queued.Complete(job.ChainId, item)!))
+                acks.Add((range, new StoreAck(result.Block, result.Conflict)));
         }
 
         foreach (IGrouping<RangeKey, StoreAck> some in acks.GroupBy(static a => a.Range, static a => a.Ack))

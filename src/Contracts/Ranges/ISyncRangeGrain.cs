@@ -1,6 +1,7 @@
 using System.Globalization;
 using OpSync.Codec.Primitives;
 using Orleans.CodeGeneration;
+using Orleans.Concurrency;
 
 namespace OpSync.Contracts.Ranges;
 
@@ -32,6 +33,10 @@ public interface ISyncRangeGrain : IGrainWithStringKey
     /// <summary>The store's acknowledgements, batched by the silo.</summary>
     [Alias("ack")]
     Task Acknowledge(AckBatch batch);
+
+    /// <summary>Reports blocks whose commit is delayed. If the notice is lost, the range repeats their promotions.</summary>
+    [Alias("queued"), OneWay]
+    Task ReportQueued(QueueNotice notice);
 
     /// <summary>Reports that the store stopped or resumed accepting blocks.</summary>
     /// <param name="problem">Reason why it stopped; null if it accepts blocks again.</param>
@@ -150,3 +155,8 @@ public sealed record ReplyBatch([property: Id(0)] long Generation, [property: Id
 /// <param name="Items">At most 256.</param>
 [GenerateSerializer, Immutable, Alias("opsync.acks")]
 public sealed record AckBatch([property: Id(0)] StoreAck[] Items);
+
+/// <summary>The blocks of one range that a silo's store writer has not made durable yet.</summary>
+/// <param name="IsReleased">True if that silo has lost the store, so the range must fetch the blocks again.</param>
+[GenerateSerializer, Immutable, Alias("opsync.queue-notice")]
+public sealed record QueueNotice([property: Id(0)] ulong[] Heights, [property: Id(1)] bool IsReleased);

@@ -47,8 +47,17 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
     public async Task<PromoteVerdict> Promote(PromoteRequest request)
     {
         (ulong chainId, ulong number) = BlockGrainKey.Parse(this);
+        if (writer.IsEvacuating)
+        {
+            // Calls keep arriving here while other silos have this location cached. The range now knows the hash, so the block
+            // that it fetches again goes straight to another silo's writer.
+            DropAll();
+            DeactivateOnIdle();
+            return PromoteVerdict.Missing;
+        }
+
         int index = Find(request.Hash);
-        if (index < 0) return await PromoteAbsentAsync(chainId, new BlockId(number, request.Hash));
+        if (index < 0) return await PromoteAbsentAsync(chainId, new BlockId(number, request.Hash), request);
 
         (HeldPayload payload, BudgetLease lease) = _candidates[index];
         StoredBlock block = new(
@@ -121,13 +130,13 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
     }
 
     /// <summary>
-    /// Handles a promotion whose payload is not held here. For a repeated promotion, the payload may be queued in the store
-    /// writer or already stored.
+    /// Handles a promotion whose payload is not held here. After an earlier promotion, also by another range, the payload may be
+    /// queued in the store writer or already stored.
     /// </summary>
-    private async Task<PromoteVerdict> PromoteAbsentAsync(ulong chainId, BlockId block)
+    private async Task<PromoteVerdict> PromoteAbsentAsync(ulong chainId, BlockId block, PromoteRequest request)
     {
         if (_candidates.Count == 0) DeactivateOnIdle();
-        if (writer.IsQueued(chainId, block.Hash)) return PromoteVerdict.Queued;
+        if (writer.TryJoin(request.Range, block.Hash, request.Rank)) return PromoteVerdict.Queued;
         CanonicalEntry? canonical = stores.Find(chainId) is { } store
             ? await store.GetCanonicalAsync(block.Number, CancellationToken.None)
             : null;

@@ -166,6 +166,12 @@ internal sealed class SyncRangeGrain(
         return Task.CompletedTask;
     }
 
+    public Task ReportQueued(QueueNotice notice)
+    {
+        Step(new RangeEvent.StoreQueued(notice.Heights, notice.IsReleased));
+        return Task.CompletedTask;
+    }
+
     public Task StoreChanged(string? problem)
     {
         Step(new RangeEvent.StoreState(problem));

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using OpSync.Grains.Cluster;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Http;
+using OpSync.Silo.Storing;
 using Orleans.Metadata;
 using Orleans.Runtime.GrainDirectory;
 
@@ -19,6 +20,11 @@ internal static class ClusterServices
         services.AddSingleton<SiloProbeClient>();
         services.AddSingleton<ClusterMonitor>();
         services.AddHostedService(static s => s.GetRequiredService<ClusterMonitor>());
+        services.AddSingleton<EvacuationSignal>(static s =>
+        {
+            ClusterMonitor cluster = s.GetRequiredService<ClusterMonitor>();
+            return () => cluster.Current.MustEvacuate;
+        });
         if (settings.Cluster is not null) services.AddHostedService<MembershipRefresher>();
         services.AddSingleton<SiloActivityMeter>();
         if (settings.Cluster is not null) services.AddHostedService(static s => s.GetRequiredService<SiloActivityMeter>());

@@ -27,12 +27,16 @@ namespace OpSync.Silo.Storing;
 /// data. Each chain has its own lanes, so a slow or broken store does not block the others. Blocks that a caller waits for, such
 /// as tip blocks, use a separate lane, because a disk that is too full for ranges still accepts them for a while.
 ///
+/// While a commit is slow, the ranges receive notices of their queued blocks, and so repeat no promotions. If only this silo has
+/// lost the store, the notice releases the blocks, and the ranges fetch them again on another silo.
+///
 /// Range windows limit the blocks of ranges. Gossiped and posted blocks have no such limit, so with several chains this class
 /// caps each chain's share of the budget for them.
 /// </remarks>
 internal sealed class StoreWriter(
     ChainRegistry chains, IGrainFactory grains, IOptions<StoreWriterOptions> options, IByteBudget budget,
-    StoreWriterStats stats, TimeProvider time, ILogger<StoreWriter> log, WriteFailureTracker? writeFailures = null)
+    StoreWriterStats stats, TimeProvider time, ILogger<StoreWriter> log, WriteFailureTracker? writeFailures = null,
+    EvacuationSignal? mustEvacuate = null)
     : BackgroundService, IStoreQueue
 {
     /// <summary>
@@ -47,33 +51,29 @@ internal sealed class StoreWriter(
         .SelectMany(static _ => (bool[])[false, true], (id, isUrgent) => new Lane(id, options.Value.QueueMax, isUrgent))
         .ToFrozenDictionary(static l => (l.ChainId, l.IsUrgent));
 
-    // Blocks in the queue or in a commit, each with the highest rank it was promoted with.
-    private readonly ConcurrentDictionary<(ulong ChainId, Hash32 Hash), TrustRank> _queued = new();
+    private readonly QueuedBlocks _queued = new();
+
+    public bool IsEvacuating => mustEvacuate?.Invoke() == true;
 
     public bool TryEnqueue(StoreJob job)
     {
         if (!_lanes.TryGetValue((job.ChainId, IsUrgent: job.Done is not null), out Lane? lane)) return false;
-        (ulong, Hash32) key = (job.ChainId, job.Item.Block.Hash);
+        if (job.Range is not null && IsEvacuating) return false;
 
-        bool isFirst;
-        while (!(isFirst = _queued.TryAdd(key, job.Item.Rank)))
+        // A duplicate is stored only if a caller waits for its result, because it may add the signature.
+        bool isFirst = _queued.Add(job);
+        if (!isFirst && job.Done is null)
         {
-            if (!_queued.TryGetValue(key, out TrustRank known)) continue;
-            if (known < job.Item.Rank && !_queued.TryUpdate(key, job.Item.Rank, known)) continue;
-
-            // Store a duplicate too if a caller waits for its result, because it may add the signature.
-            if (job.Done is not null) break;
-
-            // Another range promoted the same block a moment ago. This copy is dropped, and the higher rank counts.
-            // This range gets its acknowledgement when it repeats the promotion and finds the block stored.
             job.Lease.Dispose();
             return true;
         }
 
         if (HasRoomFor(job) && lane.TryAdd(job)) return true;
-        if (isFirst) _queued.TryRemove(key, out _);
+        if (isFirst) _queued.Remove(job.ChainId, job.Item.Block.Hash);
         return false;
     }
+
+    public bool TryJoin(RangeKey range, Hash32 hash, TrustRank rank) => _queued.TryJoin(range.ChainId, hash, rank, range);
 
     private bool HasRoomFor(StoreJob job) => job.Range is not null || chains.Chains.Count == 1
         || UnsolicitedOf(job.ChainId) < ChainMemoryQuota.Compute(
@@ -82,7 +82,7 @@ internal sealed class StoreWriter(
     private long UnsolicitedOf(ulong chainId) =>
         _lanes[(chainId, true)].UnsolicitedBytes + _lanes[(chainId, false)].UnsolicitedBytes;
 
-    public bool IsQueued(ulong chainId, Hash32 hash) => _queued.ContainsKey((chainId, hash));
+    public bool IsQueued(ulong chainId, Hash32 hash) => _queued.Contains(chainId, hash);
 
     /// <summary>Stops accepting blocks and waits until all accepted blocks are durable.</summary>
     public override async Task StopAsync(CancellationToken cancellationToken)
@@ -96,6 +96,7 @@ internal sealed class StoreWriter(
     /// <summary>Ends with the first lane that fails: without it, blocks of a chain would pile up.</summary>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        using ITimer notices = time.CreateTimer(_ => NotifyWaiting(), null, QueuedBlocks.NoticePeriod, QueuedBlocks.NoticePeriod);
         await foreach (Task lane in Task.WhenEach(
             _lanes.Values.Select(l => Task.Run(() => RunAsync(l, stoppingToken), CancellationToken.None))).ConfigureAwait(false))
         {
@@ -163,7 +164,7 @@ internal sealed class StoreWriter(
             SharedLog.BlockHandlingFailed(log, e);
             foreach (StoreJob job in jobs)
             {
-                _queued.TryRemove((lane.ChainId, job.Item.Block.Hash), out _);
+                _queued.Remove(lane.ChainId, job.Item.Block.Hash);
                 job.Lease.Dispose();
                 job.Done?.Invoke(null);
             }
@@ -176,8 +177,9 @@ internal sealed class StoreWriter(
         using Activity? span =
             Spans.StartActivity("store.commit")?.SetTag("opsync.chain", (long)chainId).SetTag("opsync.blocks", jobs.Length);
         AppendItem[] items = Array.ConvertAll(
-            jobs, j => Ranked(chainId, j.Item with { Block = Lane.WithHeader(chains.Get(chainId), j.Item.Block) }));
-        IReadOnlyList<AppendResult> results = await AppendAsync(lane, jobs, items, stoppingToken).ConfigureAwait(false);
+            jobs, j => j.Item with { Block = Lane.WithHeader(chains.Get(chainId), j.Item.Block) });
+        Dictionary<Hash32, RangeKey[]> waiting = [];
+        IReadOnlyList<AppendResult> results = await AppendAsync(lane, jobs, items, waiting, stoppingToken).ConfigureAwait(false);
         stats.Add(jobs.Length, time.GetUtcNow());
         for (int i = 0; i < jobs.Length; i++)
         {
@@ -186,13 +188,7 @@ internal sealed class StoreWriter(
             if (results[i].Replaced is { } replaced) Log.Repointed(log, results[i].Block.Number, replaced, results[i].Block.Hash);
         }
 
-        foreach (IGrouping<RangeKey?, (StoreJob Job, AppendResult Result)> range in jobs.Zip(results).GroupBy(p => p.First.Range))
-        {
-            if (range.Key is not { } key) continue;
-            StoreAck[] acks = [.. range.Select(p => new StoreAck(p.Result.Block, p.Result.Conflict))];
-            _ = AcknowledgeAsync(key, new AckBatch(acks));
-        }
-
+        Acknowledge(jobs, results, waiting);
         if (lane.Problem is not null) Log.StoreResumed(log);
         lane.Problem = null;
         if (!lane.IsUrgent && !lane.Stalled.IsEmpty) NotifyStalled(lane, [], null);
@@ -202,14 +198,16 @@ internal sealed class StoreWriter(
     /// Appends the blocks, retrying until the store accepts them. A block that is promoted to a higher rank in the meantime is
     /// appended again with that rank.
     /// </summary>
+    /// <param name="waiting">Receives the ranges that waited for each block.</param>
     /// <exception cref="IOException">The store is neither full nor unavailable, but repeatedly rejects these blocks.</exception>
     private async Task<IReadOnlyList<AppendResult>> AppendAsync(
-        Lane lane, StoreJob[] jobs, AppendItem[] items, CancellationToken stoppingToken)
+        Lane lane, StoreJob[] jobs, AppendItem[] items, Dictionary<Hash32, RangeKey[]> waiting, CancellationToken stoppingToken)
     {
         IBlockStore store = chains.Get(lane.ChainId).Store;
         IReadOnlyList<AppendResult>? results = null;
         for (int failures = 0; items.Length > 0;)
         {
+            items = Array.ConvertAll(items, item => _queued.WithHighestRank(lane.ChainId, item));
             try
             {
                 IReadOnlyList<AppendResult> appended = await store.AppendAsync(items, stoppingToken).ConfigureAwait(false);
@@ -222,37 +220,62 @@ internal sealed class StoreWriter(
                 if (e is not StoreFullException) writeFailures?.OnFailure(lane.Name, time.GetElapsedTime(0));
                 if (lane.Problem is null) Log.StoreStalled(log, e.Message);
                 lane.Problem = e.Message;
-                NotifyStalled(lane, jobs, e.Message);
+                if (IsEvacuating) NotifyStalled(lane, [], null);   // the ranges continue with another silo's store
+                else NotifyStalled(lane, jobs, e.Message);
                 await Task.Delay(options.Value.RetryAfter, time, stoppingToken).ConfigureAwait(false);
                 continue;
             }
 
-            items = Raised(lane.ChainId, items);
+            items = Raised(lane.ChainId, items, waiting);
         }
 
         return results!;
     }
 
     /// <summary>Removes durable blocks from the queued ones. Returns those promoted with a higher rank meanwhile.</summary>
-    private AppendItem[] Raised(ulong chainId, AppendItem[] durable)
+    private AppendItem[] Raised(ulong chainId, AppendItem[] durable, Dictionary<Hash32, RangeKey[]> waiting)
     {
         List<AppendItem> raised = [];
         foreach (AppendItem item in durable)
         {
-            (ulong, Hash32) key = (chainId, item.Block.Hash);
-            while (_queued.TryGetValue(key, out TrustRank rank))
-            {
-                if (rank > item.Rank) raised.Add(item with { Rank = rank });
-                else if (!_queued.TryRemove(new(key, rank))) continue;
-                break;
-            }
+            if (_queued.Complete(chainId, item) is { } ranges) waiting.TryAdd(item.Block.Hash, ranges);
+            else raised.Add(item);
         }
 
         return [.. raised];
     }
 
-    private AppendItem Ranked(ulong chainId, AppendItem item) =>
-        _queued.TryGetValue((chainId, item.Block.Hash), out TrustRank rank) ? item with { Rank = rank } : item;
+    private void Acknowledge(StoreJob[] jobs, IReadOnlyList<AppendResult> results, Dictionary<Hash32, RangeKey[]> waiting)
+    {
+        List<(RangeKey Range, StoreAck Ack)> acks = [];
+        foreach ((StoreJob job, AppendResult result) in jobs.Zip(results))
+        {
+            foreach (RangeKey range in job.FindRecipients(result, waiting[job.Item.Block.Hash]))
+                acks.Add((range, new StoreAck(result.Block, result.Conflict)));
+        }
+
+        foreach (IGrouping<RangeKey, StoreAck> range in acks.GroupBy(static a => a.Range, static a => a.Ack))
+            _ = AcknowledgeAsync(range.Key, new AckBatch([.. range]));
+    }
+
+    private void NotifyWaiting()
+    {
+        bool isReleased = IsEvacuating;
+        foreach (IGrouping<RangeKey, ulong> range in isReleased ? _queued.ReleaseRanges() : _queued.FindDelayed())
+            _ = SendNoticeAsync(range.Key, new QueueNotice([.. range], isReleased));
+    }
+
+    private async Task SendNoticeAsync(RangeKey range, QueueNotice notice)
+    {
+        try
+        {
+            await grains.GetRange(range).ReportQueued(notice).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            SharedLog.DeliveryFailed(log, nameof(QueueNotice), 1, e);
+        }
+    }
 
     /// <summary>Sends an acknowledgement. If it is lost, the range repeats its promotion and finds the block stored.</summary>
     private async Task AcknowledgeAsync(RangeKey range, AckBatch acks)

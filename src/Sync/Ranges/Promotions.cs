@@ -13,9 +13,8 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
     private const int SlowFactor = 8;
 
     /// <summary>
-    /// A block that was queued with a store writer counts as lost if it is not acknowledged within this time: a silo has died, or
-    /// its store rejects the block. The timeout exceeds a slow store's commit time; otherwise blocks would be refetched just when
-    /// the store is overloaded.
+    /// A block that was queued with a store writer counts as lost if that writer neither acknowledges nor reports it within this
+    /// time: its silo has died, or its store rejects the block.
     /// </summary>
     private static readonly TimeSpan QueuedMax = TimeSpan.FromSeconds(10);
 
@@ -56,8 +55,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
     public void Await(long depth)
     {
         blocks.Link(depth);
-        blocks[depth].QueuedUntil = After(range.Now, QueuedMax);
-        SetRepeat(depth);
+        Postpone(depth);
     }
 
     /// <summary>Retries the promotions whose acknowledgment is overdue.</summary>
@@ -92,9 +90,19 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
             return;
         }
 
-        blocks.Unlink(depth, SlotState.Lost);
-        _window.Tried(depth).Clear();
-        blocks.Update(depth);
+        Lose(depth);
+    }
+
+    /// <summary>Postpones the repeats of blocks that a store writer still has, or fetches those that it has released.</summary>
+    public void OnQueued(IReadOnlyList<ulong> heights, bool isReleased)
+    {
+        foreach (ulong height in heights)
+        {
+            long depth = range.DepthOf(height);
+            if (!_window.Contains(depth) || blocks[depth].State != SlotState.Linked) continue;
+            if (isReleased) Lose(depth);
+            else Postpone(depth);
+        }
     }
 
     /// <summary>
@@ -190,6 +198,19 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         }
 
         _due = range.Now;
+    }
+
+    private void Postpone(long depth)
+    {
+        blocks[depth].QueuedUntil = After(range.Now, QueuedMax);
+        SetRepeat(depth);
+    }
+
+    private void Lose(long depth)
+    {
+        blocks.Unlink(depth, SlotState.Lost);
+        _window.Tried(depth).Clear();
+        blocks.Update(depth);
     }
 
     private void Send(long depth)

@@ -32,6 +32,10 @@ public closed record RangeEvent
     /// <summary>Blocks that are durable now, or that the store refused.</summary>
     public sealed record Acknowledged(IReadOnlyList<StoreAck> Items) : RangeEvent;
 
+    /// <summary>A store writer has the verified blocks at these heights, and has not made them durable yet.</summary>
+    /// <param name="IsReleased">True if its silo has lost the store, so the blocks must be fetched again.</param>
+    public sealed record StoreQueued(IReadOnlyList<ulong> Heights, bool IsReleased) : RangeEvent;
+
     /// <summary>Canonical blocks were stored by something other than this range: another range, an import or gossip.</summary>
     /// <remarks>
     /// A run can be linked only through its highest block, so a run that ends above the cursor is ignored. Query the store for

@@ -142,6 +142,7 @@ public sealed class RangeSync
         RangeEvent.Replied replied => () => OnReplied(replied),
         RangeEvent.PromoteAnswered completed => () => OnPromoteAnswered(completed),
         RangeEvent.Acknowledged acknowledged => () => OnAcknowledged(acknowledged),
+        RangeEvent.StoreQueued queued => () => _promotions.OnQueued(queued.Heights, queued.IsReleased),
         RangeEvent.RunStored stored => () => _linker.AddRun(stored.Run),
         RangeEvent.HashesKnown known => () => _linker.OnHashesKnown(known.Top, known.Hashes),
         RangeEvent.Withheld withheld => () => _linker.SetWithheld(withheld.Ranges),

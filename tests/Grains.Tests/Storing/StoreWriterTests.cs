@@ -1,6 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
+using OpSync.Grains.Tests.Cluster;
+using OpSync.Silo.Cluster;
 using OpSync.Silo.Storing;
 using OpSync.SiloKit;
 using Xunit;
@@ -34,6 +36,35 @@ public sealed class StoreWriterTests
         Assert.True(groups.Average() > 32, string.Join(", ", groups));
         StoreWriterStats[] figures = [.. world.Silos.Services.Select(s => s.GetRequiredService<StoreWriterStats>())];
         Assert.Equal((groups.Length, groups.Sum()), (figures.Sum(f => f.Commits), figures.Sum(f => f.Blocks)));
+    }
+
+    [Fact]
+    public async Task Blocks_whose_commit_hangs_on_a_silo_without_the_store_are_fetched_again_on_another()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
+        {
+            Silos = 2,
+            Services = static services => services.AddSingleton<Outage>().AddSingleton<StoreProbe>(static s =>
+            {
+                Outage probes = s.GetRequiredService<Outage>();
+                return _ => probes.PassAsync();
+            }),
+        });
+        await world.AddAsync(ScriptedPeer.Honest("honest"));
+        world.Store.Hold();
+        string range = await world.PostAsync(First, 50);
+        await world.UntilAsync(range, _ => world.Silos.Services.Any(HasAllBlocks));
+        IServiceProvider cut = world.Silos.Services.First(HasAllBlocks);
+        IServiceProvider other = world.Silos.Services.Single(silo => silo != cut);
+
+        cut.GetRequiredService<Outage>().Begin(new IOException("The database is unreachable."));
+
+        await world.UntilAsync(range, _ => HasAllBlocks(other));
+        world.Store.Release();
+        Assert.Equal(50UL, (await world.EndAsync(range)).Stored);
+
+        static bool HasAllBlocks(IServiceProvider silo) => Enumerable.Range((int)First, 50)
+            .All(n => silo.GetRequiredService<StoreWriter>().IsQueued(TestChain.Id, TestChain.Right.HashAt((ulong)n)));
     }
 
     [Fact]

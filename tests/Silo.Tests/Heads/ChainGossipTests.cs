@@ -436,6 +436,10 @@ public sealed class ChainGossipTests : IDisposable
 
         public bool IsFull { get; set; }
 
+        public bool IsEvacuating => false;
+
+        public bool TryJoin(RangeKey range, OpSync.Codec.Primitives.Hash32 hash, TrustRank rank) => false;
+
         public bool TryEnqueue(StoreJob job)
         {
             if (!IsFull) Jobs.Add(job);

@@ -69,6 +69,19 @@ public sealed class QuarantineTests
     }
 
     [Fact]
+    public void Silo_without_the_store_reports_held_and_queued_blocks_as_missing()
+    {
+        _world.IsDiskFull = true;
+        Hold(0);
+        Assert.Equal(PromoteVerdict.Queued, Promote(0));
+        Hold(1);
+
+        _world.Writer.IsEvacuating = true;
+
+        Assert.Equal((PromoteVerdict.Missing, PromoteVerdict.Missing, 1), (Promote(1), Promote(0), Held));
+    }
+
+    [Fact]
     public void Rejected_candidate_releases_its_memory_and_the_others_remain()
     {
         foreach (ulong fork in (ulong[])[0, 1, 2]) Hold(fork);

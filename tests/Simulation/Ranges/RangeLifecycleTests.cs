@@ -77,6 +77,18 @@ public sealed class RangeLifecycleTests
     }
 
     [Fact]
+    public void Slow_commit_causes_no_repeated_promotion_or_request()
+    {
+        GrainWorld world = new(Plan with { Peers = [Honest()], CommitTime = TimeSpan.FromSeconds(12) });
+        int promotions = 0;
+        world.Silo.Sent += call => promotions += call.Arguments is [PromoteRequest] ? 1 : 0;
+
+        world.Completes(world.Post(NewRangePost(1, 100)));
+
+        Assert.Equal((100, 100), (promotions, world.Requests));
+    }
+
+    [Fact]
     public void Deactivated_range_can_be_canceled()
     {
         GrainWorld world = Start();

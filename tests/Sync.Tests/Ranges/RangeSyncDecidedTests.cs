@@ -66,6 +66,43 @@ public class RangeSyncDecidedTests
     }
 
     [Fact]
+    public void Block_that_its_writer_reports_is_promoted_again_only_once_the_reports_stop()
+    {
+        Script script = new Script(1, 3).Step(Known(2, 2)).Peers("a");
+        Queued(script, 2);
+
+        for (int i = 0; i < 30; i++) script.Wait(TimeSpan.FromSeconds(1)).Step(new RangeEvent.StoreQueued([2, 9], false));
+        Assert.Empty(script.Promoted);
+
+        script.Wait(new RangeSyncOptions().PromoteRepeat);
+        Assert.Equal(2UL, Assert.Single(script.Promoted).Number);
+    }
+
+    [Fact]
+    public void Reported_block_is_fetched_again_as_soon_as_a_silo_is_lost()
+    {
+        Script script = new Script(1, 3).Step(Known(2, 2)).Peers("a");
+        Queued(script, 2);
+
+        script.Step(new RangeEvent.StoreQueued([2], false)).Step(new RangeEvent.SiloLost());
+
+        Assert.Single(script.Promoted);
+        Assert.NotNull(script.Answer(2, PromoteOutcome.Missing).FindOpen(2));
+    }
+
+    [Fact]
+    public void Block_that_its_writer_releases_is_fetched_again_immediately()
+    {
+        Script script = new Script(1, 3).Step(Known(2, 2)).Peers("a");
+        Queued(script, 1, 2);
+
+        script.Ack(1).Step(new RangeEvent.StoreQueued([1, 2], IsReleased: true));
+
+        Assert.Equal(TestChain.Hash(2), Ask(script, 2).Trusted);
+        Assert.Null(script.FindOpen(1));
+    }
+
+    [Fact]
     public void Block_queued_for_storage_evicts_lower_unverified_blocks_when_the_window_is_full()
     {
         Script script = new(Script.Target(1, 10), new RangeSyncOptions { HedgeShareMax = 0, WindowBytesMax = 1 << 20 });
