@@ -79,7 +79,7 @@ internal sealed class Checks(GrainWorld world)
     /// <summary>
     /// Reads the range's internal status, which has more detail than its report. Null while the range is not running.
     /// </summary>
-    private static RangeStatus? StatusOf(Grain range)
+    public static RangeStatus? StatusOf(Grain range)
     {
         s_runner ??= range.GetType().GetFields(BindingFlags.Instance | BindingFlags.NonPublic)
             .Single(static f => f.FieldType == typeof(RangeRunner));

@@ -38,7 +38,12 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
         // If the caller stopped waiting, it has reclaimed the lease.
         BudgetLease? lease = payload.Lease is BudgetLease sent
             ? sent.TryMove() : BudgetLease.TryTake(budget, payload.Wire.Length, urgent: false);
-        if (lease is null) return Task.FromResult(HoldVerdict.Refused);
+        if (lease is null)
+        {
+            DeactivateIfEmpty();
+            return Task.FromResult(HoldVerdict.Refused);
+        }
+
         if (_candidates.Count == CandidatesMax) DropAt(0);
         _candidates.Add((payload, lease));
         return Task.FromResult(payload.Lease is null ? HoldVerdict.KeptElsewhere : HoldVerdict.KeptHere);
@@ -78,11 +83,23 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
     {
         int index = Find(hash);
         if (index >= 0) DropAt(index);
-        if (_candidates.Count == 0) DeactivateOnIdle();
+        DeactivateIfEmpty();
         return Task.CompletedTask;
     }
 
     public async Task<BlockPostResult> Post(PostedBlock block)
+    {
+        try
+        {
+            return await AcceptAsync(block);
+        }
+        finally
+        {
+            DeactivateIfEmpty();
+        }
+    }
+
+    private async Task<BlockPostResult> AcceptAsync(PostedBlock block)
     {
         (ulong chainId, ulong number) = BlockGrainKey.Parse(this);
         if (stores.Find(chainId) is not { } store) return new BlockPostResult(BlockPostOutcome.NotServed, null);
@@ -107,12 +124,7 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
             rank = rankAbove;
         }
 
-        if (rank == TrustRank.None && block.SkipQuarantine)
-        {
-            if (_candidates.Count == 0) DeactivateOnIdle();
-            return new BlockPostResult(BlockPostOutcome.NoRoom, null);
-        }
-
+        if (rank == TrustRank.None && block.SkipQuarantine) return new BlockPostResult(BlockPostOutcome.NoRoom, null);
         if (rank == TrustRank.None) return Quarantine(block);
         if (number > 0 && await store.GetCanonicalAsync(number - 1, CancellationToken.None) is { } below
             && below.Rank >= rank && below.Hash != block.ParentHash)
@@ -135,7 +147,7 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
     /// </summary>
     private async Task<PromoteVerdict> PromoteAbsentAsync(ulong chainId, BlockId block, PromoteRequest request)
     {
-        if (_candidates.Count == 0) DeactivateOnIdle();
+        DeactivateIfEmpty();
         if (writer.TryJoin(request.Range, block.Hash, request.Rank)) return PromoteVerdict.Queued;
         CanonicalEntry? canonical = stores.Find(chainId) is { } store
             ? await store.GetCanonicalAsync(block.Number, CancellationToken.None)
@@ -156,6 +168,12 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
         await store.GetCanonicalAsync(block.Number, CancellationToken.None) is { } entry && entry.Hash == block.Hash
             ? entry.Rank
             : TrustRank.None;
+
+    /// <summary>There is a grain per height, so idle ones would add up until Orleans collects them.</summary>
+    private void DeactivateIfEmpty()
+    {
+        if (_candidates.Count == 0) DeactivateOnIdle();
+    }
 
     private int Find(Hash32 hash) => _candidates.FindIndex(c => c.Payload.Hash == hash);
 

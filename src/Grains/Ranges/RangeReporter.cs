@@ -19,6 +19,7 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
 
     private readonly List<HashConflict> _conflicts = [];
     private readonly Dictionary<PeerKey, string?> _peerSilos = [];
+    private Progress? _final;
 
     public long BytesReceived { get; set; }
 
@@ -52,6 +53,13 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
         document.Bytes = BytesReceived;
     }
 
+    /// <summary>Keeps the figures of an ended range for this activation's reports, so that its runner can be released.</summary>
+    public void KeepFinalProgress(RangeRunner runner, HeaderDownloader? headers)
+    {
+        Progress last = Progress.Of(runner, headers);
+        _final = last with { Status = last.Status with { BlocksPerSecond = 0, SmoothedBlocksPerSecond = 0, BytesPerSecond = 0 } };
+    }
+
     /// <summary>Adds the progress of this activation to a persisted report.</summary>
     public RangeReport AddProgress(RangeReport persisted, bool awaitsPruning, RangeRunner? runner, HeaderDownloader? headers)
     {
@@ -59,8 +67,8 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
         if (isOpen) persisted = persisted with { Silo = silo };
         if (awaitsPruning && persisted.State == RangeState.Running)
             return persisted with { Stall = StallReason.WaitingForPruning, StallText = AwaitsPruningText };
-        if (runner is not { Status: { } status }) return persisted;
-        (ulong quarantined, ulong requested) = runner.CountPending();
+        if ((runner is null ? _final : Progress.Of(runner, headers)) is not { Status: var status } progress) return persisted;
+        (ulong quarantined, ulong requested) = progress.Pending;
         return persisted with
         {
             QuarantinedHeights = quarantined,
@@ -83,8 +91,8 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
             Shares = [.. status.Shares.Select(s => s with { Silo = isOpen ? _peerSilos.GetValueOrDefault(s.Peer) : null })],
             Requests = status.Requests,
             Copies = status.Hedges,
-            Priority = runner.Priority,
-            HeadersLinked = headers?.Linked ?? 0,
+            Priority = progress.Priority,
+            HeadersLinked = progress.HeadersLinked,
         };
     }
 
@@ -123,4 +131,10 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
         + $"/v1/chains/{chainId}/blocks?from={document.First}&range={RangeName.Format(chainId, rangeId)}. "
         + "To make them visible to all, post the range with an admin token and an anchor that you trust: "
         + $"--anchor {document.Last}:HASH.";
+
+    private sealed record Progress(RangeStatus Status, (ulong, ulong) Pending, int Priority, long HeadersLinked)
+    {
+        public static Progress Of(RangeRunner runner, HeaderDownloader? headers) =>
+            new(runner.Status, runner.CountPending(), runner.Priority, headers?.Linked ?? 0);
+    }
 }

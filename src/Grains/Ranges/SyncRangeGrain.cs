@@ -49,6 +49,9 @@ internal sealed class SyncRangeGrain(
     /// </summary>
     private static readonly TimeSpan ContextLifetime = TimeSpan.FromSeconds(10);
 
+    /// <summary>Time for which the grain of an unknown range stays active, so that further late messages find it.</summary>
+    private static readonly TimeSpan UnknownLifetime = TimeSpan.FromSeconds(10);
+
     private readonly long _start = time.GetTimestamp();
     private readonly RangeEnding _ending = new(time);
     private readonly RangeReporter _reporter = new(placement.SiloName, time, log);
@@ -79,6 +82,21 @@ internal sealed class SyncRangeGrain(
 
     /// <summary>True from the start of the range until it ends.</summary>
     private bool IsOpen => Document.State != RangeState.Unknown && !Document.State.HasEnded();
+
+    /// <summary>A late message or a poll activates a deleted range, which Orleans would keep for 15 minutes.</summary>
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        if (Document.State != RangeState.Unknown) return Task.CompletedTask;
+        _timer = this.RegisterGrainTimer(EndIfUnknown, new GrainTimerCreationOptions(UnknownLifetime, UnknownLifetime));
+        return Task.CompletedTask;
+
+        Task EndIfUnknown()
+        {
+            _timer?.Dispose();
+            if (Document.State == RangeState.Unknown) DeactivateOnIdle();
+            return Task.CompletedTask;
+        }
+    }
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
@@ -288,6 +306,7 @@ internal sealed class SyncRangeGrain(
         _runner = new RangeRunner(core, this);
         _headers = new HeaderDownloader(
             _key, new HeaderSyncCursor(target.Anchor.Block, target.Range.First, runs), failoverClient, time, Step);
+        _timer?.Dispose();
         _timer = this.RegisterGrainTimer(
             OnTick, new GrainTimerCreationOptions(RangeRunner.TickPeriod, RangeRunner.TickPeriod) { KeepAlive = true });
         if (document.Deadline is { } deadline) Step(new RangeEvent.Deadline(Now + (deadline - time.GetUtcNow())));
@@ -393,6 +412,18 @@ internal sealed class SyncRangeGrain(
             Log.EndNotWritten(log, _key.RangeId, e);
             DeactivateOnIdle();
         }
+        finally
+        {
+            if (!IsOpen) ReleaseRunner();
+        }
+    }
+
+    /// <summary>The core's window takes about 200 kB, and the activation may stay for a long time to answer polls.</summary>
+    private void ReleaseRunner()
+    {
+        if (_runner is { } ended) _reporter.KeepFinalProgress(ended, _headers);
+        _runner = null;
+        _headers = null;
     }
 
     /// <summary>

@@ -166,6 +166,7 @@ public sealed class QuarantineTests
         Assert.Equal(new BlockPostResult(verdict, stands), answer);
         Assert.Equal((byte?)rankAfter, _world.Wait(_world.Grains.GetReader(Scenario.ChainId).GetRank(Id(Number, fork))));
         Assert.Equal(verdict == BlockPostOutcome.Quarantined ? 1 : 0, Held);
+        Assert.Equal(verdict == BlockPostOutcome.Quarantined, _world.IsActive(Block));
     }
 
     /// <summary>

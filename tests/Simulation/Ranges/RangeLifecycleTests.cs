@@ -1,5 +1,6 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit.Hosting;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
@@ -86,6 +87,35 @@ public sealed class RangeLifecycleTests
         world.Completes(world.Post(NewRangePost(1, 100)));
 
         Assert.Equal((100, 100), (promotions, world.Requests));
+    }
+
+    [Theory]
+    [InlineData(RangeState.Complete)]
+    [InlineData(RangeState.Cancelled)]
+    public void Ended_range_releases_its_core_and_still_reports_its_figures(RangeState end)
+    {
+        GrainWorld world = Start(Honest() with { HoldsTo = 299 });
+        string range = world.Post(NewRangePost(200, end == RangeState.Complete ? 299UL : 300UL));
+        world.Until(range, static r => r.Requests >= 100);
+        if (end == RangeState.Cancelled) world.Wait(world.ChainGrain.CancelRange(range));
+
+        RangeReport report = world.End(range);
+
+        Assert.Null(Checks.StatusOf(world.Silo.Peek(SimSilo.IdOf(world.Grains.GetRange(Scenario.ChainId, range)))!));
+        Assert.Equal((end, 0.0), (report.State, report.SmoothedBlocksPerSecond));
+        Assert.True(report.Requests >= 100);
+    }
+
+    [Fact]
+    public void Late_message_to_a_deleted_range_leaves_no_activation()
+    {
+        GrainWorld world = Start();
+        ISyncRangeGrain range = world.Grains.GetRange(Scenario.ChainId, "deleted");
+
+        world.Wait(range.Acknowledge(new AckBatch([])));
+
+        world.Pass(11);
+        Assert.False(world.IsActive(range));
     }
 
     [Fact]
