@@ -1,32 +1,38 @@
 using System.Net;
-using DnsClient;
+using System.Net.Sockets;
 
 namespace OpSync.Libp2p.Transport;
 
-/// <summary>Looks up TXT records with the system's name servers, because .NET resolves only addresses.</summary>
+/// <summary>Looks up TXT records with the system's name servers.</summary>
 /// <param name="server">A name server to use instead.</param>
 public sealed class DnsTxtLookup(IPEndPoint? server = null) : ITxtLookup
 {
-    /// <summary>Timeout for each of the two attempts of a query.</summary>
-    public TimeSpan QueryTimeout { get; init; } = TimeSpan.FromSeconds(3);
+    /// <summary>Timeout for a query, including its retries. <see cref="DnsResolver"/> has no option for its own.</summary>
+    public TimeSpan QueryTimeout { get; init; } = TimeSpan.FromSeconds(6);
 
     public async ValueTask<IReadOnlyList<string>> FindAsync(string name, CancellationToken cancellationToken)
     {
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(QueryTimeout);
         try
         {
-            // Read the name servers on each call, because they may be configured or changed after startup.
-            NameServer[] servers = server is null
-                ? [.. NameServer.ResolveNameServers(skipIPv6SiteLocal: true, fallbackToGooglePublicDns: false)]
-                : [server];
-            if (servers.Length == 0) return [];
-            LookupClient client = new(new LookupClientOptions(servers) { Timeout = QueryTimeout, Retries = 1, UseCache = false });
-            IDnsQueryResponse response = await client.QueryAsync(name, QueryType.TXT, cancellationToken: cancellationToken);
-            return [.. response.Answers.TxtRecords().Select(static r => string.Concat(r.Text))];
+            // A new resolver for each call, because the name servers may be configured or changed after startup.
+            await using DnsResolver resolver = new(new DnsResolverOptions { Servers = server is null ? [] : [server] });
+            DnsResult<TxtRecord> result = await resolver.ResolveTxtAsync(name, timeout.Token);
+            return [.. result.Records.Select(static r => string.Concat(r.Values))];
         }
-        // No response, name too long, or no network.
-        catch (Exception e) when (e is DnsResponseException or ArgumentException or InvalidOperationException)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return [];
+        }
+        catch (Exception e) when (IsLookupFailure(e))
         {
             return [];
         }
     }
+
+    /// <summary>True for no response, no network, a malformed response, an invalid name, or no system resolver.</summary>
+    private static bool IsLookupFailure(Exception e) =>
+        e is TimeoutException or SocketException or IOException or InvalidDataException or ArgumentException
+            or InvalidOperationException or PlatformNotSupportedException;
 }

@@ -85,6 +85,38 @@ public sealed class DnsAddrTests
         await answering;
     }
 
+    [Fact]
+    public async Task Silent_name_server_yields_no_records_unless_the_caller_cancels()
+    {
+        using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
+        DnsTxtLookup lookup = new((IPEndPoint)server.Client.LocalEndPoint!) { QueryTimeout = TimeSpan.FromMilliseconds(50) };
+
+        Assert.Empty(await lookup.FindAsync("_dnsaddr.peers.org", Ct));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => lookup.FindAsync("_dnsaddr.peers.org", new CancellationToken(canceled: true)).AsTask());
+    }
+
+    [Fact]
+    public async Task Invalid_name_or_malformed_response_yields_no_records()
+    {
+        using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
+        DnsTxtLookup lookup = new((IPEndPoint)server.Client.LocalEndPoint!) { QueryTimeout = TestTime.Max };
+        Assert.Empty(await lookup.FindAsync(new string('a', 300), Ct));
+
+        Task<IReadOnlyList<string>> finding = lookup.FindAsync("_dnsaddr.peers.org", Ct).AsTask();
+        Task<UdpReceiveResult> query;
+        while (await Task.WhenAny(finding, query = server.ReceiveAsync(Ct).AsTask()) == query)
+        {
+            // The header announces an answer, but none follows.
+            UdpReceiveResult question = await query;
+            question.Buffer[2] = 0x81;
+            question.Buffer[7] = 1;
+            await server.SendAsync(question.Buffer, question.RemoteEndPoint, Ct);
+        }
+
+        Assert.Empty(await finding);
+    }
+
     /// <summary>Answers one query with a TXT record of these strings, or with NXDOMAIN (RFC 1035, section 4).</summary>
     private static async Task AnswerAsync(UdpClient server, params string[] strings)
     {
