@@ -22,12 +22,10 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
     /// <summary>First half of every marker's key.</summary>
     private const string MarkerClass = "1330664313";
 
-    private const string AdvisoryLocks = """
-        pg_locks WHERE locktype = 'advisory' AND granted
+    private const string Markers = $"""
+        pg_locks WHERE locktype = 'advisory' AND granted AND objsubid = 2 AND classid = {MarkerClass}
           AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
         """;
-
-    private const string Markers = $"{AdvisoryLocks} AND objsubid = 2 AND classid = {MarkerClass}";
 
     /// <summary>Has no row before PostgreSQL 14, which lacks the setting.</summary>
     private const string IdleTimeoutRow = "pg_settings WHERE name = 'idle_session_timeout'";
@@ -75,11 +73,11 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         PostgresSchemaLock use = new(database, time ?? TimeProvider.System, isShared, chains ?? []);
         long started = use._time.GetTimestamp();
         while (await database.RunAsync(database.StateGate, _ => use.TryTakeAsync(cancellationToken), cancellationToken)
-            .ConfigureAwait(false) is var taken and not true)
+            .ConfigureAwait(false) is var attempt and not Attempt.Acquired)
         {
             if (use._time.GetElapsedTime(started) >= TakeTimeout)
             {
-                if (taken is null)
+                if (attempt == Attempt.ServerIsStandby)
                 {
                     throw new StoreUnavailableException(
                         $"{database.Server} does not accept writes. {PostgresFaults.ReadOnlyAdvice}");
@@ -121,19 +119,12 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
     }
 
     /// <summary>Keeps every process from starting with a chain, until the session releases its locks.</summary>
-    /// <returns>Null on success; otherwise why the chain is or may be in use.</returns>
+    /// <returns>Null on success; otherwise why the chain is in use.</returns>
     internal static async Task<string?> TryLockChainAsync(NpgsqlConnection connection, ulong chainId)
     {
         object? isLocked = await connection.ScalarAsync(
             $"SELECT pg_try_advisory_lock({ChainKey("$1")})", unchecked((long)chainId)).ConfigureAwait(false);
-        if (isLocked is not true) return "A running process serves it. Remove it from the configuration, and restart every silo.";
-
-        object? hasOlderProcess = await connection.ScalarAsync($"""
-            SELECT EXISTS (
-              SELECT FROM {AdvisoryLocks} AND objsubid = 1 AND ((classid::bigint << 32) | objid::bigint) = {Key}
-                AND pid NOT IN (SELECT pid FROM {Markers}))
-            """).ConfigureAwait(false);
-        return hasOlderProcess is true ? "A process of an older version is running, and may serve it. Upgrade or stop it." : null;
+        return isLocked is true ? null : "A running process serves it. Remove it from the configuration, and restart every silo.";
     }
 
     private static string ChainKey(string id) => $"hashtextextended('opsync chain ' || current_schema(), {id})";
@@ -150,11 +141,11 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
                 _database.Pooler.OnLockResponse();
                 if (isStandby) await CloseAsync().ConfigureAwait(false);
             }
-            else if (await TryTakeAsync(stop).ConfigureAwait(false) is false
+            else if (await TryTakeAsync(stop).ConfigureAwait(false) == Attempt.HeldByAnother
                 && !await EndLostSessionAsync(stop).ConfigureAwait(false))
             {
                 // The lost session may have ended by itself between the two statements.
-                if (await TryTakeAsync(stop).ConfigureAwait(false) is false) _lost.TrySetResult();
+                if (await TryTakeAsync(stop).ConfigureAwait(false) == Attempt.HeldByAnother) _lost.TrySetResult();
             }
         }
         catch (Exception) when (!stop.IsCancellationRequested)
@@ -164,29 +155,31 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         }
     }
 
-    /// <returns>
-    /// Whether this process now holds the lock. Null if the server is a standby, where a lock excludes no writer.
-    /// </returns>
-    private async Task<bool?> TryTakeAsync(CancellationToken cancellationToken)
+    private async Task<Attempt> TryTakeAsync(CancellationToken cancellationToken)
     {
         NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(cancellationToken).ConfigureAwait(false);
-        bool? taken = null;
+        Attempt? attempt = null;
         try
         {
             await using NpgsqlCommand command = new($"""
                 SELECT CASE WHEN NOT pg_is_in_recovery()
                     THEN CASE WHEN {_lock}({Key}) THEN pg_try_advisory_lock_shared({MarkerClass}, {_marker}) ELSE false END END
                 """, connection);
-            taken = await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) as bool?;
+            attempt = await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) switch
+            {
+                true => Attempt.Acquired,
+                false => Attempt.HeldByAnother,
+                _ => Attempt.ServerIsStandby,
+            };
         }
         finally
         {
-            if (taken is true) _connection = connection;
+            if (attempt == Attempt.Acquired) _connection = connection;
             else await connection.DisposeAsync().ConfigureAwait(false);
         }
 
-        if (taken is true) await PrepareSessionAsync(connection).ConfigureAwait(false);
-        return taken;
+        if (attempt == Attempt.Acquired) await PrepareSessionAsync(connection).ConfigureAwait(false);
+        return attempt.Value;
     }
 
     /// <summary>Sets the session's idle timeout, and locks the chains. Waits if a chain is being deleted.</summary>
@@ -233,5 +226,15 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
             // The lock was released with its session.
         }
         await connection.DisposeAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>The outcome of one attempt to acquire the lock.</summary>
+    private enum Attempt
+    {
+        Acquired,
+        HeldByAnother,
+
+        /// <summary>Not attempted, because a lock on a standby excludes no writer.</summary>
+        ServerIsStandby,
     }
 }

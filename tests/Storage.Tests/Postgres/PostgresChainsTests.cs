@@ -108,18 +108,10 @@ public sealed class PostgresChainsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Deletion_is_refused_while_a_silo_serves_the_chain_or_does_not_list_its_chains()
+    public async Task Deletion_is_refused_while_a_silo_serves_the_chain()
     {
         await using (await PostgresSchemaLock.TakeAsync(_database, null, Token, isShared: true, [901, 902]))
             Assert.Contains("serves it", (await RefusalAsync()).Message, StringComparison.Ordinal);
-
-        await using (NpgsqlConnection older = await _database.Source.OpenConnectionAsync(Token))
-        {
-            await older.ExecuteAsync(
-                "SELECT pg_advisory_lock_shared(hashtextextended('opsync sole use ' || current_schema(), 0))");
-            Assert.Contains("older version", (await RefusalAsync()).Message, StringComparison.Ordinal);
-            await older.ExecuteAsync("SELECT pg_advisory_unlock_all()");
-        }
 
         Assert.Equal(5, await _stores[0].CountAsync(Token));
         await using (await PostgresSchemaLock.TakeAsync(_database, null, Token, isShared: true, [902])) await DeleteAsync();
