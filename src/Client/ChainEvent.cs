@@ -5,7 +5,7 @@ namespace OpSync.Client;
 /// <summary>A <see cref="BlockEvent"/> or a <see cref="ReorgEvent"/>. It names the caller's new last block.</summary>
 /// <param name="Number">The block's height.</param>
 /// <param name="Hash">The block's hash: 0x and 64 lowercase hexadecimal digits.</param>
-public abstract record ChainEvent(ulong Number, string Hash);
+public closed record ChainEvent(ulong Number, string Hash);
 
 /// <summary>The next block, which is the child of the previous event's block.</summary>
 /// <param name="Number">The block's height.</param>

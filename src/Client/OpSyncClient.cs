@@ -98,22 +98,25 @@ public sealed class OpSyncClient : IDisposable
     }
 
     /// <summary>Moves the position, and returns the events for the caller.</summary>
-    private static ChainEvent[] Apply(WireRecord record, StreamPosition position, StreamOptions options)
+    private static ChainEvent[] Apply(WireRecord record, StreamPosition position, StreamOptions options) => record switch
     {
-        switch (record)
-        {
-            case WireRecord.Block block:
-                return position.Add(block.Event);
-            case WireRecord.Reorg reorg:
-                position.Rewind(reorg.Event);
-                return [reorg.Event];
-            case WireRecord.Progress progress:
-                position.Resolve(progress);
-                options.OnStatus?.Invoke(new StreamStatus(position.Next, position.To, progress.WaitsFor, Error: null));
-                return [];
-            default:
-                return [];
-        }
+        WireRecord.Block block => position.Add(block.Event),
+        WireRecord.Reorg reorg => ApplyReorg(reorg.Event, position),
+        WireRecord.Progress progress => ApplyProgress(progress, position, options),
+        WireRecord.End or WireRecord.Failure or WireRecord.Unknown => [],
+    };
+
+    private static ChainEvent[] ApplyReorg(ReorgEvent reorg, StreamPosition position)
+    {
+        position.Rewind(reorg);
+        return [reorg];
+    }
+
+    private static ChainEvent[] ApplyProgress(WireRecord.Progress progress, StreamPosition position, StreamOptions options)
+    {
+        position.Resolve(progress);
+        options.OnStatus?.Invoke(new StreamStatus(position.Next, position.To, progress.WaitsFor, Error: null));
+        return [];
     }
 
     /// <summary>Adds a trailing slash, without which a proxy's path prefix would lose its last segment.</summary>

@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace OpSync.Client;
 
 /// <summary>One line of the gateway's response.</summary>
-internal abstract record WireRecord
+internal closed record WireRecord
 {
     /// <exception cref="OpSyncException">The line is malformed.</exception>
     public static WireRecord Parse(ReadOnlySpan<byte> line)

@@ -59,7 +59,7 @@ internal sealed class StateReader(ITrieStore store, Hash32 root)
     {
         StateDumpItem.Account account => account.Key,
         StateDumpItem.Slot slot => slot.Key,
-        _ => default,
+        StateDumpItem.Root or StateDumpItem.Bytecode => default,
     };
 
     private static StateDumpItem Name(StateDumpItem item, byte[] preimage) => item switch

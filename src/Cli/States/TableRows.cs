@@ -40,6 +40,6 @@ internal sealed class TableRows(DumpItems file)
         StateDumpItem.Account account => (account.Key, default),
         StateDumpItem.Slot { Owner: { } owner } slot => (owner, slot.Key),
         StateDumpItem.Bytecode code => (code.Hash, default),
-        _ => default,
+        StateDumpItem.Root or StateDumpItem.Slot => default,
     };
 }

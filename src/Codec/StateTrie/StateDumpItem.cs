@@ -3,12 +3,8 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Codec.StateTrie;
 
 /// <summary>An item of a state dump. An account's slots always precede the account itself.</summary>
-public abstract record StateDumpItem
+public closed record StateDumpItem
 {
-    private StateDumpItem()
-    {
-    }
-
     /// <summary>The state root as the dump has it.</summary>
     public sealed record Root(Hash32 Hash) : StateDumpItem;
 

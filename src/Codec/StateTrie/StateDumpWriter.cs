@@ -22,30 +22,14 @@ public sealed class StateDumpWriter(IBufferWriter<byte> output) : IDisposable
     /// <summary>Writes the next piece: the slots of an account come before it.</summary>
     public void Write(StateDumpItem item)
     {
-        switch (item)
+        Action write = item switch
         {
-            case StateDumpItem.Root root:
-                _json.WriteStartObject();
-                _json.WriteData("root"u8, root.Hash);
-                EndLine();
-                break;
-            case StateDumpItem.Slot slot:
-                if (!_isInStorage)
-                {
-                    _json.WriteStartObject();
-                    _json.WriteStartObject("hashedStorage"u8);
-                    _isInStorage = true;
-                }
-
-                WriteSlot(slot);
-                if (_json.BytesPending > PendingMax) _json.Flush();
-                break;
-            case StateDumpItem.Account account:
-                Write(account);
-                break;
-            default:
-                throw new ArgumentException("Unknown kind of dump item.", nameof(item));
-        }
+            StateDumpItem.Root root => () => Write(root),
+            StateDumpItem.Slot slot => () => Write(slot),
+            StateDumpItem.Account account => () => Write(account),
+            StateDumpItem.Bytecode => throw new ArgumentException("A dump has code only inside an account.", nameof(item)),
+        };
+        write();
     }
 
     /// <summary>Flushes all buffered output, even in the middle of an account. Call before draining the output.</summary>
@@ -53,6 +37,26 @@ public sealed class StateDumpWriter(IBufferWriter<byte> output) : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _json.Dispose();
+
+    private void Write(StateDumpItem.Root root)
+    {
+        _json.WriteStartObject();
+        _json.WriteData("root"u8, root.Hash);
+        EndLine();
+    }
+
+    private void Write(StateDumpItem.Slot slot)
+    {
+        if (!_isInStorage)
+        {
+            _json.WriteStartObject();
+            _json.WriteStartObject("hashedStorage"u8);
+            _isInStorage = true;
+        }
+
+        WriteSlot(slot);
+        if (_json.BytesPending > PendingMax) _json.Flush();
+    }
 
     private void WriteSlot(StateDumpItem.Slot slot)
     {

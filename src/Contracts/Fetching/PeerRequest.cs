@@ -12,11 +12,11 @@ namespace OpSync.Contracts.Fetching;
 /// caller ──► peer grain ──► request sender ──► the data source's transport
 ///            admission      bytes, deadline, fault attribution
 /// </code>
-/// To add a request type, derive a new record here. It works with libp2p peers immediately. Other transports report it as
-/// unsupported until they implement it.
+/// To add a request type, derive a new record here. It works with libp2p peers immediately. The build fails until each
+/// other transport implements it or lists it as unsupported.
 /// </remarks>
 [GenerateSerializer, Immutable, Alias("opsync.question")]
-public abstract record PeerRequest
+public closed record PeerRequest
 {
     /// <summary>
     /// The requesting range; null for other callers. This request is canceled when the range cancels its requests to the data

@@ -7,7 +7,7 @@ using OpSync.Silo.Hosting;
 namespace OpSync.Hosting.Reload;
 
 /// <summary>One step in applying a reloaded configuration.</summary>
-internal abstract record ConfigChange
+internal closed record ConfigChange
 {
     /// <summary>Identifies what the step changes. A later step replaces a pending one with the same subject.</summary>
     public virtual string Subject => GetType().Name;

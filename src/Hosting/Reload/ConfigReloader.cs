@@ -2,12 +2,14 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.OpStack;
 using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Gateway;
+using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
 using OpSync.Modules.Health.Notifications;
@@ -255,7 +257,7 @@ internal sealed class ConfigReloader(
         ConfigChange.Node { Setup: null } => 1,
         ConfigChange.Node => 2,
         ConfigChange.Group => 3,
-        _ => 0,
+        ConfigChange.Chain or ConfigChange.Access or ConfigChange.Silo or ConfigChange.Certificate => 0,
     };
 
     /// <summary>Switches to the new secret for clients that reject the previous one.</summary>
@@ -338,38 +340,49 @@ internal sealed class ConfigReloader(
         }
     }
 
-    private async Task ApplyAsync(ConfigChange change)
+    private Task ApplyAsync(ConfigChange change) => change switch
     {
-        switch (change)
-        {
-            case ConfigChange.Certificate(var renewed):
-                started.ClusterTls!.Update(renewed);
-                break;
-            case ConfigChange.Silo(var updated) when started.Role != Role.Gateway:
-                ReloadableOptions<SiloSettings> silo = services.GetRequiredService<ReloadableOptions<SiloSettings>>();
-                silo.Publish(silo.CurrentValue.WithReloaded(updated));
-                services.GetRequiredService<WebhookNotifier>().Reload(updated.Webhooks);
-                break;
-            case ConfigChange.Access(var updated):
-                ReloadableOptions<GatewaySettings> gateway = services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
-                gateway.Publish(gateway.CurrentValue.WithReloaded(updated));
-                break;
-            case ConfigChange.Chain { Current.Spec: var spec } chain:
-                if (started.Role != Role.Silo)
-                    services.GetRequiredService<GatewayChains>().Find(spec.ChainId)!.LiveSpec.Publish(spec);
-                if (started.Role != Role.Gateway) await ApplyAsync(chain, services.GetRequiredService<ConfigApplier>());
-                break;
-            case ConfigChange.Node(var name, null):
-                await services.GetRequiredService<ConfigApplier>().RemoveAsync(name);
-                break;
-            case ConfigChange.Node(var name, var setup):
-                await services.GetRequiredService<ConfigApplier>().SetAsync(
-                    name, current => change.HasNewSecret ? WithSecretInUse(setup, current) : setup);
-                break;
-            case ConfigChange.Group group:
-                await ApplyGroupAsync(group);
-                break;
-        }
+        ConfigChange.Certificate(var renewed) => ApplyCertificateAsync(renewed),
+        ConfigChange.Silo(var updated) => started.Role == Role.Gateway ? Task.CompletedTask : ApplySiloAsync(updated),
+        ConfigChange.Access(var updated) => ApplyAccessAsync(updated),
+        ConfigChange.Chain chain => ApplyChainAsync(chain),
+        ConfigChange.Node node => ApplyNodeAsync(node),
+        ConfigChange.Group group => ApplyGroupAsync(group),
+    };
+
+    private Task ApplyCertificateAsync(ClusterTls renewed)
+    {
+        started.ClusterTls!.Update(renewed);
+        return Task.CompletedTask;
+    }
+
+    private Task ApplySiloAsync(SiloSettings updated)
+    {
+        ReloadableOptions<SiloSettings> silo = services.GetRequiredService<ReloadableOptions<SiloSettings>>();
+        silo.Publish(silo.CurrentValue.WithReloaded(updated));
+        services.GetRequiredService<WebhookNotifier>().Reload(updated.Webhooks);
+        return Task.CompletedTask;
+    }
+
+    private Task ApplyAccessAsync(GatewaySettings updated)
+    {
+        ReloadableOptions<GatewaySettings> gateway = services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
+        gateway.Publish(gateway.CurrentValue.WithReloaded(updated));
+        return Task.CompletedTask;
+    }
+
+    private async Task ApplyChainAsync(ConfigChange.Chain change)
+    {
+        ChainSpec spec = change.Current.Spec;
+        if (started.Role != Role.Silo) services.GetRequiredService<GatewayChains>().Find(spec.ChainId)!.LiveSpec.Publish(spec);
+        if (started.Role != Role.Gateway) await ApplyAsync(change, services.GetRequiredService<ConfigApplier>());
+    }
+
+    private async Task ApplyNodeAsync(ConfigChange.Node change)
+    {
+        ConfigApplier applier = services.GetRequiredService<ConfigApplier>();
+        if (change.Setup is not { } setup) await applier.RemoveAsync(change.Name);
+        else await applier.SetAsync(change.Name, current => change.HasNewSecret ? WithSecretInUse(setup, current) : setup);
     }
 
     private static NodeSetup WithSecretInUse(NodeSetup setup, NodeSetup? current) =>

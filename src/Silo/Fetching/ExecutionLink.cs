@@ -97,7 +97,8 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
                 cancellationToken).ConfigureAwait(false),
             GetReceiptsRequest receipts =>
                 await GetReceiptsAsync(connection.Peer, receipts, reservation, cancellationToken).ConfigureAwait(false),
-            _ => new PeerResponse(FetchOutcome.Unsupported),
+            GetHighestBlockRequest or GetSignedBlockRequest or GetStateItemsRequest or GetProofRequest
+                or GetTransactionBlockRequest => new PeerResponse(FetchOutcome.Unsupported),
         };
     }
 

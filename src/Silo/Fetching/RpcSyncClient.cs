@@ -156,7 +156,8 @@ internal sealed class RpcSyncClient(
             GetProofRequest proof => GetProofAsync(proof.Query, budget, cancellationToken),
             GetReceiptsRequest receipts => RpcReceipts.FetchAsync(this, receipts, budget, cancellationToken),
             GetTransactionBlockRequest transaction => RpcReceipts.FindAsync(this, transaction, budget, cancellationToken),
-            _ => Task.FromResult(new PeerResponse(FetchOutcome.Unsupported)),
+            GetBlockRequest or GetHighestBlockRequest or GetSignedBlockRequest =>
+                Task.FromResult(new PeerResponse(FetchOutcome.Unsupported)),
         };
 
     private async Task<PeerResponse> GetAncestorsAsync(

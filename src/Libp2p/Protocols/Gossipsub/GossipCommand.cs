@@ -3,9 +3,9 @@ using OpSync.Libp2p.Identity;
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
 /// <summary>An action that the router requests. Commands are executed immediately and in order.</summary>
-internal abstract record GossipCommand
+internal closed record GossipCommand
 {
-    internal abstract record Notify(PeerId Peer) : GossipCommand;
+    internal closed record Notify(PeerId Peer) : GossipCommand;
 
     /// <summary>We subscribed to a topic, or left it.</summary>
     internal sealed record Subscription(PeerId Peer, string Topic, bool IsOn) : Notify(Peer);

@@ -35,9 +35,9 @@ internal sealed class GossipCore(
     /// <summary>Passes an event to the router and executes the resulting commands.</summary>
     public void Apply(Func<GossipRouter, TimeSpan, IReadOnlyList<GossipCommand>> step)
     {
-        List<GossipCommand.Report>? reports = null;
+        List<GossipCommand.Report>? reports;
         lock (_gate)
-            Execute(step(router, Now), ref reports);
+            reports = Execute(step(router, Now));
         foreach (GossipCommand.Report report in reports ?? [])   // caller code, so run it outside the lock
             handler.Misbehaved(report.Peer, report.Fault);
     }
@@ -232,36 +232,41 @@ internal sealed class GossipCore(
             swarm.Disconnect(link.Peer, "the peer did not reopen its gossip stream");
     }
 
-    private void Execute(IReadOnlyList<GossipCommand> commands, ref List<GossipCommand.Report>? reports)
+    /// <returns>The reports, which the caller delivers outside the lock.</returns>
+    private List<GossipCommand.Report>? Execute(IReadOnlyList<GossipCommand> commands)
     {
+        List<GossipCommand.Report>? reports = null;
         foreach (GossipCommand command in commands)
         {
-            switch (command)
+            Action execute = command switch
             {
-                case GossipCommand.Send send:
-                    OutboundFrame frame = new(send.Message.Bytes, send.Message);
-                    if (frame.Bytes.Length > options.GossipSizeMax)
-                        break;   // within our receive tolerance, but too large for other clients
-                    if (_links.TryGetValue(send.Peer, out GossipLink? receiver))
-                        receiver.Queue.TryAdd(frame, OutboundLane.Bulk, Now);
-                    break;
-                case GossipCommand.Notify control:
-                    if (_links.TryGetValue(control.Peer, out GossipLink? link))
-                    {
-                        link.Pack(control);
-                        _packed.Add(link);
-                    }
-                    break;
-                case GossipCommand.Report report:
-                    (reports ??= []).Add(report);
-                    break;
-                case GossipCommand.Refused refused:
-                    LimitMetrics.Refused(refused.Limit);
-                    break;
-            }
+                GossipCommand.Send send => () => Enqueue(send),
+                GossipCommand.Notify control => () => Pack(control),
+                GossipCommand.Report report => () => (reports ??= []).Add(report),
+                GossipCommand.Refused refused => () => LimitMetrics.Refused(refused.Limit),
+            };
+            execute();
         }
         foreach (GossipLink link in _packed)
             link.Flush();
         _packed.Clear();
+        return reports;
+    }
+
+    private void Enqueue(GossipCommand.Send send)
+    {
+        OutboundFrame frame = new(send.Message.Bytes, send.Message);
+        if (frame.Bytes.Length > options.GossipSizeMax)
+            return;   // within our receive tolerance, but too large for other clients
+        if (_links.TryGetValue(send.Peer, out GossipLink? receiver))
+            receiver.Queue.TryAdd(frame, OutboundLane.Bulk, Now);
+    }
+
+    private void Pack(GossipCommand.Notify control)
+    {
+        if (!_links.TryGetValue(control.Peer, out GossipLink? link))
+            return;
+        link.Pack(control);
+        _packed.Add(link);
     }
 }

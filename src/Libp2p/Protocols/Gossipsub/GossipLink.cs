@@ -48,7 +48,7 @@ internal sealed class GossipLink(
         {
             GossipCommand.IHave => OutboundLane.Bulk,
             GossipCommand.IWant or GossipCommand.IDontWant => OutboundLane.Prompt,
-            _ => OutboundLane.Urgent,
+            GossipCommand.Subscription or GossipCommand.Graft or GossipCommand.Prune => OutboundLane.Urgent,
         };
         GossipRpcWriter writer = _writers[(int)lane];
         if (writer.IsFull)

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Diagnostics;
 using OpSync.Codec.Varint;
 using OpSync.Libp2p.Protobuf;
 
@@ -26,40 +25,16 @@ internal sealed class GossipRpcWriter
     {
         ArrayBufferWriter<byte> part = new(64);
         ProtobufWriter fields = new(part);
-        int number;
-        switch (command)
+        (ArrayBufferWriter<byte> target, int number) = command switch
         {
-            case GossipCommand.Subscription subscription:
-                fields.WriteVarint(1, subscription.IsOn ? 1u : 0u);
-                fields.WriteString(2, subscription.Topic);
-                new ProtobufWriter(_subscriptions).WriteBytes(1, part.WrittenSpan);
-                return;
-            case GossipCommand.IHave have:
-                fields.WriteString(1, have.Topic);
-                WriteIds(fields, 2, have.Ids);
-                number = 1;
-                break;
-            case GossipCommand.IWant want:
-                WriteIds(fields, 1, want.Ids);
-                number = 2;
-                break;
-            case GossipCommand.Graft graft:
-                fields.WriteString(1, graft.Topic);
-                number = 3;
-                break;
-            case GossipCommand.Prune prune:
-                fields.WriteString(1, prune.Topic);
-                fields.WriteVarint(3, (ulong)prune.Backoff.TotalSeconds);
-                number = 4;
-                break;
-            case GossipCommand.IDontWant unwanted:
-                WriteIds(fields, 1, [unwanted.Id]);
-                number = 5;
-                break;
-            default:
-                throw new UnreachableException(command.ToString());
-        }
-        new ProtobufWriter(_control).WriteBytes(number, part.WrittenSpan);
+            GossipCommand.Subscription subscription => (_subscriptions, Write(fields, subscription)),
+            GossipCommand.IHave have => (_control, Write(fields, have)),
+            GossipCommand.IWant want => (_control, Write(fields, want)),
+            GossipCommand.Graft graft => (_control, Write(fields, graft)),
+            GossipCommand.Prune prune => (_control, Write(fields, prune)),
+            GossipCommand.IDontWant unwanted => (_control, Write(fields, unwanted)),
+        };
+        new ProtobufWriter(target).WriteBytes(number, part.WrittenSpan);
     }
 
     /// <summary>The frame with its length in front. The writer is empty then.</summary>
@@ -76,6 +51,46 @@ internal sealed class GossipRpcWriter
         Uvarint.Write((ulong)body.WrittenCount, frame, out int size);
         body.WrittenSpan.CopyTo(frame.AsSpan(size));
         return frame;
+    }
+
+    /// <summary>Like each overload, writes the fields of a command, and returns its number in the enclosing message.</summary>
+    private static int Write(ProtobufWriter fields, GossipCommand.Subscription subscription)
+    {
+        fields.WriteVarint(1, subscription.IsOn ? 1u : 0u);
+        fields.WriteString(2, subscription.Topic);
+        return 1;
+    }
+
+    private static int Write(ProtobufWriter fields, GossipCommand.IHave have)
+    {
+        fields.WriteString(1, have.Topic);
+        WriteIds(fields, 2, have.Ids);
+        return 1;
+    }
+
+    private static int Write(ProtobufWriter fields, GossipCommand.IWant want)
+    {
+        WriteIds(fields, 1, want.Ids);
+        return 2;
+    }
+
+    private static int Write(ProtobufWriter fields, GossipCommand.Graft graft)
+    {
+        fields.WriteString(1, graft.Topic);
+        return 3;
+    }
+
+    private static int Write(ProtobufWriter fields, GossipCommand.Prune prune)
+    {
+        fields.WriteString(1, prune.Topic);
+        fields.WriteVarint(3, (ulong)prune.Backoff.TotalSeconds);
+        return 4;
+    }
+
+    private static int Write(ProtobufWriter fields, GossipCommand.IDontWant unwanted)
+    {
+        WriteIds(fields, 1, [unwanted.Id]);
+        return 5;
     }
 
     private static void WriteIds(ProtobufWriter fields, int number, IReadOnlyList<GossipId> ids)

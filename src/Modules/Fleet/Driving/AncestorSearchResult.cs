@@ -3,12 +3,8 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>How a <see cref="CommonAncestorSearch"/> ended.</summary>
-internal abstract record AncestorSearchResult
+internal closed record AncestorSearchResult
 {
-    private AncestorSearchResult()
-    {
-    }
-
     /// <summary>The search found the common ancestor.</summary>
     /// <param name="IsAssumed">True if the block is not stored here, and is therefore unverified.</param>
     public sealed record Found(BlockId Block, bool IsAssumed) : AncestorSearchResult;

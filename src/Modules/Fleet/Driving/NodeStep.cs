@@ -5,12 +5,8 @@ using OpSync.Sync.Storing;
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>The next action for a node. Steps run one at a time.</summary>
-internal abstract record NodeStep
+internal closed record NodeStep
 {
-    private NodeStep()
-    {
-    }
-
     /// <summary>How long the step may wait for the store.</summary>
     public StoreAccess Store { get; init; }
 

@@ -57,7 +57,8 @@ internal sealed class NodeStepExecutor(INodeStore store)
         NodeStep.Push push => PushAsync(push, node),
         NodeStep.Resend resend => ResendAsync(resend, node),
         NodeStep.UpdateForkchoice { Store: not StoreAccess.None } forkchoice => UpdateForkchoiceAsync(forkchoice, node),
-        _ => node.DoAsync(step),
+        NodeStep.UpdateForkchoice or NodeStep.Reset or NodeStep.FindHeads or NodeStep.ProposeForkchoice or NodeStep.Fetch
+            or NodeStep.Wait => node.DoAsync(step),
     };
 
     private async Task<NodeStepResult> GetHeadsAsync(StoreAccess access, INodeCalls node)

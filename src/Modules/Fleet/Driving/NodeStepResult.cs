@@ -3,12 +3,8 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>The result of a <see cref="NodeStep"/>.</summary>
-internal abstract record NodeStepResult
+internal closed record NodeStepResult
 {
-    private NodeStepResult()
-    {
-    }
-
     /// <summary>Number of calls during the step that got no response.</summary>
     public int FailedCalls { get; init; }
 

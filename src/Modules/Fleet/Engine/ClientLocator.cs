@@ -19,8 +19,19 @@ internal sealed class ClientLocator(EngineDriverOptions options, ClientHeads hea
     public RetryStatus? FindObstacle(
         CommonAncestorSearch search, NodeSyncTarget target, NodeStatus status, bool mayHaveOtherDriver)
     {
-        if (search.Result is AncestorSearchResult.Pruned pruned) return DescribePruned(search, pruned.Height, status);
-        if (search.Result is not AncestorSearchResult.Found { Block: var ancestor }) return DescribeFailure(search);
+        const string NoSharedBlock = "The client shares no block with this chain. Check whether it has another genesis.";
+        return search.Result! switch
+        {
+            AncestorSearchResult.Found found => CheckAncestor(search, found.Block, target, status, mayHaveOtherDriver),
+            AncestorSearchResult.Pruned pruned => DescribePruned(search, pruned.Height, status),
+            AncestorSearchResult.BlocksLost => new RetryStatus(NodeState.Starting, "The client has just lost blocks."),
+            AncestorSearchResult.NoSharedBlock => new RetryStatus(NodeState.Stopped, NoSharedBlock, NodeDriver.BackoffMax),
+        };
+    }
+
+    private RetryStatus? CheckAncestor(
+        CommonAncestorSearch search, BlockId ancestor, NodeSyncTarget target, NodeStatus status, bool mayHaveOtherDriver)
+    {
         if (search.IsAhead && heads.Relation != HeadRelation.Left) return DescribeAhead(ancestor.Number, status);
         _isAheadSuspected = false;
         if (search.NeedsReorg && mayHaveOtherDriver && ancestor.Number < target.UnconfirmedHeight)
@@ -33,17 +44,6 @@ internal sealed class ClientLocator(EngineDriverOptions options, ClientHeads hea
     }
 
     private static bool HasTrustedHeads(NodeSyncTarget target) => target.Safe is not null || target.Finalized is not null;
-
-    private static RetryStatus DescribeFailure(CommonAncestorSearch search)
-    {
-        if (search.Result is AncestorSearchResult.BlocksLost)
-        {
-            return new RetryStatus(NodeState.Starting, "The client has just lost blocks.");
-        }
-
-        const string Text = "The client shares no block with this chain. Check whether it has another genesis.";
-        return new RetryStatus(NodeState.Stopped, Text, NodeDriver.BackoffMax);
-    }
 
     private RetryStatus DescribePruned(CommonAncestorSearch search, ulong height, NodeStatus status)
     {

@@ -5,12 +5,8 @@ namespace OpSync.Modules.Fleet.Engine;
 /// <summary>
 /// What an <see cref="EngineDriver"/> knows about its client's position. A transition replaces the state and all of its data.
 /// </summary>
-internal abstract record DriverState
+internal closed record DriverState
 {
-    private DriverState()
-    {
-    }
-
     /// <summary>The legal transitions, with the events that cause them.</summary>
     public bool MayBecome(DriverState next) => (this, next) switch
     {
@@ -51,7 +47,7 @@ internal abstract record DriverState
     public sealed record ElSync(ElSyncTracker Tracker) : DriverState;
 
     /// <summary>The driver sends blocks in order, each batch followed by a forkchoice update.</summary>
-    public abstract record Delivering(PayloadDeliveryCursor Blocks) : DriverState
+    public closed record Delivering(PayloadDeliveryCursor Blocks) : DriverState
     {
         /// <summary>Returns the number of payloads that may be sent before a forkchoice update.</summary>
         public int BatchRoom(ClientHeads heads) =>

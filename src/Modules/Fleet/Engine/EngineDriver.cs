@@ -187,7 +187,7 @@ internal sealed class EngineDriver : NodeDriver
             DriverState.Delivering delivering => Deliver(delivering, target, now),
             DriverState.ElSync elSync => ContinueElSync(elSync.Tracker, target.Top, now),
             DriverState.Locating locating when !_locator.NeedsL1Check(target) => locating.Search.Next(target.Top.Number),
-            _ => new NodeStep.FindHeads(heads),
+            DriverState.Locating or DriverState.Unknown => new NodeStep.FindHeads(heads),
         };
     }
 
@@ -305,21 +305,37 @@ internal sealed class EngineDriver : NodeDriver
     protected override void Handle(NodeStepResult reply, Instant now)
     {
         Ownership.OnResult(reply);
-        switch (_state, reply)
+        Action handle = reply switch
         {
-            case (_, NodeStepResult.HeadsReported reported): OnHeadsReported(reported, now); break;
-            case (_, NodeStepResult.Found found): OnCheckedAgainstL1(found.Heads.Unsafe); break;
-            case (_, NodeStepResult.Resent resent): OnResent(resent.Response, now); break;
-            case (_, NodeStepResult.Outdated): OnOutdated(now); break;
-            case (_, NodeStepResult.Failed { IsStoreFault: true } failed): OnStoreFault(failed.Response.Text, now); break;
-            case (_, NodeStepResult.Failed failed):
-                _failover.OnUnreachable();
-                Fail(failed.Response, null, now);
-                break;
-            case (DriverState.Locating locating, _): HandleWhileLocating(locating.Search, reply, now); break;
-            case (DriverState.ElSync elSync, _): HandleInElSync(elSync.Tracker, reply, now); break;
-            case (DriverState.Delivering delivering, _): HandleWhileDelivering(delivering.Blocks, reply, now); break;
-        }
+            NodeStepResult.HeadsReported reported => () => OnHeadsReported(reported, now),
+            NodeStepResult.Found found => () => OnCheckedAgainstL1(found.Heads.Unsafe),
+            NodeStepResult.Resent resent => () => OnResent(resent.Response, now),
+            NodeStepResult.Outdated => () => OnOutdated(now),
+            NodeStepResult.Failed { IsStoreFault: true } failed => () => OnStoreFault(failed.Response.Text, now),
+            NodeStepResult.Failed failed => () => OnUnreachable(failed.Response, now),
+            NodeStepResult.Compared or NodeStepResult.BlockUnavailable or NodeStepResult.Confirmed or NodeStepResult.Pushed
+                or NodeStepResult.ForkchoiceUpdated or NodeStepResult.BackfillRequested or NodeStepResult.HeadsUnknown
+                or NodeStepResult.Latest or NodeStepResult.WasReset => () => HandleInState(reply, now),
+        };
+        handle();
+    }
+
+    private void HandleInState(NodeStepResult reply, Instant now)
+    {
+        Action? handle = _state switch
+        {
+            DriverState.Unknown => null,
+            DriverState.Locating locating => () => HandleWhileLocating(locating.Search, reply, now),
+            DriverState.ElSync elSync => () => HandleInElSync(elSync.Tracker, reply, now),
+            DriverState.Delivering delivering => () => HandleWhileDelivering(delivering.Blocks, reply, now),
+        };
+        handle?.Invoke();
+    }
+
+    private void OnUnreachable(NodeRpcResponse response, Instant now)
+    {
+        _failover.OnUnreachable();
+        Fail(response, null, now);
     }
 
     private void OnHeadsReported(NodeStepResult.HeadsReported polled, Instant now)

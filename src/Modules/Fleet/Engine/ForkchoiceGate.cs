@@ -56,7 +56,7 @@ internal sealed class ForkchoiceGate(ClientHeads heads, Action<string> onViolati
         {
             DriverState.Delivering delivering => proposal.Head == delivering.Blocks.Delivered,
             DriverState.ElSync elSync => proposal.Head == elSync.Tracker.Target || proposal.Head == own,
-            _ => false,
+            DriverState.Unknown or DriverState.Locating => false,
         };
         if (!isKnownToClient) return "is not the last block that the client was sent";
 

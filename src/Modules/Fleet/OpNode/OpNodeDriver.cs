@@ -55,27 +55,36 @@ internal sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesi
 
     protected override void Handle(NodeStepResult reply, Instant now)
     {
-        switch (reply)
+        Action? handle = reply switch
         {
-            case NodeStepResult.HeadsReported polled: OnHeadsReported(polled.Heads, polled.Relation, now); break;
-            case NodeStepResult.HeadsUnknown:
-                _probe ??= new OpNodeHeadProbe(Head?.Number ?? seen, genesis);
-                _isPolled = true;
-                _head = null;
-                _posted = null;
-                _recovery = null;
-                break;
-            case NodeStepResult.Compared both: _recovery?.OnReply(both); break;
-            case NodeStepResult.BlockUnavailable unavailable: _recovery?.OnReply(unavailable); break;
-            case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
-            case NodeStepResult.WasReset: OnReset(); break;
-            case NodeStepResult.BackfillRequested backfill:
-                _isMissing = false;
-                _isPolled = false;   // it may get blocks elsewhere in the meantime
-                BackOff(NodeState.Waiting, backfill.Text, now, WaitMax);
-                break;
-            case NodeStepResult.Failed failed: Fail(failed.Response, null, now); break;
-        }
+            NodeStepResult.HeadsReported polled => () => OnHeadsReported(polled.Heads, polled.Relation, now),
+            NodeStepResult.HeadsUnknown => OnHeadsUnknown,
+            NodeStepResult.Compared both => () => _recovery?.OnReply(both),
+            NodeStepResult.BlockUnavailable unavailable => () => _recovery?.OnReply(unavailable),
+            NodeStepResult.Pushed pushed => () => OnPushed(pushed, now),
+            NodeStepResult.WasReset => OnReset,
+            NodeStepResult.BackfillRequested backfill => () => OnBackfillRequested(backfill.Text, now),
+            NodeStepResult.Failed failed => () => Fail(failed.Response, null, now),
+            NodeStepResult.Latest or NodeStepResult.Resent or NodeStepResult.Found or NodeStepResult.Confirmed
+                or NodeStepResult.ForkchoiceUpdated or NodeStepResult.Outdated => null,
+        };
+        handle?.Invoke();
+    }
+
+    private void OnHeadsUnknown()
+    {
+        _probe ??= new OpNodeHeadProbe(Head?.Number ?? seen, genesis);
+        _isPolled = true;
+        _head = null;
+        _posted = null;
+        _recovery = null;
+    }
+
+    private void OnBackfillRequested(string text, Instant now)
+    {
+        _isMissing = false;
+        _isPolled = false;   // it may get blocks elsewhere in the meantime
+        BackOff(NodeState.Waiting, text, now, WaitMax);
     }
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)

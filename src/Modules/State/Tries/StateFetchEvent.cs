@@ -3,12 +3,8 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Modules.State.Tries;
 
 /// <summary>The closed set of input events of a state fetch.</summary>
-internal abstract record StateFetchEvent
+internal closed record StateFetchEvent
 {
-    private StateFetchEvent()
-    {
-    }
-
     public sealed record Tick : StateFetchEvent;
 
     /// <summary>Switches to a newer root. Also restarts a fetch that has ended.</summary>

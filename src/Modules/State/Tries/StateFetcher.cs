@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
@@ -92,28 +91,16 @@ internal sealed class StateFetcher
         _out.LookupList.Clear();
         _out.Store = null;
         _out.WakeAt = TimeSpan.MaxValue;
-        switch (e)
+        Action? handle = e switch
         {
-            case StateFetchEvent.Tick:
-                break;
-            case StateFetchEvent.RootMoved moved:
-                OnRootMoved(moved.Root);
-                break;
-            case StateFetchEvent.SourcesChanged changed:
-                _requests.SetSources(changed.Sources, _now);
-                break;
-            case StateFetchEvent.LookupCompleted lookup:
-                OnLookupCompleted(lookup);
-                break;
-            case StateFetchEvent.Replied replied:
-                OnReply(replied.Reply);
-                break;
-            case StateFetchEvent.Stored stored:
-                OnStored(stored.BatchId);
-                break;
-            default:
-                throw new UnreachableException();
-        }
+            StateFetchEvent.Tick => null,
+            StateFetchEvent.RootMoved moved => () => OnRootMoved(moved.Root),
+            StateFetchEvent.SourcesChanged changed => () => _requests.SetSources(changed.Sources, _now),
+            StateFetchEvent.LookupCompleted lookup => () => OnLookupCompleted(lookup),
+            StateFetchEvent.Replied replied => () => OnReply(replied.Reply),
+            StateFetchEvent.Stored stored => () => OnStored(stored.BatchId),
+        };
+        handle?.Invoke();
 
         _requests.Expire(_now);
         _progress.OnShare(_trie.ShareDone, _now);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
@@ -50,20 +49,13 @@ internal sealed class StateImport
     public IEnumerable<TrieItem> Take(StateDumpItem item)
     {
         if (Fault is not null) return [];
-        switch (item)
+        return item switch
         {
-            case StateDumpItem.Root root:
-                if (root.Hash != _root) Fault = $"The dump is of another block: its state root is {root.Hash}, not {_root}.";
-                return [];
-            case StateDumpItem.Slot slot:
-                return slot.Value == default ? [] : TakeSlot(slot);   // a slot that was cleared has no leaf
-            case StateDumpItem.Bytecode code:
-                return TakeCode($"with the hash {code.Hash}", code.Hash, code.Bytes);
-            case StateDumpItem.Account account:
-                return TakeAccount(account);
-            default:
-                throw new UnreachableException();
-        }
+            StateDumpItem.Root root => TakeRoot(root.Hash),
+            StateDumpItem.Slot slot => slot.Value == default ? [] : TakeSlot(slot),   // a slot that was cleared has no leaf
+            StateDumpItem.Bytecode code => TakeCode($"with the hash {code.Hash}", code.Hash, code.Bytes),
+            StateDumpItem.Account account => TakeAccount(account),
+        };
     }
 
     /// <summary>Completes the import. If <see cref="Fault"/> is null afterwards, the entire state has been yielded.</summary>
@@ -82,6 +74,12 @@ internal sealed class StateImport
                 + "block, or it lacks accounts: geth leaves out those whose addresses it does not know, unless it dumps with "
                 + "--incompletes, and op-reth lists as many rows as --len says.";
         }
+    }
+
+    private IEnumerable<TrieItem> TakeRoot(Hash32 root)
+    {
+        if (root != _root) Fault = $"The dump is of another block: its state root is {root}, not {_root}.";
+        return [];
     }
 
     private IEnumerable<TrieItem> TakeSlot(StateDumpItem.Slot slot)
