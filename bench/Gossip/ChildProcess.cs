@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace OpSync.Bench.Gossip;
 
@@ -51,7 +52,7 @@ internal sealed class ChildProcess : IDisposable
     /// <summary>Sends SIGTERM, and waits for the exit.</summary>
     public async Task TerminateAsync()
     {
-        using Process kill = Process.Start("kill", ["-TERM", $"{Id}"]);
+        _process.Signal(PosixSignal.SIGTERM);
         await _process.WaitForExitAsync().WaitAsync(MeasuredProcess.PhaseTimeout);
     }
 

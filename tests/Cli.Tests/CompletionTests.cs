@@ -19,10 +19,9 @@ public sealed class CompletionTests
             _opsync opsync
             echo "$COMPREPLY"
             """;
-        using Process bash = Process.Start(new ProcessStartInfo("bash", ["-c", script]) { RedirectStandardOutput = true })!;
+        ProcessTextOutput bash = await Process.RunAndCaptureTextAsync("bash", ["-c", script], Token);
 
-        Assert.Equal("missing\n", await bash.StandardOutput.ReadToEndAsync(Token));
-        await bash.WaitForExitAsync(Token);
+        Assert.Equal("missing\n", bash.StandardOutput);
     }
 
     [Theory]

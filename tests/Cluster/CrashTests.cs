@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using OpSync.Cluster.Kit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.TestKit;
 using Xunit;
 

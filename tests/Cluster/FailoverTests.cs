@@ -1,5 +1,5 @@
 using Npgsql;
-using OpSync.Cluster.Kit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.TestKit;
 using Xunit;
 

@@ -5,6 +5,7 @@ using Npgsql;
 using OpSync.Cluster.Kit;
 using OpSync.Codec.OpStack;
 using OpSync.ProcessKit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.Storage.Postgres;
 using OpSync.TestKit;
 using Xunit;

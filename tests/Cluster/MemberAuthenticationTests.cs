@@ -1,6 +1,7 @@
 using System.Net.Security;
 using OpSync.Cluster.Kit;
 using OpSync.ProcessKit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.TestKit;
 using Xunit;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using OpSync.Cluster.Kit;
 using OpSync.Codec.OpStack;
+using OpSync.ProcessKit.Deployments;
 using OpSync.TestKit;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using OpSync.Cluster.Kit;
 using OpSync.ProcessKit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.TestKit;
 using Xunit;
 

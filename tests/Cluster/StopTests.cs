@@ -1,4 +1,5 @@
 using OpSync.Cluster.Kit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.TestKit;
 using Xunit;
 

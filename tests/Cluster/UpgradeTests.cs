@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using OpSync.Cluster.Kit;
 using OpSync.ProcessKit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
 using OpSync.TestKit;

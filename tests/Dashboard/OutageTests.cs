@@ -1,5 +1,5 @@
-using OpSync.Cluster.Kit;
 using OpSync.Dashboard.Kit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.TestKit;
 using Xunit;
 

@@ -114,7 +114,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
     {
         Skip.UnlessLinux();
         string pipe = Path.Combine(Directory.CreateDirectory(_temp["late"]).FullName, "chain.json");
-        using (Process making = Process.Start("mkfifo", [pipe])) await making.WaitForExitAsync(Token);
+        await Process.RunAsync("mkfifo", [pipe], cancellationToken: Token);
         ServiceConfig config = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", _temp["late"]));
         await using ServerStores stores = await Task.Run(
             () => ServerStores.OpenAsync(config, Token, gracePeriod: TimeSpan.Zero), Token)
@@ -131,7 +131,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
     {
         Skip.UnlessLinux();
         string pipe = Path.Combine(Directory.CreateDirectory(_temp["late"]).FullName, "chain.json");
-        using (Process making = Process.Start("mkfifo", [pipe])) await making.WaitForExitAsync(Token);
+        await Process.RunAsync("mkfifo", [pipe], cancellationToken: Token);
         ServiceConfig config = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", _temp["late"]));
         using CancellationTokenSource stop = new();
         Task opening = ServerStores.OpenAsync(config with { Chains = [config.Chains[1]] }, stop.Token);

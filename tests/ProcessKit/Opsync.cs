@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using OpSync.TestKit;
 using Xunit;
@@ -87,16 +88,12 @@ internal static class Opsync
         }
     }
 
-    /// <summary>
-    /// Sends a signal, such as <c>-TERM</c>, to a child process. Does nothing if it has exited, because its PID may have been
-    /// reused.
-    /// </summary>
-    public static async Task SignalAsync(Process process, string signal)
+    /// <summary>Sends a signal to a child process. Does nothing if it has exited.</summary>
+    public static async Task SignalAsync(Process process, PosixSignal signal)
     {
         if (process.HasExited) return;
-        if (signal is "-TERM") await RaisePriorityAsync(process);
-        using Process kill = Process.Start("kill", [signal, $"{process.Id}"]);
-        await kill.WaitForExitAsync();
+        if (signal == PosixSignal.SIGTERM) await RaisePriorityAsync(process);
+        process.Signal(signal);
     }
 
     /// <summary>
@@ -109,8 +106,7 @@ internal static class Opsync
 
         // Linux has a priority per thread.
         string command = $"exec 2>/dev/null; renice -n -20 -p $(ls /proc/{process.Id}/task) >&2";
-        using Process renice = Process.Start("sh", ["-c", command]);
-        await renice.WaitForExitAsync();
+        await Process.RunAsync("sh", ["-c", command]);
     }
 
     /// <summary>Starts OpSync so that it receives SIGHUP even when the tests run under <c>nohup</c>.</summary>

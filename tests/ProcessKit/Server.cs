@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using OpSync.TestKit;
 using Xunit;
 
@@ -53,7 +54,7 @@ internal sealed class Server : IAsyncDisposable
     /// <summary>SIGTERM; returns the exit code.</summary>
     public async Task<int> StopAsync()
     {
-        await Opsync.SignalAsync(_process, "-TERM");
+        await Opsync.SignalAsync(_process, PosixSignal.SIGTERM);
         await _process.WaitForExitAsync().WaitAsync(TestTime.Max);
         return _process.ExitCode;
     }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using OpSync.Hosting.AdminTokens;
 using OpSync.TestKit;
@@ -112,15 +113,14 @@ internal sealed class Service : IAsyncDisposable
         async () => (await GetAsync("/v1/chains"))["items"]![0]!, chain => chain["state"] is not null && condition(chain),
         static chain => chain.ToJsonString());
 
-    /// <summary>Sends a signal, such as <c>-HUP</c>.</summary>
-    public Task SignalAsync(string signal) => Opsync.SignalAsync(Process, signal);
+    public Task SignalAsync(PosixSignal signal) => Opsync.SignalAsync(Process, signal);
 
     /// <summary>Sends SIGTERM and returns the exit code.</summary>
     public async Task<int> StopAsync()
     {
         if (_command is not null) return await _command.StopAsync();
 
-        await Opsync.SignalAsync(Process, "-TERM");
+        await Opsync.SignalAsync(Process, PosixSignal.SIGTERM);
         await Process.WaitForExitAsync().WaitAsync(TestTime.Max);
         return Process.ExitCode;
     }

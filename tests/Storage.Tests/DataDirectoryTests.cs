@@ -260,12 +260,8 @@ public sealed class DataDirectoryTests : IDisposable
             await RunAsync("umount", "--lazy", view.Path);
         }
 
-        static async Task<bool> RunAsync(string program, params string[] arguments)
-        {
-            using Process process = Process.Start(program, arguments);
-            await process.WaitForExitAsync(CancellationToken.None);
-            return process.ExitCode == 0;
-        }
+        static async Task<bool> RunAsync(string program, params string[] arguments) =>
+            (await Process.RunAsync(program, arguments, cancellationToken: CancellationToken.None)).ExitCode == 0;
     }
 
     [Fact]

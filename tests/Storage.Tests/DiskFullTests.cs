@@ -120,8 +120,7 @@ public sealed class DiskFullTests : IDisposable
     {
         try
         {
-            using Process process = WriterProcess.Start(program, arguments);
-            return (await WriterProcess.FinishAsync(process, Token)).ExitCode == 0;
+            return (await Process.RunAsync(program, arguments, silent: true, Token)).ExitCode == 0;
         }
         catch (Win32Exception)
         {

@@ -75,16 +75,13 @@ internal static class JsEnvironment
     {
         try
         {
-            using Process process = Process.Start(new ProcessStartInfo(program, arguments)
+            ProcessTextOutput run = await Process.RunAndCaptureTextAsync(new ProcessStartInfo(program, arguments)
             {
                 WorkingDirectory = directory,
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
-            })!;
-            Task<string> error = process.StandardError.ReadToEndAsync();
-            string output = await process.StandardOutput.ReadToEndAsync();
-            await process.WaitForExitAsync();
-            return (process.ExitCode, output + await error);
+            });
+            return (run.ExitStatus.ExitCode, run.StandardOutput + run.StandardError);
         }
         catch (System.ComponentModel.Win32Exception e)
         {

@@ -262,20 +262,12 @@ public sealed class PostgresServer : IAsyncDisposable
 
     private static async Task<string> OutputAsync(params string[] command)
     {
-        using Process process = Process.Start(
-            new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        Task<string> output = process.StandardOutput.ReadToEndAsync(), error = process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        if (process.ExitCode != 0)
-            throw new InvalidOperationException($"{string.Join(' ', command)}: {await output}{await error}");
-        return await output;
+        ProcessTextOutput run = await Process.RunAndCaptureTextAsync(command[0], command[1..]);
+        if (run.ExitStatus.ExitCode != 0)
+            throw new InvalidOperationException($"{string.Join(' ', command)}: {run.StandardOutput}{run.StandardError}");
+        return run.StandardOutput;
     }
 
-    private static async Task<bool> SucceedsAsync(params string[] command)
-    {
-        using Process process = Process.Start(
-            new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        await process.WaitForExitAsync();
-        return process.ExitCode == 0;
-    }
+    private static async Task<bool> SucceedsAsync(params string[] command) =>
+        (await Process.RunAsync(command[0], command[1..], silent: true)).ExitCode == 0;
 }

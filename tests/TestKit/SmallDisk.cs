@@ -65,10 +65,6 @@ internal sealed class SmallDisk : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await RunAsync("umount", "--lazy", Path);
 
-    private static async Task<bool> RunAsync(string program, params string[] arguments)
-    {
-        using Process process = Process.Start(program, arguments);
-        await process.WaitForExitAsync(CancellationToken.None);
-        return process.ExitCode == 0;
-    }
+    private static async Task<bool> RunAsync(string program, params string[] arguments) =>
+        (await Process.RunAsync(program, arguments, cancellationToken: CancellationToken.None)).ExitCode == 0;
 }

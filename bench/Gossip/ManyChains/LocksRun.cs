@@ -33,11 +33,9 @@ internal static class LocksRun
 
     private static async Task<long> CountAsync(string program, string database, int newChains, long pages)
     {
-        using Process migration = Process.Start(
-            new ProcessStartInfo(program, ["migrate", "--postgres", database]) { RedirectStandardOutput = true })!;
-        await migration.StandardOutput.ReadToEndAsync();
-        await migration.WaitForExitAsync();
-        if (migration.ExitCode != 0) throw new IOException($"{program} failed to migrate the database.");
+        ProcessTextOutput migration = await Process.RunAndCaptureTextAsync(program, ["migrate", "--postgres", database]);
+        if (migration.ExitStatus.ExitCode != 0)
+            throw new IOException($"{program} failed to migrate the database: {migration.StandardError}");
 
         await using NpgsqlConnection connection = new($"{database};GSS Encryption Mode=Disable;Pooling=false");
         await connection.OpenAsync();

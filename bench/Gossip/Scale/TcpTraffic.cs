@@ -11,10 +11,9 @@ internal sealed partial class TcpTraffic
 
     public static async Task<TcpTraffic> ReadAsync()
     {
-        ProcessStartInfo start = new("ss", ["-tinpHO", "state", "established"]) { RedirectStandardOutput = true };
-        using Process ss = Process.Start(start)!;
+        ProcessTextOutput ss = await Process.RunAndCaptureTextAsync("ss", ["-tinpHO", "state", "established"]);
         TcpTraffic traffic = new();
-        foreach (Match line in Connection().Matches(await ss.StandardOutput.ReadToEndAsync()))
+        foreach (Match line in Connection().Matches(ss.StandardOutput))
         {
             traffic._received[(Number("process"), Number("local"), Number("remote"))] = long.Parse(line.Groups["bytes"].Value);
 

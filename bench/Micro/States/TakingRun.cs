@@ -30,17 +30,12 @@ internal static class TakingRun
         string directory, GivingSide giving)
     {
         string program = Path.Combine(AppContext.BaseDirectory, "OpSync.Bench.Micro.dll");
-        ProcessStartInfo start = new(
+        ProcessTextOutput run = await Process.RunAndCaptureTextAsync(
             "dotnet",
-            ["exec", program, "states", Name, directory, $"{giving.Root.Root}", .. giving.Addresses.Select(static a => $"{a}")])
-        {
-            RedirectStandardOutput = true,
-        };
-        using Process process = Process.Start(start)!;
-        string[] outputFields = (await process.StandardOutput.ReadToEndAsync()).Split(' ');
-        await process.WaitForExitAsync();
-        if (process.ExitCode != 0)
-            throw new InvalidOperationException($"The state did not come: {string.Join(' ', outputFields)}");
+            ["exec", program, "states", Name, directory, $"{giving.Root.Root}", .. giving.Addresses.Select(static a => $"{a}")]);
+        if (run.ExitStatus.ExitCode != 0)
+            throw new InvalidOperationException($"The state did not come: {run.StandardOutput}{run.StandardError}");
+        string[] outputFields = run.StandardOutput.Split(' ');
         long[] numbers = [.. outputFields.Select(static t => long.Parse(t, CultureInfo.InvariantCulture))];
         return (numbers[0] / 1_000.0, numbers[1] / 1_000.0, numbers[2], numbers[3], numbers[4]);
     }

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using OpSync.Cluster.Kit;
 using OpSync.Demo.Samples;
 using OpSync.ProcessKit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.TestKit;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using OpSync.Cluster.Kit;
+using OpSync.ProcessKit.Deployments;
 using OpSync.Storage;
 using Xunit;
 

@@ -1,5 +1,5 @@
-using OpSync.Cluster.Kit;
 using OpSync.Demo.Samples;
+using OpSync.ProcessKit.Deployments;
 
 namespace OpSync.Cluster.Availability;
 

@@ -44,8 +44,8 @@ internal sealed class IsolatedShell : IAsyncDisposable
     {
         Skip.UnlessTool("unshare");
         Skip.UnlessTool("ip");
-        using Process probe = Process.Start("unshare", [.. Namespaces, "true"]);
-        await probe.WaitForExitAsync(Token).WaitAsync(TestTime.Max, Token);
+        ProcessExitStatus probe =
+            await Process.RunAsync("unshare", [.. Namespaces, "true"], cancellationToken: Token).WaitAsync(TestTime.Max, Token);
         Skip.Unless(probe.ExitCode == 0, "Needs root, to create namespaces.");
 
         IsolatedShell shell = new(postgres);

@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.ProcessKit.Deployments;
 using OpSync.TestKit;
 using Xunit;
 

@@ -182,10 +182,8 @@ public sealed class RestoreLocationTests(SharedChains chains) : IDisposable
 
     private static async Task<string> RunToolAsync(string tool, params string[] arguments)
     {
-        using Process process = Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardOutput = true })!;
-        string output = await process.StandardOutput.ReadToEndAsync(Token);
-        await process.WaitForExitAsync(Token);
-        Assert.Equal(0, process.ExitCode);
-        return output.Trim();
+        ProcessTextOutput run = await Process.RunAndCaptureTextAsync(tool, arguments, Token);
+        Assert.Equal(0, run.ExitStatus.ExitCode);
+        return run.StandardOutput.Trim();
     }
 }

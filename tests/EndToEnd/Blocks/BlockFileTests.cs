@@ -53,7 +53,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
     public async Task Export_and_import_work_with_a_named_pipe()
     {
         string pipe = _temp["pipe"];
-        using (Process made = Process.Start("mkfifo", [pipe])) await made.WaitForExitAsync(Token);
+        await Process.RunAsync("mkfifo", [pipe], cancellationToken: Token);
 
         Task<byte[]> reading = Task.Run(() => File.ReadAllBytes(pipe), Token);
         await ExportAsync(pipe);
@@ -171,12 +171,10 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
         string opsync = $"dotnet exec '{Path.Combine(AppContext.BaseDirectory, "opsync.dll")}'";
         string command = $"{opsync} export - {string.Join(' ', Range)} --data-dir '{await SourceAsync()}' | gzip"
             + $" | {opsync} import - --network op-mainnet --anchor {Anchor} --data-dir '{_temp["new"]}'";
-        using Process shell =
-            Process.Start(new ProcessStartInfo("bash", ["-o", "pipefail", "-c", command]) { RedirectStandardOutput = true })!;
+        ProcessTextOutput shell = await Process.RunAndCaptureTextAsync("bash", ["-o", "pipefail", "-c", command], Token);
 
-        Assert.Contains("6 new blocks stored", await shell.StandardOutput.ReadToEndAsync(Token), StringComparison.Ordinal);
-        await shell.WaitForExitAsync(Token);
-        Assert.Equal(0, shell.ExitCode);
+        Assert.Contains("6 new blocks stored", shell.StandardOutput, StringComparison.Ordinal);
+        Assert.Equal(0, shell.ExitStatus.ExitCode);
     }
 
     /// <summary>RLP-encodes a block from op-geth's JSON.</summary>

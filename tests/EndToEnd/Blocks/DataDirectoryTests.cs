@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
@@ -24,7 +25,7 @@ public sealed class DataDirectoryTests(SharedChains chains)
         Assert.Contains(temp["target"], second.Output, StringComparison.Ordinal);
         Assert.Contains("in use", second.Output, StringComparison.Ordinal);
 
-        await Opsync.SignalAsync(slow, "-TERM");
+        await Opsync.SignalAsync(slow, PosixSignal.SIGTERM);
         await slow.WaitForExitAsync(TestContext.Current.CancellationToken);
         Opsync.Result interrupted = new Opsync.Result(slow.ExitCode, await output, "").ExpectExit(3);
         Assert.Contains("the same command again to resume", (string?)interrupted.Json["reason"], StringComparison.Ordinal);

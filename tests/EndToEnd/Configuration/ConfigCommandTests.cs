@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using OpSync.Hosting.Configuration;
 using OpSync.ProcessKit;
@@ -76,7 +77,7 @@ public sealed class ConfigCommandTests : IDisposable
             id = (await ReadLineAsync()).Trim();
             await UntilLineAsync("http://127.0.0.1:");
             using Process service = Process.GetProcessById(int.Parse(id, System.Globalization.CultureInfo.InvariantCulture));
-            await Opsync.SignalAsync(service, "-HUP");
+            await Opsync.SignalAsync(service, PosixSignal.SIGHUP);
             await UntilLineAsync("Reloaded");
         }
         finally

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.EndToEnd.Kit;
@@ -125,7 +126,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
         string secret = _temp["jwt.hex"];
         await using Service service = await Service.StartAsync(
             [.. chain.Names, "--data-dir", _temp["data"], "--engine", $"{engine.Url}", "--engine-jwt", secret]);
-        await service.SignalAsync("-HUP");
+        await service.SignalAsync(PosixSignal.SIGHUP);
         JsonNode refused = await UntilAsync("refusing");
         Assert.Equal($"The client's JWT secret is missing: {secret} does not exist.", (string?)refused["note"]);
 

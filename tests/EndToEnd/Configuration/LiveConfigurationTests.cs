@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -58,7 +59,7 @@ public sealed class LiveConfigurationTests : IDisposable
         await UntilTroubleAsync(service, "two", "restartNeeded");
         Write([1], "two");
         await UntilAsync(service, "two", 1);
-        await service.SignalAsync("-HUP");
+        await service.SignalAsync(PosixSignal.SIGHUP);
         await UntilTroubleAsync(service, "two", null);
 
         // A second start with the same file detects the running service.
@@ -220,7 +221,7 @@ public sealed class LiveConfigurationTests : IDisposable
         for (int change = 1; change <= Changes; change++)
         {
             Write(change % 2 == 0 ? [0, 1, 2, 3] : [0, 2], $"token-{change}");
-            await service.SignalAsync("-HUP");
+            await service.SignalAsync(PosixSignal.SIGHUP);
             await TestTime.UntilAsync(
                 async () => (await AskAsync(service, $"token-{change}")).StatusCode, static s => s == HttpStatusCode.OK);
             if (change == Changes / 5) early = service.MemoryPeak;

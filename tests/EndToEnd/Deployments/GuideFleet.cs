@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using OpSync.EndToEnd.Kit;
@@ -169,7 +170,7 @@ internal sealed class GuideFleet : IAsyncDisposable
     public async Task StopServiceAsync(string machine)
     {
         if (!_services.TryGetValue(machine, out Process? service)) return;
-        await Opsync.SignalAsync(service, "-TERM");
+        await Opsync.SignalAsync(service, PosixSignal.SIGTERM);
         await service.WaitForExitAsync(Token).WaitAsync(TestTime.Max, Token);
         _services.Remove(machine);
         string log = await File.ReadAllTextAsync(_temp[$"{machine}/service.log"], Token);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
@@ -71,7 +72,7 @@ public sealed class ReadmeTests : IDisposable
         await UntilAsync(() => replica.Head >= chain.Head);
 
         // The replica receives the blocks that were produced while OpSync was stopped.
-        await Opsync.SignalAsync(service, "-TERM");
+        await Opsync.SignalAsync(service, PosixSignal.SIGTERM);
         await service.WaitForExitAsync(Token).WaitAsync(TestTime.Max, Token);
         Assert.Equal(0, service.ExitCode);
         Opsync.Result doctor = await Opsync.RunBehindAsync(_launcher, FromReadme("doctor", page: "docs/guide/quickstart.md"));

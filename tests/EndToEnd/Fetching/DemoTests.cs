@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using OpSync.ProcessKit;
@@ -62,7 +63,7 @@ public sealed class DemoTests
             Opsync.Result typo = await Opsync.RunAsync("stream", "--gateway", line, "--chain", "dmeo", "--from", "1");
             Assert.Contains("'opsync status' lists the chains", typo.ExpectExit(2).Error, StringComparison.Ordinal);
 
-            await Opsync.SignalAsync(demo, "-TERM");
+            await Opsync.SignalAsync(demo, PosixSignal.SIGTERM);
 
             // Child processes inherit stderr, so it closes only after all of them have exited.
             Assert.Contains("The lying peer was caught", await errors.WaitAsync(TestTime.Max), StringComparison.Ordinal);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
@@ -92,7 +93,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
             while (record is not null && !(await ReadDiscoveryTableAsync(http)).Contains(record, StringComparison.Ordinal))
                 await timer.WaitForNextTickAsync(timeout.Token);
 
-            await Opsync.SignalAsync(service, "-TERM");
+            await Opsync.SignalAsync(service, PosixSignal.SIGTERM);
             await service.WaitForExitAsync(timeout.Token);
             Assert.Equal(0, service.ExitCode);
         }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
@@ -214,7 +215,9 @@ public sealed class NodeTests : IDisposable
             "--gateway", service.Address, "--json",
             "--", "sh", script,
         ];
-        foreach (string signal in (string[])["-TERM", "-HUP"])   // SIGHUP is sent when an SSH session drops
+
+        // SIGHUP is sent when an SSH session drops.
+        foreach (PosixSignal signal in (PosixSignal[])[PosixSignal.SIGTERM, PosixSignal.SIGHUP])
         {
             using Process stoppedSoon = Opsync.Start(turn);
             await UntilScriptRunsAsync();

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using OpSync.EndToEnd.Kit;
@@ -34,7 +35,7 @@ public sealed partial class LogTests(SharedChains chains)
         string? address = await up.StandardOutput.ReadLineAsync(Token);
         Assert.True(address is not null, address is null ? await log : "");
 
-        await Opsync.SignalAsync(up, "-TERM");
+        await Opsync.SignalAsync(up, PosixSignal.SIGTERM);
         await up.WaitForExitAsync(Token);
 
         Assert.Equal(0, up.ExitCode);

@@ -82,16 +82,9 @@ public sealed partial class MonitoringTests : IDisposable
     public async Task Prometheus_alert_rules_pass_promtool(string command, string file)
     {
         Skip.UnlessTool("promtool");
-        using Process process = Process.Start(new ProcessStartInfo(
-            "promtool", [.. command.Split(' '), RepositoryRoot.Combine(file)])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        Task<string> errors = process.StandardError.ReadToEndAsync(Token);
-        string output = await process.StandardOutput.ReadToEndAsync(Token);
-        await process.WaitForExitAsync(Token);
-        Assert.True(process.ExitCode == 0, output + await errors);
+        ProcessTextOutput run =
+            await Process.RunAndCaptureTextAsync("promtool", [.. command.Split(' '), RepositoryRoot.Combine(file)], Token);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardOutput + run.StandardError);
     }
 
     /// <summary>Returns queries for each metric of an alert and for each label that the alert selects or groups by.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Text;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
@@ -53,7 +54,7 @@ public sealed class FileLimitTests(SharedChains chains)
         finally
         {
             foreach (TcpClient caller in callers) caller.Dispose();
-            await Opsync.SignalAsync(up, "-TERM");
+            await Opsync.SignalAsync(up, PosixSignal.SIGTERM);
             await up.WaitForExitAsync(CancellationToken.None);
         }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Text;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
@@ -55,7 +56,7 @@ public sealed class RemoteTests : IDisposable
         // The second request shows that the watch has started.
         using TcpClient next = await listener.AcceptTcpClientAsync(Token);
 
-        await Opsync.SignalAsync(watch, "-TERM");   // like Ctrl+C, which a background process may ignore
+        await Opsync.SignalAsync(watch, PosixSignal.SIGTERM);   // like Ctrl+C, which a background process may ignore
 
         Assert.Contains("The range continues at ", await error, StringComparison.Ordinal);
         Assert.Contains("'opsync ranges watch 10-7'", await error, StringComparison.Ordinal);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Text;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
@@ -101,7 +102,7 @@ public sealed class ServiceManagerTests(SharedChains chains)
             () => File.ReadAllTextAsync($"/proc/{up.Id}/maps"),
             // The process is parsing its arguments.
             static files => files.Contains("System.CommandLine.dll", StringComparison.Ordinal));
-        await Opsync.SignalAsync(up, "-TERM");
+        await Opsync.SignalAsync(up, PosixSignal.SIGTERM);
         string said = await up.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
         CancellationToken stop = TestContext.Current.CancellationToken;
         await up.WaitForExitAsync(stop).WaitAsync(TestTime.Max, stop);

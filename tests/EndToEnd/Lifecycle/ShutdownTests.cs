@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
@@ -114,7 +115,7 @@ public sealed class ShutdownTests : IAsyncDisposable
     {
         Skip.UnlessLinux();
         string pipe = _temp["opsync.json"];
-        using (Process making = Process.Start("mkfifo", [pipe])) await making.WaitForExitAsync(Token);
+        await Process.RunAsync("mkfifo", [pipe], cancellationToken: Token);
         Command up = Start("up", "--config", pipe);
 
         // Opening completes once the process has opened the other end.
@@ -166,7 +167,7 @@ public sealed class ShutdownTests : IAsyncDisposable
 
         public async Task AssertStopsAsync(params int[] exitCodes)
         {
-            await Opsync.SignalAsync(process, "-TERM");
+            await Opsync.SignalAsync(process, PosixSignal.SIGTERM);
             long signaledAt = Stopwatch.GetTimestamp();
             await process.WaitForExitAsync(Token).WaitAsync(TestTime.Deadline(10), Token);
             TimeSpan elapsed = Stopwatch.GetElapsedTime(signaledAt);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using OpSync.EndToEnd.Kit;
 using OpSync.ProcessKit;
@@ -88,7 +89,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
 
             await AssertMetricsAreDocumentedAsync(gateway, token.Output.Trim());
 
-            await Opsync.SignalAsync(up, "-TERM");
+            await Opsync.SignalAsync(up, PosixSignal.SIGTERM);
             await up.WaitForExitAsync(TestContext.Current.CancellationToken)
                 .WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
             Assert.True(up.ExitCode == 0, await errors);
@@ -172,7 +173,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
         // the process is waiting for the response
         await connected.GetStream().ReadExactlyAsync(new byte[1], TestContext.Current.CancellationToken);
 
-        await Opsync.SignalAsync(up, "-TERM");
+        await Opsync.SignalAsync(up, PosixSignal.SIGTERM);
 
         await up.WaitForExitAsync(TestContext.Current.CancellationToken)
             .WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);

@@ -1,18 +1,15 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
-using OpSync.Modules.Heads.Gossip;
-using OpSync.Modules.Heads.Tip;
 using OpSync.Silo.Chains;
-using OpSync.Silo.Cluster;
-using OpSync.Silo.Fetching;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.Http;
 using OpSync.Silo.Peers;
 using OpSync.SiloKit;
-using OpSync.Sync.Fetching;
+using OpSync.Storage;
 using OpSync.TestKit;
 using Xunit;
 
@@ -30,7 +27,11 @@ public sealed class SwarmStopTests
     {
         FakeTime time = new();
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519), other = PeerIdentity.Create(KeyType.Ed25519);
-        SwarmHolder holder = new();
+        using TempDirectory temp = new();
+        await using DataDirectory data = DataDirectory.OpenWriter(temp.Path, ChainIdentity.Of(TestChain.Right.Spec));
+        using IHost silo = BuildSilo(data, identity, time);
+        SwarmService service = silo.Services.GetServices<IHostedService>().OfType<SwarmService>().Single();
+        SwarmHolder holder = silo.Services.GetRequiredService<SwarmHolder>();
         holder.Set(new Swarm(new SwarmOptions(), identity, NullLogger.Instance, time));
         TaskCompletionSource begun = new(), end = new();
         holder.Value.Handle(Protocol, async (_, _) =>
@@ -47,7 +48,7 @@ public sealed class SwarmStopTests
         await opened.Stream.WriteAsync(new byte[1], Token);   // the remote side may not see the stream before the first write
         await begun.Task.WaitAsync(TestTime.Max, Token);
 
-        await Service(holder, identity, time).StopAsync(new CancellationToken(canceled: true)).WaitAsync(TestTime.Max, Token);
+        await service.StopAsync(new CancellationToken(canceled: true)).WaitAsync(TestTime.Max, Token);
 
         Task ended = holder.Value.DisposeAsync().AsTask();
         Assert.False(ended.IsCompleted);   // the swarm's own timeout has not expired
@@ -61,35 +62,18 @@ public sealed class SwarmStopTests
             "The swarm does not end.");
     }
 
-    private static SwarmService Service(SwarmHolder holder, PeerIdentity identity, TimeProvider time)
+    /// <summary>Composes a silo's services without starting them.</summary>
+    private static IHost BuildSilo(DataDirectory data, PeerIdentity identity, TimeProvider time)
     {
-        SiloSettings settings = new() { Chains = [], State = null!, Identity = identity };
-        ChainRegistry chains = new([]);
-        AccessList access = new(time);
-        SwarmBlocklist exclusions = new(access);
-        ByteBudget budget = new(64 << 20);
-        IOptions<PeerLinkOptions> options = Options.Create(new PeerLinkOptions());
-        FetchReporter reports = new(SilentGrains.Create(), time, NullLogger<FetchReporter>.Instance);
-        Verifier verifier = new(
-            chains, null!, null!, reports, new VerifierStats(), new SignerDirectory(),
-            NullLogger<Verifier>.Instance);
-        PeerRequestSender asker = new(chains, budget, verifier, reports, options, time, NullLogger<PeerRequestSender>.Instance);
-        PeerLinks links = new(
-            holder, chains, [], null!, exclusions, new PeerEpochs(), new ClusterPeerIds(), asker, reports, options, time,
-            NullLogger<PeerLinks>.Instance);
-        BlocklistSync clusterAccess = new(
-            null!, exclusions, links, new LocalPeerInfo(settings, holder), time, NullLogger<BlocklistSync>.Instance);
-        BlockGossip gossip = new(
-            settings, chains, new SignerDirectory(), null!, budget, null!,
-            new TipBufferRegistry(), new SwarmEventDispatcher(), new SignedBlockFetcher(
-                links, null!, new SignerDirectory()),
-            new ClusterPeerIds(), new ClockSkewMonitor(time), new LocalActivations(), time, NullLogger<BlockGossip>.Instance);
-        ExecutionNetwork nodes = new(chains, settings.Identity, time, NullLogger.Instance);
-        return new SwarmService(
-            settings, holder, access, new SwarmEventDispatcher(), links, null!, [gossip], nodes,
-            new PeerFinder(settings, chains, nodes, links, null!, null!, null!, null!, time, NullLogger<PeerFinder>.Instance),
-            clusterAccess, null!,
-            new FetchDrainer(links, asker, verifier, reports, budget, [], time), time,
-            NullLogger<SwarmService>.Instance);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        FastSiloStart.AddTo(builder.Services);
+        builder.Services.AddSingleton(time);
+        builder.AddOpSyncSilo(new SiloSettings
+        {
+            Chains = [new ServedChain(TestChain.Right.Spec, data.Blocks)],
+            State = data.State,
+            Identity = identity,
+        });
+        return builder.Build();
     }
 }

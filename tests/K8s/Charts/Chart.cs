@@ -53,11 +53,7 @@ internal static class Chart
             .. $"observe {values}".Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(static v =>
                 v.Contains('=', StringComparison.Ordinal) ? $"--set-json={v}" : $"--values={PathOf("examples", $"{v}.yaml")}"),
         ];
-        using Process process = Process.Start(
-            new ProcessStartInfo("helm", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        Task<string> error = process.StandardError.ReadToEndAsync();
-        string output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        return (process.ExitCode, output, error.GetAwaiter().GetResult());
+        ProcessTextOutput helm = Process.RunAndCaptureText("helm", arguments);
+        return (helm.ExitStatus.ExitCode, helm.StandardOutput, helm.StandardError);
     }
 }

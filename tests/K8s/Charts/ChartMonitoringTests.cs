@@ -81,12 +81,9 @@ public sealed class ChartMonitoringTests
         await File.WriteAllTextAsync(temp["rules.json"], spec.ToJsonString());
         await File.WriteAllTextAsync(temp["test.yaml"], test);
 
-        using Process promtool = Process.Start(
-            new ProcessStartInfo("promtool", ["test", "rules", temp["test.yaml"]]) { RedirectStandardError = true })!;
-        string error = await promtool.StandardError.ReadToEndAsync();
-        await promtool.WaitForExitAsync();
+        ProcessTextOutput promtool = await Process.RunAndCaptureTextAsync("promtool", ["test", "rules", temp["test.yaml"]]);
 
-        Assert.True(promtool.ExitCode == 0, error);
+        Assert.True(promtool.ExitStatus.ExitCode == 0, promtool.StandardError);
     }
 
     [Theory]

@@ -28,12 +28,8 @@ internal static class Kustomization
 
     private static string Kubectl(params string[] arguments)
     {
-        using Process process = Process.Start(
-            new ProcessStartInfo("kubectl", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        Task<string> error = process.StandardError.ReadToEndAsync();
-        string output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        if (process.ExitCode != 0) Assert.Fail($"kubectl {string.Join(' ', arguments)}: {error.GetAwaiter().GetResult()}");
-        return output;
+        ProcessTextOutput run = Process.RunAndCaptureText("kubectl", arguments);
+        if (run.ExitStatus.ExitCode != 0) Assert.Fail($"kubectl {string.Join(' ', arguments)}: {run.StandardError}");
+        return run.StandardOutput;
     }
 }

@@ -40,10 +40,8 @@ public sealed class RuntimeVersionTests
             "msbuild", RepositoryRoot.Combine("src", "Cli"), "-p:_IsPublishing=true", "-p:RuntimeIdentifier=linux-x64",
             "-t:CollectPackageDownloads", "-getItem:PackageDownload,PackageVersion", "-nodeReuse:false", .. more,
         ];
-        using Process process = Process.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;
-        string output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, output);
-        return JsonNode.Parse(output)!["Items"]!;
+        ProcessTextOutput run = await Process.RunAndCaptureTextAsync("dotnet", arguments);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardOutput + run.StandardError);
+        return JsonNode.Parse(run.StandardOutput)!["Items"]!;
     }
 }

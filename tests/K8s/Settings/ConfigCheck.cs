@@ -69,11 +69,8 @@ internal static partial class ConfigCheck
         foreach (string name in start.Environment.Keys.Where(k => k.StartsWith("OPSYNC_", StringComparison.Ordinal)).ToArray())
             start.Environment.Remove(name);
         foreach ((string name, string value) in variables) start.Environment[name] = value;
-        using Process process = Process.Start(start)!;
-        Task<string> error = process.StandardError.ReadToEndAsync();
-        string output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        return (process.ExitCode, output, await error);
+        ProcessTextOutput run = await Process.RunAndCaptureTextAsync(start);
+        return (run.ExitStatus.ExitCode, run.StandardOutput, run.StandardError);
     }
 
     [GeneratedRegex(

@@ -261,9 +261,6 @@ public sealed class PostgresFaultTests : IAsyncLifetime
         }
     }
 
-    private static async Task<bool> CommandAsync(string program, params string[] arguments)
-    {
-        using Process process = WriterProcess.Start(program, arguments);
-        return (await WriterProcess.FinishAsync(process, Token)).ExitCode == 0;
-    }
+    private static async Task<bool> CommandAsync(string program, params string[] arguments) =>
+        (await Process.RunAsync(program, arguments, silent: true, Token)).ExitCode == 0;
 }

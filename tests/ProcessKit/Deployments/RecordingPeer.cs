@@ -6,7 +6,7 @@ using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
 using Xunit;
 
-namespace OpSync.Cluster.Kit;
+namespace OpSync.ProcessKit.Deployments;
 
 /// <summary>A peer that serves single blocks, as op-node does, and records each requested height.</summary>
 internal sealed class RecordingPeer : IAsyncDisposable

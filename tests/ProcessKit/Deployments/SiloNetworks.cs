@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OpSync.TestKit;
 
-namespace OpSync.Cluster.Kit;
+namespace OpSync.ProcessKit.Deployments;
 
 /// <summary>A network namespace for each silo, which simulates separate machines that can be disconnected.</summary>
 /// <remarks>
@@ -128,9 +128,7 @@ internal sealed class SiloNetworks : IAsyncDisposable
     /// <summary>Runs <c>ip</c>. Returns its error output, or null on success.</summary>
     private static async Task<string?> RunAsync(params string[] arguments)
     {
-        using Process process = Process.Start(new ProcessStartInfo("ip", arguments) { RedirectStandardError = true })!;
-        string error = await process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        return process.ExitCode == 0 ? null : error.Trim();
+        ProcessTextOutput ip = await Process.RunAndCaptureTextAsync("ip", arguments);
+        return ip.ExitStatus.ExitCode == 0 ? null : ip.StandardError.Trim();
     }
 }

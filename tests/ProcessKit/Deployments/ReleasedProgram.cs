@@ -1,9 +1,8 @@
 using System.Diagnostics;
-using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 
-namespace OpSync.Cluster.Kit;
+namespace OpSync.ProcessKit.Deployments;
 
 /// <summary>A released version of OpSync, built from the repository's history and cached in the user's cache directory.</summary>
 internal sealed class ReleasedProgram

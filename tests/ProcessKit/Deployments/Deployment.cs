@@ -2,12 +2,13 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Npgsql;
 using OpSync.Codec.OpStack;
+using OpSync.Model;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
 using OpSync.TestKit;
 using Xunit;
 
-namespace OpSync.Cluster.Kit;
+namespace OpSync.ProcessKit.Deployments;
 
 /// <summary>A deployment with its own database: the processes, their peers, and direct database access for assertions.</summary>
 internal sealed class Deployment : IAsyncDisposable

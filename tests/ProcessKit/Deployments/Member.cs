@@ -1,17 +1,20 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
-using OpSync.ProcessKit;
+using System.Runtime.InteropServices;
 using OpSync.TestKit;
 using Xunit;
 
-namespace OpSync.Cluster.Kit;
+namespace OpSync.ProcessKit.Deployments;
 
 /// <summary>A process of the deployment that can be killed, stopped, frozen and restarted with the same arguments.</summary>
 /// <param name="arguments">Arguments of <c>opsync</c>.</param>
 /// <param name="launcher">Optional wrapper command with its arguments.</param>
 internal sealed class Member(string[] arguments, params string[] launcher) : IAsyncDisposable
 {
+    /// <summary><see cref="PosixSignal"/> has no name for SIGSTOP, but accepts the system's number.</summary>
+    private static readonly PosixSignal SigStop = (PosixSignal)(OperatingSystem.IsLinux() ? 19 : 17);
+
     /// <summary>Exit code of a shutdown that exceeds its time limit.</summary>
     public const int TimedOut = 143;
 
@@ -103,7 +106,7 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <summary>Sends SIGTERM and returns the exit code, which is not 0 if the shutdown exceeds its time limit.</summary>
     public async Task<int> TerminateAsync()
     {
-        await SignalAsync("-TERM");
+        await SignalAsync(PosixSignal.SIGTERM);
         return await WaitForExitAsync();
     }
 
@@ -131,10 +134,10 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
         TestTime.UntilAsync(() => Task.FromResult(Said), log => log.Contains(text, StringComparison.Ordinal));
 
     /// <summary>SIGSTOP.</summary>
-    public Task FreezeAsync() => SignalAsync("-STOP");
+    public Task FreezeAsync() => SignalAsync(SigStop);
 
     /// <summary>SIGCONT.</summary>
-    public Task ThawAsync() => SignalAsync("-CONT");
+    public Task ThawAsync() => SignalAsync(PosixSignal.SIGCONT);
 
     public async ValueTask DisposeAsync()
     {
@@ -155,5 +158,5 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
         _process = null;
     }
 
-    private Task SignalAsync(string signal) => Opsync.SignalAsync(Running, signal);
+    private Task SignalAsync(PosixSignal signal) => Opsync.SignalAsync(Running, signal);
 }

@@ -2,7 +2,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Demo.Samples;
 
-namespace OpSync.Cluster.Kit;
+namespace OpSync.ProcessKit.Deployments;
 
 /// <summary>A chain of small blocks in wire format.</summary>
 internal sealed class SampleBlocks
