@@ -5,7 +5,6 @@ using OpSync.Cli.Output;
 using OpSync.Demo;
 using OpSync.Demo.Samples;
 using OpSync.Hosting;
-using OpSync.Hosting.Configuration;
 using OpSync.Silo.Fetching;
 
 namespace OpSync.Cli.Demo;

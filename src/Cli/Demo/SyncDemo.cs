@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using OpSync.Cli.Arguments;
 using OpSync.Cli.Blocks;
 using OpSync.Cli.Output;
 using OpSync.Cli.Sync;
