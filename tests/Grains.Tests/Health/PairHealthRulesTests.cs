@@ -33,6 +33,13 @@ public sealed class PairHealthRulesTests
         Assert.Null(new PairHealthRules(other, ViewOf(Node), [Node], hasAllNodes: true).BuildReport("h")!.Verdict);
     }
 
+    [Theory]
+    [InlineData("The configurations of the HA pair differ in the driver of a.", true)]
+    [InlineData("Healthy.", false)]
+    [InlineData(null, false)]
+    public void Mismatch_is_recognized_by_the_wording_of_the_protocol(string? status, bool expected) =>
+        Assert.Equal(expected, (Reachable with { Verdict = status }).ReportsMismatch());
+
     [Fact]
     public void Graceful_stop_is_a_problem_only_if_the_instance_does_not_return()
     {

@@ -10,8 +10,6 @@ namespace OpSync.Modules.Health.Rules;
 /// <param name="hasAllNodes">False if the report of any node is unavailable.</param>
 internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IReadOnlyList<NodeReport> nodes, bool hasAllNodes)
 {
-    private const string MismatchPrefix = "The configurations of the HA pair differ in";
-
     /// <summary>The other instance returns on standby, so no failback ends a failover from it.</summary>
     private static readonly TimeSpan FailoverShown = TimeSpan.FromMinutes(1);
 
@@ -56,8 +54,7 @@ internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IRea
         if (view.Nodes is not null) note += $", and the other instance drives {CountClients(PairDriver.OtherInstance)}";
 
         // The other instance's status may still describe this one's absence, or a mismatch that was just fixed.
-        bool reportsMismatch = other.Verdict?.Contains(MismatchPrefix, StringComparison.Ordinal) == true;
-        bool isOutdated = view.IsConnecting || (reportsMismatch && CanCompare && FindMismatch(other) is null);
+        bool isOutdated = view.IsConnecting || (other.ReportsMismatch() && CanCompare && FindMismatch(other) is null);
         return other with { Note = note + ".", Verdict = isOutdated ? null : other.Verdict };
     }
 
@@ -88,7 +85,7 @@ internal sealed class PairHealthRules(PairReport? other, PairSnapshot view, IRea
         NodeReport[] remote = [.. view.Nodes!.Values];
         string[] differences = [.. report.ChainDifferences ?? [], .. PairConfigComparer.CompareNodes(nodes, remote)];
         if (differences is []) return null;
-        string text = $"{MismatchPrefix} {string.Join("; ", differences)}.";
+        string text = PairReport.DescribeMismatch(differences);
         HealthFinding found = new(Conditions.PairMismatch, text) { GracePeriod = MismatchGracePeriod };
 
         // The instances may be in different networks, and reach one client by different addresses.
