@@ -29,9 +29,6 @@ public sealed record ChainReport(
     /// </summary>
     [Id(9)] public PeerProblem[] PeerProblems { get; init; } = [];
 
-    /// <summary>Open internal ranges, except the chunks of streams.</summary>
-    [Id(10)] public string[] InternalRangeIds { get; init; } = [];
-
     /// <summary>Healthy peers that gossip new blocks but serve no old ones.</summary>
     [Id(11)] public string[] GossipOnlyPeerIds { get; init; } = [];
 
@@ -41,12 +38,45 @@ public sealed record ChainReport(
     /// <summary>Number of open streams on all gateways.</summary>
     [Id(20)] public int OpenStreams { get; init; }
 
+    /// <summary>The open ranges of every kind.</summary>
+    [Id(21)] public OpenRangeReport[] Ranges { get; init; } = [];
+
+    /// <summary>The chunks that streams wait for, at most 128, ordered by cause and then by height.</summary>
+    [Id(22)] public StreamWait[] StreamWaits { get; init; } = [];
+
+    /// <summary>Open internal ranges, except the chunks of streams.</summary>
+    public string[] InternalRangeIds =>
+        [.. Ranges.Where(static r => r.Kind.Rules.Listing == RangeListing.Own).Select(static r => r.Id)];
+
     /// <summary>All data sources: peers, endpoints and nodes.</summary>
     public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds);
 
     /// <summary>The nodes that can currently take requests.</summary>
     public IEnumerable<string> UsableNodeIds => AvailablePeers.Select(static p => p.Peer.Value).Where(NodeSourceKey.Is);
 
-    /// <summary>All ranges that have not ended.</summary>
+    /// <summary>All ranges that have not ended, except the chunks of streams.</summary>
     public IEnumerable<string> OpenRangeIds => RangeIds.Concat(InternalRangeIds);
 }
+
+/// <summary>An open range in a <see cref="ChainReport"/>. Its own grain reports its progress.</summary>
+/// <param name="Owners">Names of the tokens for which it runs; empty for a range of OpSync itself.</param>
+[GenerateSerializer, Immutable, Alias("opsync.open-range")]
+public sealed record OpenRangeReport(
+    [property: Id(0)] string Id,
+    [property: Id(1)] RangeKind Kind,
+    [property: Id(2)] BlockRange Heights,
+    [property: Id(3)] string[] Owners);
+
+/// <summary>A chunk that streams need next and cannot read yet.</summary>
+/// <param name="Text">Human-readable description of what they wait for.</param>
+/// <param name="Streams">Number of waiting streams.</param>
+/// <param name="Callers">Names of their tokens.</param>
+/// <param name="RangeId">The range that fetches the chunk; null if it has not started.</param>
+[GenerateSerializer, Immutable, Alias("opsync.stream-wait")]
+public sealed record StreamWait(
+    [property: Id(0)] BlockRange Heights,
+    [property: Id(1)] StreamWaitCause Cause,
+    [property: Id(2)] string Text,
+    [property: Id(3)] int Streams,
+    [property: Id(4)] string[] Callers,
+    [property: Id(5)] string? RangeId);

@@ -165,6 +165,9 @@ public sealed record RangePost(
 
     /// <summary>True if a trusted source has confirmed the anchor. The range then replaces blocks of a caller's rank.</summary>
     [Id(20)] public bool IsConfirmed { get; init; }
+
+    /// <summary>The kind of range, which follows from its purpose.</summary>
+    public RangeKind Kind => RangePurpose.KindOf(Purpose);
 }
 
 /// <summary>Result of a <see cref="RangePost"/>.</summary>

@@ -1,7 +1,10 @@
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
 using OpSync.Grains.Documents;
+using OpSync.Sync.Chains;
+using OpSync.Sync.Holds;
 
 namespace OpSync.Grains.Ranges;
 
@@ -14,7 +17,7 @@ internal sealed class ChainDocument : IDocument
 
     public List<AnchorEntry> Anchors { get; set; } = [];
 
-    public List<OpenRange> Ranges { get; set; } = [];
+    public List<RangeEntry> Ranges { get; set; } = [];
 
     public List<string> Peers { get; set; } = [];
 
@@ -44,22 +47,29 @@ internal sealed class ChainDocument : IDocument
 
     /// <summary>The blocks that streams have fetched below the retention limit, until they are pruned; null if none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public ChunkCount? UnprunedChunks { get; set; }
+    public ChunkBacklog? UnprunedChunks { get; set; }
 
-    /// <param name="Last">The highest of the blocks.</param>
-    public sealed record ChunkCount(ulong Blocks, ulong Last);
+    /// <summary>Returns the core's part of the document.</summary>
+    public ChainState ToState() => new()
+    {
+        Ranges = Ranges.ConvertAll(static r => r.ToRange()),
+        Ended = [.. Ended],
+        ReadHolds = [.. ReadHolds ?? []],
+        ReadDelay = DelayedPruning,
+        PruningBelow = PruningBelow,
+        UnprunedChunks = UnprunedChunks,
+    };
 
-    /// <summary>Keeps the blocks from a height upward from automatic pruning.</summary>
-    public sealed record ReadHold(ulong First, DateTimeOffset Until);
-
-    /// <param name="Since">Time of the first pass that was delayed.</param>
-    /// <param name="Below">The blocks below this height are due for pruning.</param>
-    /// <param name="ExtendedUntil">End of the hold of a long-running range, if that is after the usual limit.</param>
-    public sealed record PruningDelay(DateTimeOffset Since, ulong Below, DateTimeOffset? ExtendedUntil = null);
-
-    /// <param name="Name">Name of the caller's token; empty without one.</param>
-    /// <param name="HasWithdrawn">The entry remains, so that a repeated cancellation does not end the range for others.</param>
-    public sealed record RangeOwner(string Name, int Priority, bool HasWithdrawn = false);
+    /// <summary>Replaces the core's part of the document.</summary>
+    public void Update(ChainState state)
+    {
+        Ranges = state.Ranges.ConvertAll(RangeEntry.From);
+        Ended = [.. state.Ended];
+        ReadHolds = state.ReadHolds.Count > 0 ? [.. state.ReadHolds] : null;
+        DelayedPruning = state.ReadDelay;
+        PruningBelow = state.PruningBelow;
+        UnprunedChunks = state.UnprunedChunks;
+    }
 
     public sealed class AnchorEntry
     {
@@ -79,7 +89,8 @@ internal sealed class ChainDocument : IDocument
         public Anchor ToAnchor() => new(Number, Hash, Rank);
     }
 
-    public sealed class OpenRange
+    /// <summary>The stored form of an <see cref="OpenRange"/>, which describes the members.</summary>
+    public sealed class RangeEntry
     {
         public string Id { get; set; } = "";
 
@@ -87,33 +98,58 @@ internal sealed class ChainDocument : IDocument
 
         public bool Paused { get; set; }
 
-        /// <summary>The callers that posted the range. Null for OpSync's own, and for one that 0.5.0 has written.</summary>
         public List<RangeOwner>? Owners { get; set; }
 
-        /// <summary>The owner that last paused the range; null if an administrator did, or none.</summary>
         public string? PausedBy { get; set; }
 
-        /// <summary>True until the range may start. It neither fetches nor holds blocks until then.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool AwaitsPruning { get; set; }
 
-        /// <summary>True if a trusted source has confirmed the anchor.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool IsConfirmed { get; set; }
 
-        /// <summary>Purpose of an internal range; null if a user or an older version requested it.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         [JsonPropertyName("Wish")]
         public string? Purpose { get; set; }
 
         public RangeDocument Target { get; set; } = new();
 
-        /// <summary>True for an internal range that fetches a stream's chunk. The caller that started it owns it.</summary>
-        [JsonIgnore]
-        public bool IsChunk => Purpose?.StartsWith(ChainStreams.PurposePrefix, StringComparison.Ordinal) == true;
+        public static RangeEntry From(OpenRange range) => new()
+        {
+            Id = range.Id,
+            Priority = range.Priority,
+            Paused = range.IsPaused,
+            Owners = range.Owners?.ToList(),
+            PausedBy = range.PausedBy,
+            AwaitsPruning = range.AwaitsPruning,
+            IsConfirmed = range.IsConfirmed,
+            Purpose = range.Purpose,
+            Target = new RangeDocument
+            {
+                First = range.Target.Range.First,
+                Last = range.Target.Range.Last,
+                AnchorNumber = range.Target.Anchor.Number,
+                AnchorHash = range.Target.Anchor.Hash,
+                AnchorRank = range.Target.Anchor.Rank,
+                LowerNumber = range.Target.LowerLink?.Number,
+                LowerHash = range.Target.LowerLink?.Hash,
+                PreferredPeer = range.Target.PreferredPeer?.Value,
+                Deadline = range.Deadline,
+                Began = range.Began,
+                State = RangeState.Running,
+            },
+        };
 
-        /// <summary>True for a posted range or a chunk.</summary>
-        [JsonIgnore]
-        public bool IsForCaller => Purpose is null || IsChunk;
+        public OpenRange ToRange() => new(Id, Purpose, Target.ToTarget())
+        {
+            Priority = Priority,
+            IsPaused = Paused,
+            Owners = Owners?.ToList(),
+            PausedBy = PausedBy,
+            AwaitsPruning = AwaitsPruning,
+            IsConfirmed = IsConfirmed,
+            Deadline = Target.Deadline,
+            Began = Target.Began,
+        };
     }
 }

@@ -1,120 +1,193 @@
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Ranges;
+using OpSync.Grains.Documents;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Answers a stream's request for a chunk: finds its blocks in the store, or posts a range for them.</summary>
-/// <param name="postRange">Opens a range, or joins the same one.</param>
+/// <summary>Answers a stream's request for a chunk: finds its blocks in the store, or opens a range for them.</summary>
+/// <param name="commit">Executes a decision.</param>
 internal sealed class ChunkProvider(
-    ChainStreams streams, ChainAnchors anchors, ChainReadHolds holds, ChunkBacklog backlog, TimeProvider time,
-    Func<RangePost, Task<RangePostResult>> postRange)
+    ulong chainId, ChainCore core, ChainAnchors anchors, RangeOpener opener, IBlockStores stores,
+    Func<ChainDecision, Task> commit, TimeProvider time)
 {
     /// <summary>At a rate-limited peer, look-ahead would otherwise take most requests from the chunk that is awaited.</summary>
     private const int LookAheadPriority = -2;
 
-    private const string LimitText = "Other streams are using all the chunks that this caller or this chain may fetch at once.";
-    private const string PruningText = "Blocks below the retention limit must be pruned before more of them are fetched.";
+    /// <summary>Maximum duration of a long poll. Orleans deactivates or migrates a grain only after its calls end.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
+
+    private readonly StreamWaitReporter _waits = new(core);
+    private readonly Dictionary<string, TaskCompletionSource> _ends = [];   // by range id, for long polls
+
+    private ChainTime Now => time.GetChainTime();
+
+    private IBlockStore Store =>
+        stores.Find(chainId) ?? throw new SiloNotReadyException($"This silo has no store for chain {chainId}.");
+
+    public StreamWait[] ListWaits() => _waits.List();
 
     /// <returns>The status of the first chunk.</returns>
-    public async Task<ChunkStatus> ProvideAsync(IBlockStore store, ChunkDemand demand)
+    public async Task<ChunkStatus> ProvideAsync(ChunkDemand demand)
     {
-        if (!await IsAnchorAcceptedAsync(store, demand)) return new ChunkStatus(ChunkState.NoAnchor, "");
-        ChunkStatus first = await ProvideAsync(store, demand.Caller, demand.Chunks[0], isLookAhead: false);
+        ChunkKey[] chunks = Array.ConvertAll(demand.Chunks, ChainMessages.ToKey);
+        StreamLease lease = core.Streams.Demand(demand.StreamId, demand.Caller, chunks, Now.Steady);
+        await EndExpiredAsync();
+        if (!await IsAnchorAcceptedAsync(demand)) return new ChunkStatus(ChunkState.NoAnchor, "");
+        (ChunkStatus first, StreamWaitCause? wait) = await ProvideAsync(demand.Caller, chunks[0], isLookAhead: false);
+        lease.Wait = wait;
 
         // Without its first chunk, a stream cannot read the others, and they would delay pruning.
-        for (int i = 1; i < demand.Chunks.Length && streams.Find(demand.Chunks[i - 1]) is not null; i++)
+        for (int i = 1; i < chunks.Length && core.Chunks.Find(chunks[i - 1]) is not null; i++)
         {
-            if (streams.Find(demand.Chunks[i]) is not { RangeId: null })
-                await ProvideAsync(store, demand.Caller, demand.Chunks[i], isLookAhead: true);
+            if (core.Chunks.Find(chunks[i]) is null) await ProvideAsync(demand.Caller, chunks[i], isLookAhead: true);
         }
 
         return first;
     }
 
+    /// <returns>True if the chunk's range has ended without a failure.</returns>
+    public async Task<bool> WaitAsync(ChunkRequest request, TimeSpan wait)
+    {
+        if (core.Chunks.Find(request.ToKey()) is not { } chunk) return false;
+        if (chunk.RangeId is { } rangeId)
+        {
+            _ends.TryAdd(rangeId, new TaskCompletionSource());
+            await _ends[rangeId].Task.WaitAtMostAsync(wait < WaitMax ? wait : WaitMax, time);
+        }
+
+        return chunk is { RangeId: null, Failure: null };
+    }
+
+    /// <summary>Ends the long polls for a range.</summary>
+    public void OnClosed(string rangeId)
+    {
+        if (_ends.Remove(rangeId, out TaskCompletionSource? end)) end.SetResult();
+    }
+
+    public Task ReleaseAsync(string streamId, bool isClosed)
+    {
+        if (isClosed) core.Streams.Close(streamId);
+        else core.Streams.Demand(streamId, caller: "", [], Now.Steady);
+        return EndExpiredAsync();
+    }
+
+    public Task EndExpiredAsync()
+    {
+        ChainDecision decision = new();
+        core.Chunks.EndExpired(Now, decision);
+        return commit(decision);
+    }
+
     /// <summary>Returns false if the stream would not send the blocks of the chain's anchor, so none are fetched.</summary>
-    private async Task<bool> IsAnchorAcceptedAsync(IBlockStore store, ChunkDemand demand)
+    private async Task<bool> IsAnchorAcceptedAsync(ChunkDemand demand)
     {
         if (demand.AnchorRanks is not { } ranks || demand.Chunks[0].SourceAnchor is not null) return true;
-        if (await anchors.ChooseAsync(ToPost(demand.Chunks[0], demand.Caller, isLookAhead: false)) is not { } anchor)
+        if (await anchors.ChooseAsync(ToPost(demand.Chunks[0].ToKey(), demand.Caller, isLookAhead: false)) is not { } anchor)
             return false;
         foreach (BlockId head in demand.Heads)
         {
-            if (await store.LinksAsync(anchor.Block, head)) return true;
+            if (await Store.LinksAsync(anchor.Block, head)) return true;
         }
 
         return Array.IndexOf(ranks, anchor.Rank) >= 0;
     }
 
-    private async Task<ChunkStatus> ProvideAsync(IBlockStore store, string caller, ChunkRequest request, bool isLookAhead)
+    /// <returns>The chunk's status, and the reason if it may not start.</returns>
+    private async Task<(ChunkStatus Status, StreamWaitCause? Wait)> ProvideAsync(string caller, ChunkKey key, bool isLookAhead)
     {
-        ChainStreams.Chunk? chunk = streams.Find(request);
-        if (chunk is { Failure: { } failure }) return Fail(request, failure);
-        if (chunk is { RangeId: not null })
-        {
-            if (chunk.IsLookAhead && !isLookAhead) await postRange(ToPost(chunk.Request, chunk.Caller, isLookAhead: false));
-            chunk.IsLookAhead &= isLookAhead;
-            return Fetching(request, chunk.Stall);
-        }
+        Chunk? chunk = core.Chunks.Find(key);
+        if (chunk is { Failure: { } failure }) return (Fail(key, failure), null);
+        if (chunk is { RangeId: not null }) return (await JoinAsync(chunk, key, isLookAhead), null);
 
-        RangePost post = ToPost(request, caller, isLookAhead);
-        if (await anchors.ChooseAsync(post) is not { } anchor) return new ChunkStatus(ChunkState.NoAnchor, "");
-        if (request.SourceAnchor is { } given && await anchors.IsCanonicalAsync(given) == false)
-            return Fail(request, $"The canonical chain has another block than {given}.");
+        RangePost post = ToPost(key, caller, isLookAhead);
+        if (await anchors.ChooseAsync(post) is not { } anchor) return (new ChunkStatus(ChunkState.NoAnchor, ""), null);
+        if (key.SourceAnchor is { } given && await anchors.IsCanonicalAsync(given) == false)
+            return (Fail(key, $"The canonical chain has another block than {given}."), null);
 
-        BlockRange heights = new(request.Heights.First, anchor.Number);
-        bool isStored = await store.GetRunsAsync(heights, TrustRank.Caller, CancellationToken.None) is [var run]
+        BlockRange heights = new(key.Heights.First, anchor.Number);
+        bool isStored = await Store.GetRunsAsync(heights, TrustRank.Caller, CancellationToken.None) is [var run]
             && run.Range == heights && run.LastHash == anchor.Hash;
         ChunkStatus stored = new(ChunkState.Stored, "", anchor);
-        if (chunk is not null && isStored) return stored;
-        if (chunk is not null) streams.Remove(chunk);   // pruned manually, or on a full disk
+        if (chunk is not null && isStored) return (stored, null);
+        if (chunk is not null) core.Chunks.Remove(chunk);   // pruned manually, or on a full disk
 
-        bool isDue = await backlog.IsDueAsync(store, heights.First);
-        string? wait = FindWait(caller, heights, isDue, isLookAhead);
-        if (isStored)
+        await ReadRetentionAsync();
+        StreamWaitCause? wait = core.Chunks.CheckAdmission(key, caller, isLookAhead, Now);
+        if (!isStored) return wait is { } cause ? Waiting(key, cause) : await OpenAsync(post, key, isLookAhead);
+
+        // Blocks that may not be held can still be read.
+        if (wait is null && core.Chunks.Find(key) is null) core.Chunks.Add(key, caller, rangeId: null, isLookAhead, Now);
+        return (stored, null);
+    }
+
+    private async Task<(ChunkStatus Status, StreamWaitCause? Wait)> OpenAsync(RangePost post, ChunkKey key, bool isLookAhead)
+    {
+        ChainDecision decision = new();
+        (RangeRequest? request, RangePostResult? refused) = await opener.PrepareAsync(post, decision);
+        RangePostResult posted = refused ?? opener.Open(request!, decision);
+        if (posted.RangeId is not null) core.Chunks.Add(key, post.Caller!, posted.RangeId, isLookAhead, Now);
+        await commit(decision);
+        if (posted.Refusal is not { } refusal) return (Fetching(key, stall: ""), null);
+        return (posted.IsTemporary ? new ChunkStatus(ChunkState.Waiting, refusal) : Fail(key, refusal), null);
+    }
+
+    /// <summary>Raises the priority of a look-ahead chunk once a stream needs it next.</summary>
+    private async Task<ChunkStatus> JoinAsync(Chunk chunk, ChunkKey key, bool isLookAhead)
+    {
+        if (chunk.IsLookAhead && !isLookAhead && core.State.Find(chunk.RangeId!) is { } range)
         {
-            // Blocks that may not be held can still be read.
-            if (wait is null) streams.Add(request, caller, rangeId: null, isLookAhead);
-            return stored;
+            chunk.IsLookAhead = false;
+            ChainDecision decision = new();
+            core.Join(range, new RangeRequest(range.Target, Priority: 0, range.Purpose), Now, decision);
+            await commit(decision);
         }
 
-        if (wait is not null) return new ChunkStatus(ChunkState.Waiting, wait);
-        if (isDue) backlog.Add(heights);
-        RangePostResult posted = await postRange(post);
-        if (posted.Refusal is { } refusal)
-            return posted.IsTemporary ? new ChunkStatus(ChunkState.Waiting, refusal) : Fail(request, refusal);
-        streams.Add(request, caller, posted.RangeId, isLookAhead);
-        return Fetching(request, stall: "");
+        return Fetching(key, chunk.Stall);
     }
 
-    /// <summary>Returns the human-readable reason why a chunk may not start yet, or null.</summary>
-    private string? FindWait(string caller, BlockRange heights, bool isDue, bool isLookAhead)
+    /// <summary>Passes the lowest height that the retention policy keeps to the core.</summary>
+    private async Task ReadRetentionAsync()
     {
-        bool hasRoom = streams.HasRoom(caller, isLookAhead);
-        if (hasRoom && !(isDue && (streams.IsDraining || backlog.IsFull)))
-            return holds.MustWait(new RangeDocument { First = heights.First, Began = time.GetUtcNow() }) ? PruningText : null;
-        if (!isLookAhead) streams.OnRefused();
-        return hasRoom ? PruningText : LimitText;
+        IBlockStore store = Store;
+        if (stores.RetentionOf(chainId) is not { } policy || stores.SpecOf(chainId) is not { } spec)
+        {
+            core.Holds.OnRetention(keptFrom: 0, []);
+            return;
+        }
+
+        IReadOnlyList<BlockRun> runs =
+            await store.GetRunsAsync(new BlockRange(0, long.MaxValue), TrustRank.None, CancellationToken.None);
+
+        // Finding the cut of a size limit is slow, so every old block counts as due while the limit is exceeded.
+        ulong head = runs is [.., var highest] ? highest.Range.Last : spec.Genesis.Number;
+        bool isTooLarge = policy.Unit == RetentionUnit.Bytes
+            && await store.GetUsageAsync(CancellationToken.None) is var usage && usage.Bytes + usage.ReceiptBytes > policy.Amount;
+        core.Holds.OnRetention(policy.FindEnd(spec, isTooLarge ? head : 0, spec.Genesis.Number, head, needed: null), runs);
     }
+
+    private (ChunkStatus, StreamWaitCause?) Waiting(ChunkKey key, StreamWaitCause cause) =>
+        (new ChunkStatus(ChunkState.Waiting, _waits.Describe(key, cause)), cause);
 
     /// <remarks>A source's anchor has a caller's rank, so one response neither reaches clients nor penalizes peers.</remarks>
-    private static RangePost ToPost(ChunkRequest request, string caller, bool isLookAhead)
+    private static RangePost ToPost(ChunkKey key, string caller, bool isLookAhead)
     {
-        BlockRange heights = request.Heights;
-        string purpose = $"{ChainStreams.PurposePrefix}{heights}/{request.SourceAnchor?.Hash}";
+        string purpose = RangePurpose.ForChunk(key.Heights, key.SourceAnchor);
         int priority = isLookAhead ? LookAheadPriority : 0;
         return new RangePost(
-            heights.First, heights.Last, request.SourceAnchor, TrustRank.Caller, null, priority, Purpose: purpose)
+            key.Heights.First, key.Heights.Last, key.SourceAnchor, TrustRank.Caller, null, priority, Purpose: purpose)
         {
             Caller = caller,
-            IsConfirmed = request.SourceAnchor is not null,
+            IsConfirmed = key.SourceAnchor is not null,
         };
     }
 
     /// <summary>An anchor of the chain may have been reorged out, so such a chunk is tried again with another.</summary>
-    private static ChunkStatus Fail(ChunkRequest request, string failure) =>
-        new(request.SourceAnchor is null ? ChunkState.Waiting : ChunkState.Conflict, failure);
+    private static ChunkStatus Fail(ChunkKey key, string failure) =>
+        new(key.SourceAnchor is null ? ChunkState.Waiting : ChunkState.Conflict, failure);
 
-    private static ChunkStatus Fetching(ChunkRequest request, string stall) =>
-        new(ChunkState.Waiting, $"Blocks {request.Heights.First} to {request.Heights.Last} are being fetched. {stall}".TrimEnd());
+    private static ChunkStatus Fetching(ChunkKey key, string stall) =>
+        new(ChunkState.Waiting, StreamWaitReporter.DescribeFetching(key.Heights, stall));
 }

@@ -10,14 +10,6 @@ internal static class RangePostRules
     /// <summary>Maximum length of a base58 peer id. Those of op-node have 53 characters.</summary>
     private const int PeerIdLengthMax = 128;
 
-    /// <summary>
-    /// Maximum number of open user-requested ranges per chain, including paused ones. Further requests are rejected.
-    /// </summary>
-    private const int UserRangesMax = 256;
-
-    /// <summary>Maximum number of open internal ranges. The few backfills of the head are never refused.</summary>
-    private const int InternalRangesMax = 512;
-
     /// <summary>Tolerance for the local clock being behind.</summary>
     private static readonly TimeSpan ClockSkewTolerance = TimeSpan.FromMinutes(1);
 
@@ -64,17 +56,5 @@ internal static class RangePostRules
             : "If the chain has more blocks, check the system clock and the block time in rollup.json.";
         return $"Block {height} cannot exist yet: by the system clock and the chain's block time, {highest} is the "
             + $"highest possible block. {advice}";
-    }
-
-    /// <summary>
-    /// Returns the reason why no further range can be opened, or null. User-requested and internal ranges have separate limits,
-    /// so users cannot starve internal ranges.
-    /// </summary>
-    public static string? CheckCapacity(RangePost post, IEnumerable<ChainDocument.OpenRange> open)
-    {
-        if (post.Purpose?.StartsWith("head/", StringComparison.Ordinal) == true) return null;
-        int max = post.Purpose is null ? UserRangesMax : InternalRangesMax;
-        return open.Count(r => r.Purpose is null == post.Purpose is null) < max
-            ? null : $"{max} ranges of this chain are already open; cancel one or wait.";
     }
 }

@@ -40,7 +40,7 @@ internal sealed class RangeTargetResolver(ulong chainId, ChainAnchors anchors, I
         }
 
         // Internal ranges skip this check: their anchors were signed or reported by the trusted source.
-        if (post.Purpose is null && stores.SpecOf(chainId) is { } spec && RangePostRules.CheckTime(
+        if (post.Kind == RangeKind.Posted && stores.SpecOf(chainId) is { } spec && RangePostRules.CheckTime(
             anchor.Number, spec, (await anchors.FindHeadAsync())?.Number, time.GetUtcNow()) is { } early)
         {
             return Refuse(early);

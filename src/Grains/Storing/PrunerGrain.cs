@@ -10,6 +10,7 @@ using OpSync.Contracts.Storing;
 using OpSync.Grains.Cluster;
 using OpSync.Grains.Documents;
 using OpSync.Grains.Ranges;
+using OpSync.Sync.Holds;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Storing;
@@ -164,8 +165,8 @@ internal sealed class PrunerGrain(
     {
         IBlockStore store = Store;
         if (await FindSpanAsync(store) is not { } span || span.First >= below) return new PrunePostResult(0, null);
-        if (!force && await FindHoldAsync(span, (await GetChainAsync()).OpenRangeIds) is { } hold && hold.Height < below)
-            return new PrunePostResult(0, hold.By);
+        if (!force && await FindHoldAsync(span, PruningMode.Manual) is { } hold && hold.First < below)
+            return new PrunePostResult(0, hold.Holder);
         IReadOnlyList<BlockRun> pruned = await store.GetRunsAsync(
             new BlockRange(span.First, below - 1), TrustRank.None, CancellationToken.None);
         Begin(store, Math.Max(below, _end ?? 0));
@@ -192,13 +193,12 @@ internal sealed class PrunerGrain(
                 return;
             }
 
-            // A full disk stops the whole instance, so only nodes hold blocks then: ranges and states can be requested again, but
-            // a node would be stranded.
-            Need? hold = isFull ? await FindNodeHoldAsync(span) : await FindRetentionHoldAsync(span);
-            ulong allowed = retention.FindEnd(chain, cut, span.First, span.Last, hold?.Height);
+            Hold? hold = await FindHoldAsync(span, isFull ? PruningMode.FullDisk : PruningMode.Automatic);
+            ulong allowed = retention.FindEnd(chain, cut, span.First, span.Last, hold?.First);
             _holdReason = isFull && allowed <= span.First && hold is not null
-                ? $"Retention allows pruning blocks below {end}, but {hold.By}, still needs them: let it catch up, remove it, or "
-                    + $"prune with --force. An unavailable node holds blocks for {NodeRetentionHold.UnavailableMax.Days} days."
+                ? $"Retention allows pruning blocks below {end}, but {hold.Holder}, still needs them: "
+                    + "let it catch up, remove it, or prune with --force. "
+                    + $"An unavailable node holds blocks for {NodeRetentionHold.UnavailableMax.Days} days."
                 : null;
 
             // Announce the held blocks too: their hold may end after the delay, or a few blocks at a time.
@@ -209,7 +209,7 @@ internal sealed class PrunerGrain(
             if (reserved <= span.First) return;
             await ApplyAsync(store, retention, span, reserved, holds);
 
-            ulong? needed = reserved < allowed ? reserved : hold?.Height;
+            ulong? needed = reserved < allowed ? reserved : hold?.First;
             cut = await FindCutAsync(store, retention, await store.GetUsageAsync(CancellationToken.None));
             ulong again = retention.FindEnd(chain, cut, reserved, span.Last, needed);
             CountMiss(retention, isMiss: again > reserved && again - reserved >= reserved - span.First);
@@ -248,8 +248,6 @@ internal sealed class PrunerGrain(
         _misses = isMiss ? _misses + 1 : 0;
         if (_misses == MissesMax) RetentionLog.PruningSuspended(log, ChainId, retention);
     }
-
-    private Task<ChainReport> GetChainAsync() => GrainFactory.GetChain(ChainId).GetReport();
 
     /// <summary>Deletes receipts outside their retention policy, and those of blocks that an older version has pruned.</summary>
     private async Task PruneReceiptsAsync(IBlockStore store, ChainSpec chain, Lazy<Task<BlockRange?>> stored)
@@ -380,39 +378,42 @@ internal sealed class PrunerGrain(
         }
     }
 
-    /// <summary>Includes the finality proof, which fetches pruned blocks again. A manual prune causes that only once.</summary>
-    private async Task<Need?> FindRetentionHoldAsync(BlockRange stored)
+    /// <summary>Polls the holders that stop this mode of pruning, and returns the lowest hold; null if there is none.</summary>
+    /// <remarks>Automatic pruning polls no ranges, because the chain grain applies their holds in the reservation.</remarks>
+    private async Task<Hold?> FindHoldAsync(BlockRange stored, PruningMode mode)
     {
-        // The chain grain spares its open ranges in the reservation.
-        Need? hold = await FindHoldAsync(stored, rangeIds: []);
-        HeadsReport heads = await GrainFactory.GetHeads(ChainId).GetReport();
-        return heads.ProofFrom is not { } proof || hold?.Height <= proof ? hold : new Need(proof, "the finality proof");
-    }
-
-    /// <summary>Returns the lowest height that a node, range or state sync still needs; null if there is none.</summary>
-    private async Task<Need?> FindHoldAsync(BlockRange stored, IEnumerable<string> rangeIds)
-    {
-        List<Need?> all = [await FindNodeHoldAsync(stored)];
-        foreach (string id in rangeIds)
+        List<Hold> holds = [];
+        if (mode.Respects(HoldKind.Node)) holds.AddRange(await ListNodeHoldsAsync(stored));
+        if (mode != PruningMode.Automatic) holds.AddRange(await ListRangeHoldsAsync(mode));
+        if (mode.Respects(HoldKind.StateSync))
         {
-            RangeReport range = await GrainFactory.GetRange(ChainId, id).GetReport();
-            if (!range.State.HasEnded()) all.Add(new Need(range.First, $"the open range {range.First} to {range.Last}"));
+            holds.AddRange((await GrainFactory.GetStateSync(ChainId).List()).Where(static s => s.State == StateSyncState.Running)
+                .Select(static s => new Hold(s.Block.Number, HoldKind.StateSync, $"the state of block {s.Block.Number}")));
         }
 
-        foreach (StateReport sync in await GrainFactory.GetStateSync(ChainId).List())
-        {
-            if (sync.State == StateSyncState.Running)
-                all.Add(new Need(sync.Block.Number, $"the state of block {sync.Block.Number}"));
-        }
-
-        return all.MinBy(static n => n?.Height);
+        if (mode.Respects(HoldKind.Finality) && (await GrainFactory.GetHeads(ChainId).GetReport()).ProofFrom is { } proof)
+            holds.Add(new Hold(proof, HoldKind.Finality, "the finality proof"));
+        return holds.MinBy(static h => h.First);
     }
 
-    /// <summary>Returns the hold of the node that is furthest behind among those for which blocks are retained.</summary>
-    private async Task<Need?> FindNodeHoldAsync(BlockRange stored)
+    private async Task<List<Hold>> ListRangeHoldsAsync(PruningMode mode)
+    {
+        List<Hold> holds = [];
+        if (!Enum.GetValues<RangeKind>().Any(kind => mode.Respects(kind.Rules.Hold))) return holds;
+        ChainReport chain = await GrainFactory.GetChain(ChainId).GetReport();
+        foreach (OpenRangeReport range in chain.Ranges.Where(r => mode.Respects(r.Kind.Rules.Hold)))
+        {
+            RangeReport report = await GrainFactory.GetRange(ChainId, range.Id).GetReport();
+            if (!report.State.HasEnded()) holds.Add(Hold.OfRange(range.Id, range.Kind, range.Heights));
+        }
+
+        return holds;
+    }
+
+    private async Task<List<Hold>> ListNodeHoldsAsync(BlockRange stored)
     {
         ChainSpec chain = stores.SpecOf(ChainId)!;
-        Need? hold = null;
+        List<Hold> holds = [];
 
         // The silo's snapshots identify the nodes of other chains, which need no call. A node without a snapshot is polled.
         IEnumerable<string> names = (await GrainFactory.GetNodeRegistry().List())
@@ -420,15 +421,11 @@ internal sealed class PrunerGrain(
         foreach (string name in names)
         {
             NodeReport? node = await GrainFactory.GetNode(name).GetReport();
-            if (node?.ChainId != ChainId || node.Head is not { } head || hold?.Height <= head.Number) continue;
+            if (node?.ChainId != ChainId || node.Head is not { } head) continue;
             if (NodeRetentionHold.Holds(chain, stored, head.Number, node.State))
-                hold = new Need(head.Number, $"node {name}, which is at block {head.Number}");
+                holds.Add(new Hold(head.Number, HoldKind.Node, $"node {name}, which is at block {head.Number}"));
         }
 
-        return hold;
+        return holds;
     }
-
-    /// <summary>A hold on the blocks from a height upward.</summary>
-    /// <param name="By">Human-readable description of the holder.</param>
-    private sealed record Need(ulong Height, string By);
 }

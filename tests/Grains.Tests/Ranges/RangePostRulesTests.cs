@@ -39,19 +39,6 @@ public sealed class RangePostRulesTests
     [InlineData(1UL << 62, "The range is too long.")]
     public void Range_length_is_limited(ulong last, string? refusal) => Assert.Equal(refusal, CheckTarget(Post(0, last, last)));
 
-    [Theory]
-    [InlineData(255, 512, null, null)]
-    [InlineData(256, 0, null, "256 ranges of this chain are already open; cancel one or wait.")]
-    [InlineData(256, 511, "head", null)]
-    [InlineData(0, 512, "head", "512 ranges of this chain are already open; cancel one or wait.")]
-    public void Operator_and_internal_ranges_have_separate_limits(int ordered, int own, string? purpose, string? refusal)
-    {
-        IEnumerable<ChainDocument.OpenRange> open = Enumerable.Repeat(new ChainDocument.OpenRange(), ordered)
-            .Concat(Enumerable.Repeat(new ChainDocument.OpenRange { Purpose = "node" }, own));
-
-        Assert.Equal(refusal, RangePostRules.CheckCapacity(Post(1, 9, 9) with { Purpose = purpose }, open));
-    }
-
     private static RangePost Post(ulong first, ulong last, ulong anchor) =>
         new(first, last, new BlockId(anchor, default), TrustRank.Configured, null, 0);
 

@@ -1,5 +1,5 @@
 using OpSync.Gateway.Streaming.Rules;
-using OpSync.Grains.Ranges;
+using OpSync.Sync.Holds;
 using OpSync.Sync.Peers;
 using static OpSync.Simulation.Service;
 

@@ -5,6 +5,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Grains.Documents;
 using OpSync.Grains.Ranges;
 using OpSync.Modules.Fleet.Driving;
+using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Modules.Fleet.Nodes;
@@ -48,12 +49,12 @@ internal sealed class NodeBackfill(string node, IGrainFactory grains, TimeProvid
                 RangeReport range = await grains.GetRange(chainId, open.Id).GetReport();
                 if (range.State != RangeState.Unknown && !range.State.HasEnded())
                 {
-                    if (time.GetElapsedTime(open.At) >= NodeRangeLeases.RenewalInterval) await SendAsync(chainId, open.Post);
+                    if (time.GetElapsedTime(open.At) >= ChainCore.RepostInterval) await SendAsync(chainId, open.Post);
                     return $"{missing} yet. They are being fetched: {range.Stored} so far. {range.StallText}".TrimEnd();
                 }
             }
 
-            string purpose = NodeRangeLeases.PurposePrefix + node;
+            string purpose = RangePurpose.ForNode(node);
             RangePost post = new(first, anchor.Number, anchor, TrustRank.Signed, null, RangePriority.Fleet, Purpose: purpose);
             RangePostResult posted = await SendAsync(chainId, post);
             return posted.Refusal is { } refusal ? $"{missing}: {refusal}" : $"{missing} yet. They are being fetched.";

@@ -54,7 +54,7 @@ internal sealed class BackfillRanges(
         RangePostResult posted = await grains.GetChain(chainId).PostRange(new RangePost(
             gap.Range.First, gap.Range.Last, gap.Top, gap.IsClaim ? TrustRank.Caller : TrustRank.Signed, gap.Below, priority,
             sender, gap.IsClaim ? time.GetUtcNow() + ClaimTimeout : null,
-            Purpose: gap.IsClaim ? "head/claim" : $"head/{gap.Purpose}"));
+            Purpose: RangePurpose.ForHead(gap.IsClaim ? "claim" : $"{gap.Purpose}")));
         if (posted.Refusal is { } refusal) SharedLog.BackfillRejected(log, chainId, gap.Range.First, gap.Range.Last, refusal);
         if (posted.RangeId is not null) _postedAt = time.GetTimestamp();
         return posted.RangeId is { } id ? (id, gap) : null;

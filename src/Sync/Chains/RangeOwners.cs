@@ -1,6 +1,4 @@
-using OpSync.Contracts.Ranges;
-
-namespace OpSync.Grains.Ranges;
+namespace OpSync.Sync.Chains;
 
 /// <summary>Tracks the callers that share an open range, authorizes their commands, and derives its priority.</summary>
 internal static class RangeOwners
@@ -12,9 +10,9 @@ internal static class RangeOwners
     private const string Service = "OpSync itself, or an unrecorded caller (longer than the 64 characters of a token name)";
 
     /// <summary>Returns the result that a command for an open range must have.</summary>
-    public static RangeCommandResult Authorize(ChainDocument.OpenRange range, RangeCommand command)
+    public static RangeCommandResult Authorize(OpenRange range, CallerCommand command)
     {
-        if (range.IsChunk) return RangeCommandResult.Forbidden;
+        if (range.Rules.Owner == RangeOwnership.Streams) return RangeCommandResult.Forbidden;
         if (command.IsForced) return command.IsAdministrator ? RangeCommandResult.Done : RangeCommandResult.Forbidden;
 
         // A withdrawn owner may repeat its cancellation, which must not end the range even if it is an administrator.
@@ -26,58 +24,58 @@ internal static class RangeOwners
     }
 
     /// <summary>Returns true if the caller has posted the range, and has not withdrawn.</summary>
-    public static bool IsOwner(ChainDocument.OpenRange range, string caller) => Find(range, caller) is { HasWithdrawn: false };
+    public static bool IsOwner(OpenRange range, string caller) => Find(range, caller) is { HasWithdrawn: false };
 
     /// <summary>Returns the owner with the highest priority, whose share of each peer the range uses.</summary>
-    public static string FindMostUrgent(ChainDocument.OpenRange range) =>
+    public static string FindMostUrgent(OpenRange range) =>
         range.Owners?.Where(static o => !o.HasWithdrawn).MaxBy(static o => o.Priority)?.Name ?? Service;
 
     /// <summary>Returns the names of the recorded callers that have not withdrawn; null if no owner is left.</summary>
-    public static string[]? ListCallers(ChainDocument.OpenRange range)
+    public static string[]? ListCallers(OpenRange range)
     {
         string[] names = [.. (range.Owners ?? []).Where(static o => !o.HasWithdrawn).Select(static o => o.Name)];
         return names.Length > 0 ? [.. names.Except([Service]).Order(StringComparer.Ordinal)] : null;
     }
 
     /// <summary>Returns true if all owners have withdrawn, so the range must be canceled.</summary>
-    public static bool IsAbandoned(ChainDocument.OpenRange range) =>
+    public static bool IsAbandoned(OpenRange range) =>
         range.Owners?.TrueForAll(static o => o.HasWithdrawn) == true;
 
     /// <summary>Returns true if an owner paused the range before another one joined it.</summary>
-    public static bool MustResume(ChainDocument.OpenRange range) =>
-        range is { Paused: true, PausedBy: { } owner } && IsNeededByOthers(range, owner);
+    public static bool MustResume(OpenRange range) =>
+        range is { IsPaused: true, PausedBy: { } owner } && IsNeededByOthers(range, owner);
 
     /// <summary>Returns true if the caller of a post can share the range.</summary>
-    public static bool CanJoin(ChainDocument.OpenRange range, RangePost post) =>
+    public static bool CanJoin(OpenRange range, RangeRequest post) =>
         !IsAbandoned(range) && (range.Owners is not { Count: >= OwnersMax } || Includes(range, NameOf(post)));
 
     /// <summary>Adds the caller of a post as an owner, or updates its priority.</summary>
     /// <returns>True if the owners have changed.</returns>
-    public static bool Join(ChainDocument.OpenRange range, RangePost post)
+    public static bool Join(OpenRange range, RangeRequest post)
     {
         // If no owners were recorded, posting the range again must not entitle a caller to end it for the one that opened it.
-        range.Owners ??= [new ChainDocument.RangeOwner(Service, range.Priority)];
-        int priority = post.AnyPriority && Find(range, NameOf(post)) is { HasWithdrawn: false } known
+        range.Owners ??= [new RangeOwner(Service, range.Priority)];
+        int priority = post.KeepsPriority && Find(range, NameOf(post)) is { HasWithdrawn: false } known
             ? known.Priority : post.Priority;
-        return Set(range, new ChainDocument.RangeOwner(NameOf(post), priority));
+        return Set(range, new RangeOwner(NameOf(post), priority));
     }
 
     /// <summary>Withdraws an owner.</summary>
-    public static void Withdraw(ChainDocument.OpenRange range, string caller) =>
-        Set(range, new ChainDocument.RangeOwner(caller, 0, HasWithdrawn: true));
+    public static void Withdraw(OpenRange range, string caller) =>
+        Set(range, new RangeOwner(caller, 0, HasWithdrawn: true));
 
     /// <summary>Withdraws every owner.</summary>
-    public static void WithdrawAll(ChainDocument.OpenRange range) =>
+    public static void WithdrawAll(OpenRange range) =>
         range.Owners = range.Owners?.ConvertAll(static o => o with { HasWithdrawn = true });
 
     /// <summary>Returns true if the caller has posted the range, even if it has withdrawn since.</summary>
-    private static bool Includes(ChainDocument.OpenRange range, string caller) => Find(range, caller) is not null;
+    private static bool Includes(OpenRange range, string caller) => Find(range, caller) is not null;
 
     /// <summary>Returns true if an owner other than the caller still needs the range.</summary>
-    private static bool IsNeededByOthers(ChainDocument.OpenRange range, string caller) =>
+    private static bool IsNeededByOthers(OpenRange range, string caller) =>
         range.Owners?.Exists(o => !o.HasWithdrawn && o.Name != caller) == true;
 
-    private static bool Set(ChainDocument.OpenRange range, ChainDocument.RangeOwner owner)
+    private static bool Set(OpenRange range, RangeOwner owner)
     {
         range.Owners ??= [];
         if (range.Owners.Contains(owner)) return false;
@@ -87,8 +85,8 @@ internal static class RangeOwners
         return true;
     }
 
-    private static ChainDocument.RangeOwner? Find(ChainDocument.OpenRange range, string caller) =>
+    private static RangeOwner? Find(OpenRange range, string caller) =>
         range.Owners?.Find(o => o.Name == caller);
 
-    private static string NameOf(RangePost post) => post.Caller ?? Service;
+    private static string NameOf(RangeRequest post) => post.Caller ?? Service;
 }

@@ -1,0 +1,51 @@
+using OpSync.Contracts.Ranges;
+using OpSync.Sync.Chains;
+using OpSync.Sync.Ranges;
+
+namespace OpSync.Grains.Ranges;
+
+/// <summary>Converts between the messages of the chain grain and the types of its core.</summary>
+internal static class ChainMessages
+{
+    public static ChainTime GetChainTime(this TimeProvider time) => new(time.GetElapsedTime(0), time.GetUtcNow());
+
+    public static RangeRequest ToRequest(this RangePost post, RangeTarget target)
+    {
+        PeerKey? preferred = post.PreferredPeer is { } peer ? new PeerKey(peer) : null;
+        return new RangeRequest(target with { PreferredPeer = preferred }, post.Priority, post.Purpose, post.Caller)
+        {
+            Deadline = post.Deadline,
+            KeepsPriority = post.AnyPriority,
+            IsConfirmed = post.IsConfirmed,
+        };
+    }
+
+    public static RangeProgress ToProgress(this RangeReport report) => new()
+    {
+        HasEnded = report.State.HasEnded(),
+        IsPaused = report.State == RangeState.Paused,
+        HasConflict = report is { State: RangeState.AnchorMismatch } or { State: RangeState.Complete, IsProven: false },
+        Stored = report.Stored,
+        Cursor = report.Cursor,
+        Stall = report.Stall,
+        StallText = report.StallText,
+        ReadableUntil = report.ReadableUntil,
+    };
+
+    public static ChunkKey ToKey(this ChunkRequest request) => new(request.Heights, request.SourceAnchor);
+
+    public static OpenRangeReport ToReport(this OpenRange range) =>
+        new(range.Id, range.Kind, range.Heights, RangeOwners.ListCallers(range) ?? []);
+
+    public static StartRangeRequest ToStartRequest(this OpenRange range, RangeContext context) => new(
+        range.Heights.First,
+        range.Heights.Last,
+        range.Target.Anchor.Block,
+        range.Target.Anchor.Rank,
+        range.Target.LowerLink,
+        context,
+        range.Target.PreferredPeer?.Value,
+        range.Deadline,
+        range.Rules.IsInternal,
+        range.AnchorProblem);
+}

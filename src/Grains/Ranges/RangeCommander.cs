@@ -1,0 +1,84 @@
+using OpSync.Contracts.Ranges;
+using OpSync.Grains.Documents;
+using OpSync.Sync.Chains;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Grains.Ranges;
+
+/// <summary>Executes the commands of a chain's core as calls to range grains, and passes the responses to the core.</summary>
+internal sealed class RangeCommander(
+    ulong chainId, ChainCore core, ChainPeers peers, IGrainFactory grains, IBlockStores stores, FencingEpoch epoch)
+{
+    /// <summary>
+    /// Number of low bits of a sequence number that count the messages within an epoch. The high bits hold the epoch.
+    /// </summary>
+    private const int SequenceBits = 32;
+
+    private long _sequence;
+
+    private ChainTime Now => epoch.Time.GetChainTime();
+
+    /// <param name="next">Collects what follows from the response.</param>
+    public Task ExecuteAsync(ChainCommand command, ChainDecision next) => command switch
+    {
+        ChainCommand.Start start => StartAsync(start.Range),
+        ChainCommand.Poll poll => PollAsync(poll.Range, next),
+        ChainCommand.Pause pause => PauseAsync(pause.Range, pause.IsOn),
+        ChainCommand.Cancel cancel => CancelAsync(cancel.RangeId, next),
+        ChainCommand.CheckStore check => grains.GetRange(chainId, check.RangeId).OthersStored(check.HasOtherEnded),
+    };
+
+    public Task NotifyAsync() =>
+        Task.WhenAll(core.State.Ranges.ConvertAll(range => grains.GetRange(chainId, range.Id).SetContext(ContextOf(range))));
+
+    /// <summary>Reads the last report of a range that has ended, and closes the range.</summary>
+    public async Task CloseAsync(string rangeId, ChainDecision next)
+    {
+        RangeReport last = await grains.GetRange(chainId, rangeId).GetReport();
+        core.Close(rangeId, last.ToProgress(), Now, next);
+    }
+
+    private Task<RangeReport> StartAsync(OpenRange range) =>
+        grains.GetRange(chainId, range.Id).Start(range.ToStartRequest(ContextOf(range)));
+
+    private async Task PollAsync(OpenRange range, ChainDecision next)
+    {
+        RangeReport report = await StartAsync(range);
+        core.OnPolled(range.Id, report.ToProgress(), Now, next);
+    }
+
+    private async Task PauseAsync(OpenRange range, bool isOn)
+    {
+        ISyncRangeGrain grain = grains.GetRange(chainId, range.Id);
+        if ((await grain.GetReport()).State == RangeState.Unknown) await StartAsync(range);   // its post failed halfway
+        await grain.Pause(isOn);
+    }
+
+    private async Task CancelAsync(string rangeId, ChainDecision next)
+    {
+        await grains.GetRange(chainId, rangeId).Cancel();
+        await CloseAsync(rangeId, next);
+    }
+
+    /// <remarks>The epoch keeps sequence numbers above those of previous activations, whose messages may still arrive.</remarks>
+    private RangeContext ContextOf(OpenRange range)
+    {
+        (BlockRange[] withheld, int priority) = core.Order.AssignmentOf(range);
+        return new RangeContext(
+            (epoch.Value << SequenceBits) + ++_sequence,
+            peers.AvailableTo(priority),
+            withheld,
+            priority,
+            peers.DescribeProblems(chainId, stores.SpecOf(chainId)?.Network),
+            [.. peers.Unavailable.Except(peers.GossipOnly)],
+            range.Target.PreferredPeer?.Value)
+        {
+            ReadLimit = core.Holds.Completed.LimitOf(range.Heights.First, Now.Wall),
+            AwaitsPruning = range.AwaitsPruning,
+            DiskWait = core.Order.DiskWaitOf(range),
+            IsConfirmed = range.IsConfirmed,
+            Caller = RangeOwners.FindMostUrgent(range),
+            PostedBy = RangeOwners.ListCallers(range),
+        };
+    }
+}

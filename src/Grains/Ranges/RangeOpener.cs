@@ -1,0 +1,68 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Ranges;
+using OpSync.Sync.Chains;
+using OpSync.Sync.Ranges;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Grains.Ranges;
+
+/// <summary>Reads from the store what a chain's core needs to open a range and to keep it open: anchors and disk space.</summary>
+/// <param name="commit">Executes a decision.</param>
+internal sealed class RangeOpener(
+    ulong chainId, ChainCore core, ChainAnchors anchors, IBlockStores stores, NextRangeId nextId,
+    Func<ChainDecision, Task> commit, TimeProvider time, ILogger log)
+{
+    /// <summary>Validates a post and selects its anchor. Cancels the range that it replaces.</summary>
+    /// <returns>The request, or the result for a post that is refused.</returns>
+    public async Task<(RangeRequest? Request, RangePostResult? Refusal)> PrepareAsync(RangePost post, ChainDecision decision)
+    {
+        (RangeTarget? target, string? refusal) = await new RangeTargetResolver(chainId, anchors, stores, time).ResolveAsync(post);
+        if (target is null)
+            return (null, new RangePostResult(null, false, refusal) { LacksAnchor = refusal == RangeTargetResolver.NoAnchor });
+        RangeRequest request = post.ToRequest(target);
+        if (core.FindSame(request) is not null) return (request, null);
+        if (core.FindReplaced(request) is { } previous)
+            await commit(new ChainDecision { Commands = { new ChainCommand.Cancel(previous.Id) } });
+        if (request.Kind.Rules.IsForCaller) await CheckDiskAsync(decision);
+        return (request, null);
+    }
+
+    /// <summary>Opens a range, or joins the same one.</summary>
+    public RangePostResult Open(RangeRequest request, ChainDecision decision)
+    {
+        if (core.FindSame(request) is { } same)
+        {
+            core.Join(same, request, time.GetChainTime(), decision);
+            return new RangePostResult(same.Id, true, null);
+        }
+
+        return core.CheckCapacity(request.Kind) is { } full
+            ? new RangePostResult(null, false, full) { IsTemporary = true }
+            : new RangePostResult(core.Open(nextId(), request, time.GetChainTime(), decision).Id, false, null);
+    }
+
+    /// <summary>Decides whether callers' ranges wait for disk space. If the store does not respond, nothing changes.</summary>
+    public async Task CheckDiskAsync(ChainDecision decision)
+    {
+        if (stores.Find(chainId) is not { } store) return;
+        try
+        {
+            string? wait = await store.CheckCallerSpaceAsync(CancellationToken.None);
+            decision.MustNotify |= core.Order.SetDiskWait(wait);
+        }
+        catch (IOException e)
+        {
+            SharedLog.CallFailed(log, "store", e);
+        }
+    }
+
+    /// <summary>Checks whether a range's anchor was reorged out.</summary>
+    public async Task CheckAnchorAsync(OpenRange range, ChainDecision decision)
+    {
+        Anchor previous = range.Target.Anchor;
+        if (previous.IsProof || !AnchorReorgRules.OnChecked(range, await anchors.IsCanonicalAsync(previous.Block))) return;
+        RangePost post = new(range.Heights.First, range.Heights.Last, null, TrustRank.None, null, range.Priority);
+        if (await anchors.ChooseAsync(post) is { } next && AnchorReorgRules.Replace(range, next, decision))
+            Log.AnchorReplaced(log, range.Id, previous.Block, next.Block);
+    }
+}

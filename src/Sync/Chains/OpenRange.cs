@@ -1,0 +1,59 @@
+using OpSync.Sync.Ranges;
+
+namespace OpSync.Sync.Chains;
+
+/// <summary>A chain's record of a range that has not ended.</summary>
+/// <param name="purpose">See <see cref="RangePurpose"/>; null for a posted range.</param>
+internal sealed class OpenRange(string id, string? purpose, RangeTarget target)
+{
+    public string Id => id;
+
+    public string? Purpose { get; } = purpose;
+
+    public RangeKind Kind { get; } = RangePurpose.KindOf(purpose);
+
+    public RangeKindRules Rules => RangeKindRules.Of(Kind);
+
+    public RangeTarget Target { get; set; } = target;
+
+    public BlockRange Heights => Target.Range;
+
+    public DateTimeOffset? Deadline { get; init; }
+
+    /// <summary>When the range was requested; null if that was not recorded.</summary>
+    public DateTimeOffset? Began { get; init; }
+
+    public int Priority { get; set; }
+
+    public bool IsPaused { get; set; }
+
+    /// <summary>The owner that last paused the range; null if an administrator did, or none.</summary>
+    public string? PausedBy { get; set; }
+
+    /// <summary>The callers for which it runs. Null for OpSync's own, and if they were not recorded.</summary>
+    public List<RangeOwner>? Owners { get; set; }
+
+    /// <summary>True while the range neither fetches nor holds blocks.</summary>
+    public bool AwaitsPruning { get; set; }
+
+    /// <summary>True if a trusted source has confirmed the anchor.</summary>
+    public bool IsConfirmed { get; set; }
+
+    /// <summary>The response to the latest poll; null if there is none. This and the following members are not stored.</summary>
+    public RangeProgress? Progress { get; set; }
+
+    /// <summary>When its lease was last renewed; null until the first review, so a restart extends the lease once.</summary>
+    public TimeSpan? RenewedAt { get; set; }
+
+    /// <summary>True if it fetches its anchor even if another range has that height.</summary>
+    public bool TriesAnchor { get; set; }
+
+    public bool WasAnchorCanonical { get; set; }
+
+    /// <summary>Human-readable reason why the anchor is no longer usable; null if it is usable.</summary>
+    public string? AnchorProblem { get; set; }
+}
+
+/// <param name="Name">Name of the caller's token; empty without one.</param>
+/// <param name="HasWithdrawn">The entry remains, so that a repeated cancellation does not end the range for others.</param>
+internal sealed record RangeOwner(string Name, int Priority, bool HasWithdrawn = false);
