@@ -15,6 +15,7 @@ const string Usage = """
            soak CHAINS BLOCK-SECONDS MINUTES CONTAINER-MIB [OPSYNC]   with receipts and pruning, such as 100 2 60 1024
            scale RUNS [GROUP,...|all] OPSYNC [OPSYNC]   streams and backfills, in alternating runs; the groups are
                streams, followers, backfill, tip, restart, sqlite, distant, endpoint and gzip
+           memory BLOCKS,... [OPSYNC]   memory after streaming this many small blocks, such as 100000,1000000
            locks CHAINS DAYS [OPSYNC...]   locks per query with many partitions, such as 12 365
     modes:
       default   the clients have no other driver, which the silo has to detect
@@ -56,6 +57,9 @@ switch (args)
         return 0;
     case ["scale", string runs, .. string[] rest] when IsNumber(runs) && ScaleComparison.Parse(rest) is var (groups, programs):
         return await ScaleComparison.RunAsync(int.Parse(runs), groups, programs) ? 0 : 1;
+    case ["memory", string blocks, .. { Length: <= 1 } program] when blocks.Split(',').All(IsNumber):
+        await MemoryRun.RunAsync([.. blocks.Split(',').Select(ulong.Parse).Order()], OrThisBuild(program)[0]);
+        return 0;
     case ["locks", string chains, string days, .. string[] programs] when IsNumber(chains) && IsNumber(days):
         await LocksRun.RunAsync(int.Parse(chains), int.Parse(days), OrThisBuild(programs));
         return 0;

@@ -9,7 +9,7 @@ internal sealed class SingleProcess : IDisposable
     private readonly TempDirectory _directory = new();
     private readonly ChildProcess _process;
 
-    public SingleProcess(string program, JsonObject chain)
+    public SingleProcess(string program, JsonObject chain, string[]? flags = null, (string, string)[]? variables = null)
     {
         string address = $"127.0.0.1:{FreePort.Find()}";
         File.WriteAllText(_directory["opsync.json"], new JsonObject { ["chains"] = new JsonArray(chain) }.ToJsonString());
@@ -18,22 +18,29 @@ internal sealed class SingleProcess : IDisposable
             "up", "--config", _directory["opsync.json"], "--data-dir", _directory["data"], "--log-level", "warning",
             "--http-listen", address, "--p2p-listen", $"/ip4/127.0.0.1/tcp/{FreePort.Find()}",
             "--p2p-peer-rate", ScaleComparison.RateMax, "--fetch-endpoint-rate", ScaleComparison.RateMax,
-            .. GatewayClient.TokenFlags,
+            .. GatewayClient.TokenFlags, .. flags ?? [],
         ];
-        _process = new ChildProcess(program, arguments);
+        _process = new ChildProcess(program, arguments, variables ?? []);
         Gateway = new GatewayClient(new Uri($"http://{address}"));
     }
 
     public GatewayClient Gateway { get; }
+
+    public ChildProcess Process => _process;
 
     public TimeSpan ProcessorTime => _process.ProcessorTime;
 
     /// <summary>Waits for the start, and backfills a first range so that the runtime optimizes that code.</summary>
     public async Task WarmUpAsync(BlockRange range)
     {
+        await WaitForStartAsync();
+        await Gateway.BackfillAsync(range);
+    }
+
+    public async Task WaitForStartAsync()
+    {
         if (await _process.Output.ReadLineAsync().WaitAsync(MeasuredProcess.PhaseTimeout) is null)
             throw new IOException("OpSync exited during its start.");
-        await Gateway.BackfillAsync(range);
     }
 
     public void Dispose()

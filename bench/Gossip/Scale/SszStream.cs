@@ -19,11 +19,17 @@ internal sealed class SszStream(Stream body, StreamRoute route, ulong first) : I
 
     public long PayloadBytes { get; private set; }
 
+    /// <summary>The nominal size of each block, at most the default.</summary>
+    public int BlockBytes { get; set; } = ScaleComparison.BlockBytes;
+
+    /// <summary>Restarts the timeout, which otherwise covers the whole stream.</summary>
+    public void RenewTimeout() => _timeout.CancelAfter(MeasuredProcess.PhaseTimeout);
+
     /// <exception cref="IOException">The stream ended, or sent something else.</exception>
     public async Task ReadBlockAsync()
     {
         (ulong number, int length) = route == StreamRoute.Blocks ? await ReadPrefixAsync() : await ReadFramePrefixAsync();
-        if (number != Next || Math.Abs(length - ScaleComparison.BlockBytes) > SizeTolerance)
+        if (number != Next || Math.Abs(length - BlockBytes) > SizeTolerance)
             throw new IOException($"Received block {number} with {length} bytes. Expected all of block {Next}.");
         await FillAsync(length);
         PayloadBytes += length;
