@@ -11,8 +11,16 @@ internal static class StoredLinks
         this IBlockStore store, BlockId block, BlockId descendant, CancellationToken cancellationToken = default)
     {
         if (block.Number >= descendant.Number) return block == descendant;
-        BlockRange above = new(block.Number + 1, descendant.Number);
-        return await store.GetRunsAsync(above, TrustRank.Caller, cancellationToken) is [var run]
-            && run == new BlockRun(above, descendant.Hash, block.Hash);
+        return await store.FindAncestorAsync(descendant, block.Number, cancellationToken) == block;
+    }
+
+    /// <summary>Returns a block's ancestor at a lower height, or null unless canonical blocks link the two.</summary>
+    public static async Task<BlockId?> FindAncestorAsync(
+        this IBlockStore store, BlockId descendant, ulong number, CancellationToken cancellationToken = default)
+    {
+        if (number >= descendant.Number) return null;
+        BlockRange above = new(number + 1, descendant.Number);
+        if (await store.GetRunsAsync(above, TrustRank.Caller, cancellationToken) is not [var run]) return null;
+        return run.Range == above && run.LastHash == descendant.Hash ? new BlockId(number, run.FirstParentHash) : null;
     }
 }

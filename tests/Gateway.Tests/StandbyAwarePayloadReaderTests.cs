@@ -1,6 +1,8 @@
+using System.Text.Json.Nodes;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Payloads;
+using OpSync.Gateway.Tests.Kit;
 using OpSync.Hosting.Stores;
 using Xunit;
 
@@ -44,6 +46,22 @@ public sealed class StandbyAwarePayloadReaderTests
         Assert.Same(OfDatabase, await Create(OfDatabase, isStandby: true).GetByHashAsync(1, default, Token));
         Assert.Same(OfSilos, await Create(null, isStandby: true).GetByHashAsync(1, default, Token));
         Assert.Null(await Create(null, isStandby: false).GetByHashAsync(1, default, Token));
+    }
+
+    /// <summary>The standby is behind at every read, as one that is a few milliseconds behind can be.</summary>
+    [Fact]
+    public async Task Gateway_on_a_standby_that_is_behind_fetches_and_streams_missing_blocks()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync(payloads: static grains =>
+            new StandbyAwarePayloadReader(new FixedReader(null), new GrainPayloadReader(grains), static () => static () => true));
+        await gateway.FillAsync(281, 290);
+
+        string lines = await gateway.Client.GetStringAsync("/v1/chains/samples/stream?from=241&to=290&format=header", Token);
+
+        JsonNode[] records = [.. lines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static l => JsonNode.Parse(l)!)];
+        IEnumerable<JsonNode> blocks = records.Select(static r => r["block"]).OfType<JsonNode>();
+        Assert.Equal(Enumerable.Range(241, 50), blocks.Select(static b => (int)b["number"]!));
+        Assert.Equal("end", (string?)records[^1]["type"]);
     }
 
     private static StandbyAwarePayloadReader Create(ServedBlock? stored, bool isStandby) =>

@@ -143,6 +143,13 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         return await Alive().ReadLinksAsync(range, rankMin, cancellationToken);
     }
 
+    public async ValueTask<IReadOnlyList<Hash32>> ReadAncestorsAsync(
+        BlockId block, int countMax, CancellationToken cancellationToken)
+    {
+        await BeforeLookup;
+        return await Alive().ReadAncestorsAsync(block, countMax, cancellationToken);
+    }
+
     public ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         inner.ReadHeadersAsync(from, rankMin, countMax, cancellationToken);

@@ -110,6 +110,21 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Ancestors_are_read_downward_on_any_branch_until_a_block_is_missing()
+    {
+        TestChain fork = new(2, trunk: 1, splitAt: 7);
+        await Store.AppendAsync([.. Chain.Items(1, 3), .. Chain.Items(5, 9)], Token);
+        await Store.AppendAsync(fork.Items(7, 8, TrustRank.Signed), Token);
+
+        Assert.Equal([Chain.Hash(8), Chain.Hash(7)], await Store.ReadAncestorsAsync(Chain.Block(9).Id, 2, Token));
+        Assert.Equal(
+            [fork.Hash(7), Chain.Hash(6), Chain.Hash(5), Chain.Hash(4)],
+            await Store.ReadAncestorsAsync(fork.Block(8).Id, 100, Token));
+        Assert.Empty(await Store.ReadAncestorsAsync(fork.Block(9).Id, 100, Token));
+        Assert.Empty(await Store.ReadAncestorsAsync(new BlockId(ulong.MaxValue, Chain.Hash(9)), 100, Token));
+    }
+
+    [Fact]
     public async Task Headers_are_read_downward_until_a_block_or_its_header_is_missing()
     {
         AppendItem[] items = Chain.Items(3, 9);

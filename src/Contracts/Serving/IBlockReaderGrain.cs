@@ -16,6 +16,15 @@ public interface IBlockReaderGrain : IGrainWithIntegerKey
     [Alias("by-hash")]
     Task<StoredPayload?> GetByHash(Hash32 hash);
 
+    /// <summary>Returns the hashes of a block's ancestors, canonical or not, from its parent downward.</summary>
+    /// <param name="countMax">Maximum number of hashes, 1 to 1,024. They end earlier at a block that is not stored.</param>
+    [Alias("ancestors")]
+    Task<Hash32[]> GetAncestors(BlockId block, int countMax);
+
+    /// <summary>Returns a block's ancestor at a lower height, or null unless canonical blocks link the two.</summary>
+    [Alias("canonical-ancestor")]
+    Task<BlockId?> GetCanonicalAncestor(BlockId descendant, ulong number);
+
     /// <summary>Returns the contiguous runs of durable canonical blocks that overlap the span.</summary>
     [Alias("islands")]
     Task<BlockRunList> GetRuns(BlockRange span);

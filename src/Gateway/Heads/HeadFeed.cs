@@ -1,9 +1,9 @@
-using System.Buffers;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Serving;
+using OpSync.Gateway.Following;
 using OpSync.Gateway.Live;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Rpc;
@@ -11,18 +11,18 @@ using OpSync.Gateway.Rpc;
 namespace OpSync.Gateway.Heads;
 
 /// <summary>
-/// Follows a chain's stored head with a single long poll. Publishes each new block as an event with its header in execution
-/// client JSON format.
+/// Publishes each new block up to a chain's stored head as an event, with its header in execution client JSON format. The
+/// <see cref="ChainFollower"/> supplies the heads and the fork points.
 /// </summary>
 /// <remarks>
 /// <code>
 /// stored head:  5       8              7'            900
 /// published:            6 7 8    left: 6 7 8   6' 7'     gap: 8 to 644   645 ... 900
 /// </code>
-/// Published blocks that were reorged out are published again in a "left" event. They are found by following parent hashes to the
-/// common ancestor.
+/// Published blocks that were reorged out are published again in a "left" event.
 /// </remarks>
-internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockResolver blocks, TimeProvider time, ILogger log)
+internal sealed class HeadFeed(
+    GatewayChain chain, ChainFollower follower, IGrainFactory grains, BlockResolver blocks, TimeProvider time, ILogger log)
     : Feed(new LiveLog("", 2 * ReplayLimitOf(chain.Spec)))   // a reader that lags by at most half of the log misses nothing
 {
     /// <summary>Type of the event with a new block's header.</summary>
@@ -39,9 +39,6 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
     /// <summary>Type of the event for a reorg whose removed blocks can no longer be determined.</summary>
     public const string Lost = "lost";
 
-    /// <summary>Maximum supported reorg depth. The deepest observed reorg is less than a fifth of this.</summary>
-    private const int ReorgDepthMax = 10_000;
-
     /// <summary>Minimum number of heads published after a long gap, which applies to slow chains.</summary>
     public const int ReplayHeadsMin = 256;
 
@@ -54,12 +51,11 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
     private const int PageCount = 32;
     private const int PageBytes = 1 << 20;
 
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();
-    private long _sequence;
+    private HeadsReport? _report;
     private BlockId? _lastPublished;
     private (long Sequence, BlockId? Block) _cursor;
 
@@ -83,15 +79,14 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
 
     public override async Task RunAsync(CancellationToken cancellationToken)
     {
-        IHeadGrain heads = grains.GetHeads(chain.ChainId);
-        if (!_ready.Task.IsCompleted) await BeginAsync(heads);
+        if (!_ready.Task.IsCompleted) await BeginAsync();
         bool hasFailed = false;
         while (HasSubscribers)
         {
             try
             {
-                HeadsReport report = await heads.Wait(_sequence, WaitMax).WaitAsync(cancellationToken);
-                _sequence = report.Sequence;
+                HeadsReport report = await follower.Heads.WaitAsync(_report!).WaitAsync(cancellationToken);
+                _report = report;
                 await PublishNewHeadsAsync(report);
                 if (report.Sequence == 0)
                     // No silo serves the chain, so the poll returned immediately.
@@ -108,13 +103,12 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
         }
     }
 
-    private async Task BeginAsync(IHeadGrain heads)
+    private async Task BeginAsync()
     {
         try
         {
-            HeadsReport report = await heads.GetReport();
-            _sequence = report.Sequence;
-            _lastPublished = report.Stored;
+            _report = await follower.Heads.RefreshAsync();
+            _lastPublished = _report.Stored;
             lock (_lock) _cursor = (Log.Last, _lastPublished);
             _ready.TrySetResult();
         }
@@ -129,8 +123,7 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
     private async Task PublishNewHeadsAsync(HeadsReport report)
     {
         if (report.Stored is not { } stored || stored == _lastPublished) return;
-        IBlockReaderGrain reader = grains.GetReader(chain.ChainId);
-        await PublishReorgAsync(reader);
+        if (!await PublishReorgAsync(report)) return;
         ulong next = _lastPublished is { } published ? published.Number + 1 : report.From ?? stored.Number;
         if (next > stored.Number) return;
         ulong first = Math.Max(next, stored.Number - Math.Min(stored.Number, (ulong)ReplayLimitOf(chain.Spec) - 1));
@@ -142,47 +135,16 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
         _lastPublished = stored;
     }
 
-    /// <summary>Finds the reorged-out blocks, from a published block down to the common ancestor.</summary>
-    /// <returns>
-    /// Their headers for a <see cref="Reorged"/> event, possibly empty, and the common ancestor. Null if they cannot be
-    /// determined.
-    /// </returns>
-    public static async Task<(byte[] Headers, BlockId? Stayed)?> FindReorgedAsync(
-        ChainSpec chain, IBlockReaderGrain reader, BlockResolver blocks, BlockId? published)
-    {
-        List<byte[]> reorged = [];
-        while (published is { } block && await reader.GetRank(block) is null)
-        {
-            if (reorged.Count == ReorgDepthMax) return null;
-            if (await blocks.Payloads.GetByHashAsync(chain.ChainId, block.Hash) is not { } stored) return null;
-            reorged.Add(await blocks.ReadHeaderAsync(chain, stored));
-            published = block.Number == 0 ? null : new BlockId(block.Number - 1, stored.ParentHash);
-        }
-
-        reorged.Reverse();
-        ArrayBufferWriter<byte> headers = new();
-        for (int i = 0; i < reorged.Count; i++)
-        {
-            headers.Write(i == 0 ? "["u8 : ","u8);
-            headers.Write(reorged[i]);
-        }
-        if (reorged.Count > 0) headers.Write("]"u8);
-        return (headers.WrittenSpan.ToArray(), published);
-    }
-
     /// <summary>Publishes the blocks that were reorged out since they were published.</summary>
-    private async Task PublishReorgAsync(IBlockReaderGrain reader)
+    /// <returns>False if they are not known yet.</returns>
+    private async Task<bool> PublishReorgAsync(HeadsReport report)
     {
-        if (await FindReorgedAsync(chain.Spec, reader, blocks, _lastPublished) is var (headers, commonAncestor))
-        {
-            if (headers.Length > 0) Publish(Reorged, headers, commonAncestor);
-            _lastPublished = commonAncestor;
-        }
-        else
-        {
-            Publish(Lost, [], null);
-            _lastPublished = null;
-        }
+        if (_lastPublished is not { } last || await grains.GetReader(chain.ChainId).GetRank(last) is not null) return true;
+        RemovedHeads removed = await RemovedHeads.FindAsync(chain.Spec, follower, blocks, last, report);
+        if (removed is { IsLost: false, Kept: null }) return false;
+        Publish(removed.IsLost ? Lost : Reorged, removed.Headers, removed.Kept);
+        _lastPublished = removed.Kept;
+        return true;
     }
 
     /// <param name="top">The highest block of the chain after this event.</param>

@@ -18,6 +18,7 @@ using Microsoft.Net.Http.Headers;
 using OpSync.Contracts;
 using OpSync.Gateway.Dashboard;
 using OpSync.Gateway.Endpoints;
+using OpSync.Gateway.Following;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Live;
 using OpSync.Gateway.Problems;
@@ -86,7 +87,7 @@ public static class GatewayHosting
         services.AddSingleton<LiveSource>();
         services.AddSingleton<LiveFeeds>();
         services.AddSingleton<BlockPages>();
-        services.AddSingleton<ChainTips>();
+        services.AddSingleton<ChainFollowers>();
         services.AddSingleton<BlockDownload>();
         services.AddSingleton<ChainStream>();
         services.AddSingleton<BlockLoader>();

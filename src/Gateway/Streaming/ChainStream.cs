@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
+using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
@@ -10,9 +11,9 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>Sends the steps of a <see cref="ChainFollower"/> as an HTTP response of records.</summary>
+/// <summary>Sends the steps of a <see cref="StreamCursor"/> as an HTTP response of records.</summary>
 internal sealed class ChainStream(
-    BlockPages pages, PayloadSource payloads, ChainTips tips, IGrainFactory grains, Outages outages,
+    BlockPages pages, PayloadSource payloads, ChainFollowers followers, IGrainFactory grains, Outages outages,
     IHostApplicationLifetime lifetime, TimeProvider time, ILogger<ChainStream> log)
 {
     /// <summary>Interval for checking whether a progress record is due.</summary>
@@ -32,8 +33,9 @@ internal sealed class ChainStream(
         if (pages.Slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-streams", refusal.Text);
         using CancellationTokenSource stop =
             CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping);
-        ChunkFetcher fetcher = new(query, Guid.NewGuid().ToString("N"), grains, time);
-        ChainFollower follower = new(query, fetcher, payloads, tips, grains, time);
+        ChainFollower follower = followers.Of(query.ChainId);
+        ChunkFetcher fetcher = new(query, Guid.NewGuid().ToString("N"), follower, grains, time);
+        StreamCursor cursor = new(query, fetcher, follower, payloads, grains, time);
         RecordWriter records = new(context, chain, format, time);
 
         // Not awaited, because its last call may wait for a lost silo, and the response must end before that.
@@ -41,7 +43,7 @@ internal sealed class ChainStream(
         try
         {
             if (hasTags) await records.SendProgressAsync(query.From, query.To, waitsFor: null);
-            await new Session(context, pages, follower, records, query.To, time, stop.Token).RunAsync();
+            await new Session(context, pages, cursor, records, query.To, time, stop.Token).RunAsync();
         }
         catch (BlockPages.BudgetTimeoutException)
         {
@@ -80,7 +82,7 @@ internal sealed class ChainStream(
 
     /// <param name="stop">Ends waits, but no write, so that the error record follows a complete one.</param>
     private sealed class Session(
-        HttpContext context, BlockPages pages, ChainFollower follower, RecordWriter records, ulong? to, TimeProvider time,
+        HttpContext context, BlockPages pages, StreamCursor cursor, RecordWriter records, ulong? to, TimeProvider time,
         CancellationToken stop)
     {
         private const string AwaitsResponse = "A silo or the database has not responded yet.";
@@ -95,7 +97,7 @@ internal sealed class ChainStream(
         {
             while (true)
             {
-                _next = follower.Next;
+                _next = cursor.Next;
                 _size = (await pages.SendAsync(
                     Caller.Of(context), context.Response.BodyWriter, _size, StepAsync, Write, context.RequestAborted,
                     reserving => AwaitWithProgressAsync(reserving, AwaitsMemory))).Next;
@@ -107,7 +109,7 @@ internal sealed class ChainStream(
                     case StreamStep.Wait:
                         // The first record also shows the caller that its request was accepted.
                         if (!records.HasStarted) await SendProgressAsync(null);
-                        await AwaitWithProgressAsync(follower.WaitAsync(), AwaitsResponse);
+                        await AwaitWithProgressAsync(cursor.WaitAsync(), AwaitsResponse);
                         break;
                     case StreamStep.End end:
                         await records.SendEndAsync(end.Last);
@@ -122,7 +124,7 @@ internal sealed class ChainStream(
         private async Task<ServedPage> StepAsync(PageSize size)
         {
             stop.ThrowIfCancellationRequested();
-            Task<StreamStep> stepping = follower.StepAsync(size, stop);
+            Task<StreamStep> stepping = cursor.StepAsync(size, stop);
             await AwaitWithProgressAsync(stepping, AwaitsResponse);
             StreamStep step = await stepping;
             _step = step is StreamStep.Send ? null : step;   // the blocks must not outlive their reservation

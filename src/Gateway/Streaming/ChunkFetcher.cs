@@ -1,12 +1,14 @@
 using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
+using OpSync.Gateway.Following;
 using OpSync.Gateway.Streaming.Rules;
 
 namespace OpSync.Gateway.Streaming;
 
 /// <summary>Executes one stream's <see cref="ChunkPlan"/>: requests anchors and chunks, and keeps the stream's lease.</summary>
-internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGrainFactory grains, TimeProvider time)
+internal sealed class ChunkFetcher(
+    ChainStreamQuery query, string streamId, ChainFollower follower, IGrainFactory grains, TimeProvider time)
 {
     public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(10);
 
@@ -15,7 +17,8 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
 
     private (ulong Number, SourceAnchorResult Result, long At)? _latest;
     private bool _hasChunks;
-    private bool _awaitsChunk;   // the last request has found the current chunk incomplete
+    private ChunkRequest[] _awaited = [];   // the chunks of the last request, if it has found the first one incomplete
+    private Task<bool>? _hasEnded;   // the long poll since that request
     private volatile bool _isClosed;
 
     public ChunkPlan Plan { get; } = new(query);
@@ -35,9 +38,8 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
 
         if (_isClosed) return StreamProblems.Stopping;   // a request after the release would renew the lease
         _hasChunks = true;
-        ChunkStatus status = await Chain.RequestChunks(
+        ChunkStatus status = await RequestAsync(
             new ChunkDemand(streamId, query.Caller, Plan.Chunks) { AnchorRanks = Plan.AnchorRanks, Heads = bounds.Heads });
-        _awaitsChunk = status.State == ChunkState.Waiting;
         if (status.State != ChunkState.Conflict || !bounds.IsFollowed(wanted)) return Plan.Apply(status);
 
         // At these heights, the fleet's backfill replaces stored blocks of a dead branch.
@@ -45,15 +47,13 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
         return AwaitBackfill(wanted, bounds);
     }
 
-    /// <summary>Waits for the end of the current chunk's download, at most once per request and up to a timeout.</summary>
-    /// <returns>True if it has ended. False may also be returned before the timeout.</returns>
-    public async Task<bool> WaitForChunkAsync(TimeSpan timeout)
+    /// <summary>Waits for the end of the current chunk's download, for about a second.</summary>
+    /// <returns>True if it has ended. False may also be returned early.</returns>
+    public Task<bool> WaitForChunkAsync()
     {
-        if (!_awaitsChunk || Plan.Current is not { } chunk) return false;
-        _awaitsChunk = false;
-        bool hasEnded = false;
-        await TryCallAsync(async () => hasEnded = await Chain.WaitForChunk(chunk, timeout));
-        return hasEnded;
+        if (_awaited is [] || Plan.Current is not { } chunk) return Task.FromResult(false);
+        _hasEnded = follower.Chunks.WaitAsync(chunk);
+        return _hasEnded;
     }
 
     public static StreamStep AwaitBackfill(ulong number, StreamBounds bounds) =>
@@ -63,6 +63,7 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
     public async Task ReleaseAsync()
     {
         Plan.Clear();
+        _awaited = [];
         if (_hasChunks) _hasChunks = !await TryCallAsync(() => Chain.ReleaseChunks(streamId, isClosed: false));
     }
 
@@ -74,6 +75,19 @@ internal sealed class ChunkFetcher(ChainStreamQuery query, string streamId, IGra
     {
         _isClosed = true;
         return TryCallAsync(() => Chain.ReleaseChunks(streamId, isClosed: true));
+    }
+
+    /// <summary>The lease keeps a demand, so a stream sends its own only if it has changed, or if the wait is over.</summary>
+    private async Task<ChunkStatus> RequestAsync(ChunkDemand demand)
+    {
+        bool hasEnded = _hasEnded is { IsCompletedSuccessfully: true } poll && await poll;
+        _hasEnded = null;
+        bool isRepeat = !hasEnded && demand.Chunks.SequenceEqual(_awaited);
+        if (isRepeat && await follower.Chunks.RepeatAsync(demand) is { } waiting) return waiting;
+        if (_isClosed) return new ChunkStatus(ChunkState.Waiting, StreamProblems.Stopping.Detail);
+        ChunkStatus status = await Chain.RequestChunks(demand);
+        _awaited = status.State == ChunkState.Waiting ? demand.Chunks : [];
+        return status;
     }
 
     private async Task<SourceAnchorResult> FindAnchorAsync(ulong number)

@@ -16,6 +16,8 @@ namespace OpSync.Grains.Serving;
 [GrainType("blockreader")]
 internal sealed class BlockReaderGrain(IBlockStores stores) : Grain, IBlockReaderGrain
 {
+    private const int AncestorsMax = 1_024;
+
     private IBlockStore Store => stores.Find(ChainGrainKey.Parse(this))
         ?? throw new SiloNotReadyException($"This silo has no store for chain {ChainGrainKey.Parse(this)}.");
 
@@ -27,6 +29,11 @@ internal sealed class BlockReaderGrain(IBlockStores stores) : Grain, IBlockReade
 
     public async Task<StoredPayload?> GetByHash(Hash32 hash) =>
         await Store.GetAsync(hash, CancellationToken.None) is { } block ? ToPayload(block) : null;
+
+    public async Task<Hash32[]> GetAncestors(BlockId block, int countMax) =>
+        [.. await Store.ReadAncestorsAsync(block, Math.Clamp(countMax, 1, AncestorsMax), CancellationToken.None)];
+
+    public Task<BlockId?> GetCanonicalAncestor(BlockId descendant, ulong number) => Store.FindAncestorAsync(descendant, number);
 
     public async Task<BlockRunList> GetRuns(BlockRange span) =>
         new([.. await Store.GetRunsAsync(span, TrustRank.Signed, CancellationToken.None)]);

@@ -213,6 +213,17 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         return BlockLink.TakeLinked(links, range.First);
     }
 
+    public async ValueTask<IReadOnlyList<Hash32>> ReadAncestorsAsync(
+        BlockId block, int countMax, CancellationToken cancellationToken)
+    {
+        if (block.Number > StoreRules.NumberMax) return [];
+        List<BlockLink> links = await ListAsync(
+            "SELECT number, hash, parent FROM opsync_blocks WHERE chain_id = $1 AND number > $2 AND number <= $3",
+            static r => new BlockLink(r.Block(0), r.Hash(2)), cancellationToken, _chain, (long)block.Number - countMax,
+            (long)block.Number).ConfigureAwait(false);
+        return BlockLink.TraceAncestors(links, block);
+    }
+
     public async ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken)
     {

@@ -46,6 +46,12 @@ internal sealed class BlockQueries
         Link = database.Prepare("SELECT hash, parent FROM canonical WHERE number = ?1");
         Links = database.Prepare(
             "SELECT number, hash, parent FROM canonical WHERE number BETWEEN ?1 AND ?2 AND rank >= ?3 ORDER BY number");
+        AllLinks = database.Prepare("""
+            SELECT number, hash, parent FROM canonical WHERE number > ?1 AND number <= ?2
+            UNION ALL
+            SELECT s.number, s.hash, b.parent FROM side s CROSS JOIN blocks b
+            WHERE s.number > ?1 AND s.number <= ?2 AND b.id = s.block
+            """);
         if (version >= FirstWithHeaders)
         {
             Headers = database.Prepare("""
@@ -121,6 +127,9 @@ internal sealed class BlockQueries
 
     /// <summary>Number, hash and parent hash of the heights in a range.</summary>
     public Statement Links { get; }
+
+    /// <summary>The same for the blocks of all branches, above one height and up to another.</summary>
+    public Statement AllLinks { get; }
 
     /// <summary>Null for a file without headers.</summary>
     public Statement? Headers { get; }

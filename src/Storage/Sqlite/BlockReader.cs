@@ -91,6 +91,13 @@ internal sealed class BlockReader : IDisposable
         return BlockLink.TakeLinked(links, range.First);
     }
 
+    public IReadOnlyList<Hash32> ReadAncestors(BlockId block, int countMax)
+    {
+        List<BlockLink> links = _queries.AllLinks.Bind(1, (long)block.Number - countMax).Bind(2, (long)block.Number)
+            .List(static r => new BlockLink(r.Block(0), r.Hash(2)));
+        return BlockLink.TraceAncestors(links, block);
+    }
+
     public IReadOnlyList<StoredHeader> ReadHeaders(ulong from, TrustRank rankMin, int countMax)
     {
         if (_queries.Headers is not { } rows) return [];

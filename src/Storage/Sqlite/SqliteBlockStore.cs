@@ -141,6 +141,12 @@ public sealed class SqliteBlockStore : IBlockStore
             ? _threads.ReadAsync(r => r.ReadLinks(clipped, rankMin), cancellationToken)
             : new ValueTask<IReadOnlyList<BlockLink>>([]);
 
+    public ValueTask<IReadOnlyList<Hash32>> ReadAncestorsAsync(
+        BlockId block, int countMax, CancellationToken cancellationToken) =>
+        block.Number <= StoreRules.NumberMax
+            ? _threads.ReadAsync(r => r.ReadAncestors(block, countMax), cancellationToken)
+            : new ValueTask<IReadOnlyList<Hash32>>([]);
+
     public ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.ReadHeaders(from, rankMin, countMax), cancellationToken);

@@ -18,4 +18,20 @@ public readonly record struct BlockLink(BlockId Id, Hash32 ParentHash)
 
         return count == blocks.Count ? blocks : blocks[..count];
     }
+
+    /// <summary>Returns the hashes of a block's ancestors, from its parent downward, as far as the links reach.</summary>
+    /// <param name="blocks">Of any branches, in any order.</param>
+    public static List<Hash32> TraceAncestors(List<BlockLink> blocks, BlockId block)
+    {
+        Dictionary<BlockId, Hash32> parents = [];
+        foreach (BlockLink link in blocks) parents[link.Id] = link.ParentHash;
+        List<Hash32> ancestors = [];
+        while (block.Number > 0 && parents.TryGetValue(block, out Hash32 parent))
+        {
+            ancestors.Add(parent);
+            block = new BlockId(block.Number - 1, parent);
+        }
+
+        return ancestors;
+    }
 }

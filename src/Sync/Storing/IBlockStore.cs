@@ -121,6 +121,24 @@ public interface IBlockStore : IAsyncDisposable
     }
 
     /// <summary>
+    /// Returns the hashes of a block's ancestors, canonical or not, from its parent downward. They end with the first one that is
+    /// not stored, and are empty if the block itself is not.
+    /// </summary>
+    /// <param name="countMax">Maximum number of hashes, at least 1.</param>
+    async ValueTask<IReadOnlyList<Hash32>> ReadAncestorsAsync(BlockId block, int countMax, CancellationToken cancellationToken)
+    {
+        List<Hash32> ancestors = [];
+        while (ancestors.Count < countMax && block.Number > 0
+            && await GetAsync(block.Hash, cancellationToken) is { } stored && stored.Id == block)
+        {
+            ancestors.Add(stored.ParentHash);
+            block = new BlockId(block.Number - 1, stored.ParentHash);
+        }
+
+        return ancestors;
+    }
+
+    /// <summary>
     /// Reads canonical headers from a height downwards, without reading the blocks. Stops at the first height that is absent or
     /// has no stored header; blocks stored by older versions have none.
     /// </summary>

@@ -25,7 +25,8 @@ internal sealed class FakeChainTip
         StubProxy.Over(Heads.Over(inner), (method, _) => method.ReturnType == typeof(IBlockReaderGrain) ? _reader : null);
 
     /// <summary>Stores blocks of the main branch.</summary>
-    public void Grow(ulong first, ulong last)
+    /// <param name="isFinalized">True to move the safe and finalized heads too.</param>
+    public void Grow(ulong first, ulong last, bool isFinalized = false)
     {
         Store(TestChain.Right, first, last);
         Heads.Update(r => r with
@@ -34,6 +35,8 @@ internal sealed class FakeChainTip
             From = r.From ?? first,
             Stored = TestChain.Right.IdAt(last),
             Unsafe = HeadAt(TestChain.Right, last),
+            Safe = isFinalized ? HeadAt(TestChain.Right, last) : r.Safe,
+            Finalized = isFinalized ? HeadAt(TestChain.Right, last) : r.Finalized,
         });
     }
 
@@ -87,6 +90,9 @@ internal sealed class FakeChainTip
                 nameof(IBlockReaderGrain.GetRank) =>
                     Task.FromResult<byte?>(IsStored((BlockId)arguments[0]!) ? (byte)TrustRank.Signed : null),
                 nameof(IBlockReaderGrain.GetByHash) => Task.FromResult(Find((Hash32)arguments[0]!)),
+                nameof(IBlockReaderGrain.GetAncestors) => Task.FromResult(Trace((BlockId)arguments[0]!, (int)arguments[1]!)),
+                nameof(IBlockReaderGrain.GetCanonicalAncestor) =>
+                    Task.FromResult(FindCanonical((BlockId)arguments[0]!, (ulong)arguments[1]!)),
                 nameof(IBlockReaderGrain.GetRuns) => Task.FromResult(new BlockRunList([])),
                 _ => throw new NotSupportedException(method.Name),
             };
@@ -95,6 +101,21 @@ internal sealed class FakeChainTip
 
     private bool IsStored(BlockId block) =>
         _stored.TryGetValue(block.Number, out TestChain? chain) && chain.IdAt(block.Number) == block;
+
+    private BlockId? FindCanonical(BlockId descendant, ulong number)
+    {
+        bool isLinked = IsStored(descendant)
+            && _stored.Keys.Count(n => n > number && n <= descendant.Number) == (int)(descendant.Number - number);
+        return isLinked ? new BlockId(number, _stored[number + 1][number + 1].ParentHash) : null;
+    }
+
+    private static Hash32[] Trace(BlockId block, int countMax)
+    {
+        if (Find(block.Hash) is null) return [];
+        TestChain chain = TestChain.Right.IdAt(block.Number) == block ? TestChain.Right : TestChain.Fork;
+        int count = Math.Min(countMax, (int)block.Number);
+        return [.. Enumerable.Range(0, count).Select(depth => chain[block.Number - (ulong)depth].ParentHash)];
+    }
 
     /// <summary>Finds a block on either branch, because reorged blocks remain stored.</summary>
     private static StoredPayload? Find(Hash32 hash)

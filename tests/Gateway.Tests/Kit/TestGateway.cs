@@ -80,7 +80,8 @@ internal sealed class TestGateway : IAsyncDisposable
     public static async Task<TestGateway> OpenAsync(
         GatewayLimits? limits = null, bool tokens = true, bool openRead = false, bool collectsMetrics = false,
         WorldOptions? world = null, RpcLimits? rpc = null, string[]? hosts = null, string[]? cors = null,
-        Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null, TimeProvider? time = null)
+        Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null, TimeProvider? time = null,
+        Func<IGrainFactory, IPayloadReader>? payloads = null)
     {
         SiloWorld silo = await SiloWorld.StartAsync(world);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -91,7 +92,11 @@ internal sealed class TestGateway : IAsyncDisposable
         builder.Services.AddSingleton(time ?? PatientTime.ForAllWaits);
 
         // As in the program, payloads come from the store, unless the test replaces the grains.
-        if (grains is null && others is null)
+        if (payloads is not null)
+        {
+            builder.Services.AddSingleton(payloads(lasting));
+        }
+        else if (grains is null && others is null)
         {
             builder.Services.AddSingleton<IPayloadReader>(
                 new StorePayloadReader((_, _) => ValueTask.FromResult<IBlockStore?>(silo.Store)));

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
+using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Streaming;
@@ -55,15 +56,15 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
     public void Connect()
     {
         ChainStreamQuery resumed = query with { From = Next, Parent = SendsParent ? Last?.Hash : null };
-        ChunkFetcher fetcher = new(resumed, $"{name}/{++_connections}", world.World.Silo.Grains, Time);
-        _connection = fetcher;
-        _ = RenewAsync(fetcher);
 
         // Each connection has its own gateway, because all but one waiter of a shared task would continue on the thread pool.
         IGrainFactory grains = world.World.Silo.Grains;
         PayloadSource payloads = new(new GrainPayloadReader(grains), new Outages(Time), Time);
-        ChainTips tips = new(grains, payloads, Time);
-        _ = ReadAsync(fetcher, new ChainFollower(resumed, fetcher, payloads, tips, grains, Time));
+        ChainFollower follower = new(query.ChainId, grains, payloads, Time);
+        ChunkFetcher fetcher = new(resumed, $"{name}/{++_connections}", follower, grains, Time);
+        _connection = fetcher;
+        _ = RenewAsync(fetcher);
+        _ = ReadAsync(fetcher, new StreamCursor(resumed, fetcher, follower, payloads, grains, Time));
     }
 
     public void Disconnect()
@@ -87,16 +88,16 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
         }
     }
 
-    private async Task ReadAsync(ChunkFetcher connection, ChainFollower follower)
+    private async Task ReadAsync(ChunkFetcher connection, StreamCursor cursor)
     {
         try
         {
             while (_connection == connection && Violation is null)
             {
-                StreamStep step = await follower.StepAsync(PageSize.Smallest, CancellationToken.None);
+                StreamStep step = await cursor.StepAsync(PageSize.Smallest, CancellationToken.None);
                 if (_connection != connection) return;
                 Apply(step);
-                if (step is StreamStep.Wait) await follower.WaitAsync();
+                if (step is StreamStep.Wait) await cursor.WaitAsync();
                 if (step is StreamStep.Send send) await Task.Delay(BlockTime * send.Blocks.Length, Time);
             }
         }

@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Streaming;
@@ -15,7 +16,7 @@ public sealed class StreamPageTests
     private const ulong Top = 600;
 
     private readonly GrainWorld _world = Start();
-    private readonly ChainFollower _follower;
+    private readonly StreamCursor _cursor;
 
     /// <summary>Stores one run, and reads its first page.</summary>
     public StreamPageTests()
@@ -25,8 +26,9 @@ public sealed class StreamPageTests
         IGrainFactory grains = _world.Grains;
         TimeProvider time = _world.Time;
         PayloadSource payloads = new(new GrainPayloadReader(grains), new Outages(time), time);
-        ChunkFetcher fetcher = new(query, "stream", grains, time);
-        _follower = new ChainFollower(query, fetcher, payloads, new ChainTips(grains, payloads, time), grains, time);
+        ChainFollower follower = new(Chain.Id, grains, payloads, time);
+        ChunkFetcher fetcher = new(query, "stream", follower, grains, time);
+        _cursor = new StreamCursor(query, fetcher, follower, payloads, grains, time);
         ReadPage();
     }
 
@@ -54,7 +56,7 @@ public sealed class StreamPageTests
 
     private ServedBlock[] ReadPage()
     {
-        Task<StreamStep> step = _follower.StepAsync(PageSize.Smallest with { Count = PageLength }, CancellationToken.None);
+        Task<StreamStep> step = _cursor.StepAsync(PageSize.Smallest with { Count = PageLength }, CancellationToken.None);
         return Assert.IsType<StreamStep.Send>(_world.Wait(step)).Blocks;
     }
 }

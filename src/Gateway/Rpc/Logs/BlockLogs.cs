@@ -9,6 +9,7 @@ using OpSync.Codec.Trie;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
+using OpSync.Gateway.Following;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
@@ -18,7 +19,7 @@ namespace OpSync.Gateway.Rpc.Logs;
 /// <summary>Reads the receipts and logs of stored blocks.</summary>
 internal sealed class BlockLogs(
     IGrainFactory grains, BlockResolver blocks, ReceiptCache cache, GatewaySettings settings, TimeProvider time,
-    CallerMetrics metrics)
+    CallerMetrics metrics, ChainFollowers followers)
 {
     /// <summary>Maximum number of tracked single-block reads.</summary>
     private const int RecentRequestsMax = 256;
@@ -128,9 +129,12 @@ internal sealed class BlockLogs(
     public Task<LogCandidateBlocks> FindCandidatesAsync(GatewayChain chain, LogQuery query) =>
         grains.GetReceipts(chain.ChainId).Find(query);
 
-    /// <inheritdoc cref="HeadFeed.FindReorgedAsync"/>
-    public Task<(byte[] Headers, BlockId? Stayed)?> FindReorgedAsync(GatewayChain chain, BlockId published) =>
-        HeadFeed.FindReorgedAsync(chain.Spec, grains.GetReader(chain.ChainId), blocks, published);
+    /// <inheritdoc cref="RemovedHeads.FindAsync"/>
+    public async Task<RemovedHeads> FindRemovedAsync(GatewayChain chain, BlockId published)
+    {
+        ChainFollower follower = followers.Of(chain.ChainId);
+        return await RemovedHeads.FindAsync(chain.Spec, follower, blocks, published, await follower.Heads.GetRecentAsync());
+    }
 
     /// <summary>Returns a block's cached receipts, or null.</summary>
     public Receipt[]? FindCached(Hash32 block) =>

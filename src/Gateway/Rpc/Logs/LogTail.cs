@@ -85,9 +85,14 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
     public async Task<(LiveEvent? Event, bool IsLost)> CatchUpAsync(LiveLog heads, long cursor)
     {
         _at = 0;
-        if (_last is not { } last || await logs.FindReorgedAsync(chain, last) is not var (reorged, _)) return (null, true);
-        // The gap follows in a later call.
-        if (reorged.Length > 0) return (new LiveEvent("", cursor, HeadFeed.Reorged, "", reorged), false);
+        if (_last is not { } last) return (null, true);
+        if (await logs.IsGoneAsync(chain, last))
+        {
+            // The gap follows in a later call.
+            RemovedHeads removed = await logs.FindRemovedAsync(chain, last);
+            if (removed.Kept is null) return (null, removed.IsLost);
+            return (new LiveEvent("", cursor, HeadFeed.Reorged, "", removed.Headers), false);
+        }
 
         // End the gap below the latest head, which is more likely to be reorged.
         LiveEvent[] published = [.. heads.After(0, heads.KeysMax).Where(static e => e.Type == HeadFeed.Head)];

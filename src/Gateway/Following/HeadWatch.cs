@@ -1,25 +1,40 @@
 using OpSync.Contracts.Heads;
 
-namespace OpSync.Gateway.Streaming;
+namespace OpSync.Gateway.Following;
 
-/// <summary>Wakes all of a gateway's followers of one chain with a single long poll, which runs only while one waits.</summary>
+/// <summary>Wakes all of a gateway's readers of one chain with a single long poll, which runs only while one waits.</summary>
 /// <remarks>The head grain publishes a gossiped block once it is durable. Thread-safe.</remarks>
 internal sealed class HeadWatch(ulong chainId, IGrainFactory grains, TimeProvider time)
 {
     private static readonly TimeSpan PollDuration = TimeSpan.FromSeconds(1);
 
-    /// <summary>A poll that takes this long has probably gone to a dead silo, so a hedged request is sent.</summary>
+    /// <summary>A call that takes this long has probably gone to a dead silo, so a hedged request is sent.</summary>
     private static readonly TimeSpan HedgeDelay = TimeSpan.FromSeconds(3);
+
+    /// <summary>Maximum age of a report that counts as recent.</summary>
+    private static readonly TimeSpan RecentAge = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _lock = new();
     private HeadsReport? _latest;
+    private long _latestAt;
     private Task<HeadsReport>? _poll;
+    private Task<HeadsReport>? _refresh;
 
-    /// <summary>Requests a current report.</summary>
-    public async Task<HeadsReport> RefreshAsync()
+    /// <summary>The sequence number of the latest report; 0 before the first.</summary>
+    public long Sequence => Volatile.Read(ref _latest)?.Sequence ?? 0;
+
+    /// <summary>Requests a current report. A new reader needs one, because its caller may already know newer heads.</summary>
+    public Task<HeadsReport> RefreshAsync() => CallAsync(static (grain, _) => grain.GetReport());
+
+    /// <summary>Returns a recent report. All readers share the request, if one is necessary.</summary>
+    public Task<HeadsReport> GetRecentAsync()
     {
-        HeadsReport? before = Volatile.Read(ref _latest);
-        return Record(before, await grains.GetHeads(chainId).GetReport());
+        lock (_lock)
+        {
+            if (_latest is not null && time.GetElapsedTime(_latestAt) < RecentAge) return Task.FromResult(_latest);
+            if (_refresh is not { IsCompleted: false }) _refresh = RefreshAsync();
+            return _refresh;
+        }
     }
 
     /// <summary>Returns a report once the heads have changed, or after about a second.</summary>
@@ -31,26 +46,27 @@ internal sealed class HeadWatch(ulong chainId, IGrainFactory grains, TimeProvide
             HeadsReport latest = _latest!;
             if (latest.Sequence != known.Sequence) return Task.FromResult(latest);
             if (_poll is { IsCompleted: false }) return _poll;
-            _poll = PollAsync(latest);
-            _poll.Ignore();   // its followers may have left when it fails
+            _poll = CallAsync(static (grain, before) => grain.Wait(before!.Sequence, PollDuration));
+            _poll.Ignore();   // its readers may have left when it fails
             return _poll;
         }
     }
 
-    private async Task<HeadsReport> PollAsync(HeadsReport before)
+    private async Task<HeadsReport> CallAsync(Func<IHeadGrain, HeadsReport?, Task<HeadsReport>> call)
     {
+        HeadsReport? before = Volatile.Read(ref _latest);
         IHeadGrain grain = grains.GetHeads(chainId);
-        Task<HeadsReport> poll = grain.Wait(before.Sequence, PollDuration);
+        Task<HeadsReport> request = call(grain, before);
         try
         {
-            return Record(before, await poll.WaitAsync(HedgeDelay, time));
+            return Record(before, await request.WaitAsync(HedgeDelay, time));
         }
         catch (TimeoutException)
         {
             Task<HeadsReport> hedge = grain.GetReport();
-            poll.Ignore();
+            request.Ignore();
             hedge.Ignore();
-            Task<HeadsReport> first = await Task.WhenAny(poll, hedge);
+            Task<HeadsReport> first = await Task.WhenAny(request, hedge);
             return Record(before, await (first.IsCompletedSuccessfully ? first : hedge));
         }
     }
@@ -65,6 +81,7 @@ internal sealed class HeadWatch(ulong chainId, IGrainFactory grains, TimeProvide
         lock (_lock)
         {
             if (_latest is null || ReferenceEquals(_latest, before) || response.Sequence >= _latest.Sequence) _latest = response;
+            _latestAt = time.GetTimestamp();
             return _latest;
         }
     }

@@ -1,7 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
-using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
+using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Views;
@@ -13,14 +13,15 @@ namespace OpSync.Gateway.Streaming;
 /// Every read names a trusted descendant, a head or a chunk's anchor, and returns only blocks that link to it. Reorgs are found
 /// from hashes alone, so it does not matter whether they happened before the request.
 /// </remarks>
-internal sealed class ChainFollower(
-    ChainStreamQuery query, ChunkFetcher fetcher, PayloadSource payloads, ChainTips tips, IGrainFactory grains, TimeProvider time)
+internal sealed class StreamCursor(
+    ChainStreamQuery query, ChunkFetcher fetcher, ChainFollower follower, PayloadSource payloads, IGrainFactory grains,
+    TimeProvider time)
 {
-    /// <summary>Maximum depth of an announced reorg. Interop replaces up to about 1,500 blocks.</summary>
-    private const int ReorgDepthMax = 8_192;
-
-    /// <summary>Within this distance of the unsafe head, the streams of a gateway share their reads.</summary>
+    /// <summary>Within this distance of its head, a stream has caught up, and shares its reads with the others.</summary>
     private const ulong TipDistance = 8;
+
+    /// <summary>It keeps sharing them up to this distance, because a reorg or a new batch moves many blocks at once.</summary>
+    private const ulong SharedDistance = 8_192;
 
     /// <summary>Maximum age of the heads while the stream reads.</summary>
     private static readonly TimeSpan HeadsLifetime = TimeSpan.FromSeconds(1);
@@ -32,13 +33,13 @@ internal sealed class ChainFollower(
 
     private readonly StreamPosition _position = new(query);
     private readonly IBlockReaderGrain _reader = grains.GetReader(query.ChainId);
-    private readonly HeadWatch _watch = tips.HeadsOf(query.ChainId);
     private PageSize _size;
     private CancellationToken _aborted;
     private HeadsReport? _heads;
     private long _headsAt;
     private StreamBounds? _sentWithin;   // on an unfollowed chain, the bounds of the last step if it has sent blocks
     private bool _awaitsHead;
+    private bool _hasCaughtUp;
     private TimeSpan _pollInterval = PollIntervalMin;
     private (BlockId Tip, BlockId Head)? _unaffected;   // the last pair that showed no reorg
 
@@ -80,7 +81,7 @@ internal sealed class ChainFollower(
     {
         if (_awaitsHead)
         {
-            SetHeads(await _watch.WaitAsync(_heads!));
+            SetHeads(await follower.Heads.WaitAsync(_heads!));
             return;
         }
 
@@ -88,14 +89,14 @@ internal sealed class ChainFollower(
         if (fetcher.Plan.Current is null)
         {
             // A gap below the head is closed when the contiguous head advances. A chunk changes no head.
-            Task<HeadsReport> change = _watch.WaitAsync(_heads!);
+            Task<HeadsReport> change = follower.Heads.WaitAsync(_heads!);
             await Task.WhenAny(delay, change);
             if (change.IsCompleted) SetHeads(await change);
         }
         else
         {
             // The delay also limits the long poll, because a call through a dead silo is never answered.
-            Task<bool> ended = fetcher.WaitForChunkAsync(_pollInterval);
+            Task<bool> ended = fetcher.WaitForChunkAsync();
             await Task.WhenAny(delay, ended);
             if (ended.IsCompleted && !await ended) await delay;
         }
@@ -118,12 +119,13 @@ internal sealed class ChainFollower(
 
     private async Task<StreamBounds> FindBoundsAsync()
     {
-        if (AreHeadsOutdated) SetHeads(await _watch.RefreshAsync());
+        if (_heads is null) SetHeads(await follower.Heads.RefreshAsync());
+        else if (AreHeadsOutdated) SetHeads(await follower.Heads.GetRecentAsync());
         if (!IsBoundedByRuns) return StreamBounds.Of(_heads!, query.Head, query.Genesis);
 
         BlockRun[] runs = (await _reader.GetRuns(new BlockRange(_position.Tip?.Number ?? LowestWanted(), long.MaxValue))).Runs;
         bool hasNext = runs is [.., var highest] && highest.Range.Last >= Next;
-        return StreamBounds.OfUnfollowed(runs, hasNext ? [] : (await grains.GetChain(query.ChainId).GetReport()).Anchors);
+        return StreamBounds.OfUnfollowed(runs, hasNext ? [] : await follower.GetAnchorsAsync());
 
         ulong LowestWanted() => Math.Min(Next, query.To ?? Next);
     }
@@ -137,6 +139,7 @@ internal sealed class ChainFollower(
     private async Task<StreamStep> FindBlocksAsync(ulong wanted, StreamBounds bounds)
     {
         _awaitsHead = false;
+        _hasCaughtUp = wanted + (_hasCaughtUp ? SharedDistance : TipDistance) > bounds.Ceiling;
         if (bounds.Ceiling is not { } ceiling || wanted > ceiling)
         {
             await fetcher.ReleaseAsync();
@@ -145,17 +148,20 @@ internal sealed class ChainFollower(
         }
 
         fetcher.Plan.MoveTo(wanted);
-        if (!AwaitsChunk && await ReadNextAsync(wanted, ceiling, bounds) is { } step) return step;
+        bool awaitsBackfill = _pollInterval > PollIntervalMin && bounds.IsBackfilledSoon(wanted);
+        if (!AwaitsChunk && await ReadNextAsync(wanted, ceiling, bounds, willWait: awaitsBackfill) is { } step) return step;
         if (bounds.IsBackfilledSoon(wanted) || (!query.MayFetch && bounds.IsFollowed(wanted)))
             return ChunkFetcher.AwaitBackfill(wanted, bounds);
         if (!query.MayFetch) return StreamProblems.MayNotFetch(wanted);
 
         StreamStep otherwise = await fetcher.FetchAsync(wanted, ceiling, bounds);
-        return await ReadNextAsync(wanted, ceiling, bounds) ?? otherwise;
+        bool willWait = otherwise is StreamStep.Wait && AwaitsChunk;
+        return await ReadNextAsync(wanted, ceiling, bounds, willWait) ?? otherwise;
     }
 
+    /// <param name="willWait">True if the stream is waiting for the block, and continues to unless it is found.</param>
     /// <returns>Null if the wanted block is not stored, or links to no trusted descendant.</returns>
-    private async Task<StreamStep?> ReadNextAsync(ulong wanted, ulong ceiling, StreamBounds bounds)
+    private async Task<StreamStep?> ReadNextAsync(ulong wanted, ulong ceiling, StreamBounds bounds, bool willWait = false)
     {
         ulong last = wanted < Next ? wanted : Math.Min(ceiling, query.To ?? ceiling);
         if (fetcher.Plan is { Anchor: { } anchor, Current: { } chunk }
@@ -167,11 +173,7 @@ internal sealed class ChainFollower(
         BlockId[] heads = wanted == query.Genesis.Number ? [query.Genesis] : bounds.Heads;
         foreach (BlockId head in heads.Where(h => h.Number >= wanted))
         {
-            // Only here does an empty page always lead to a wait, which makes an outdated one harmless.
-            bool isAtTip = bounds.IsBackfilledSoon(wanted) && wanted + TipDistance > bounds.Unsafe?.Number;
-            ServedPage page = await (isAtTip
-                ? tips.ReadAsync(query.ChainId, _heads!.Sequence, wanted, last, head)
-                : ReadAsync(wanted, Math.Min(last, head.Number), head));
+            ServedPage page = await ReadBelowAsync(head, wanted, last, willWait, bounds);
             if (page.Blocks is []) continue;
             await fetcher.ReleaseAsync();
             return await AcceptAsync(page, head, hasSourceAnchor: false, bounds);
@@ -180,52 +182,43 @@ internal sealed class ChainFollower(
         return null;
     }
 
+    private async Task<ServedPage> ReadBelowAsync(BlockId head, ulong first, ulong last, bool willWait, StreamBounds bounds)
+    {
+        if (_hasCaughtUp || willWait)
+        {
+            // An empty shared page may be outdated. That is harmless only where it leads to a wait.
+            ServedPage shared = await follower.ReadAsync(first, last, head);
+            if (shared.Blocks is not [] || willWait || bounds.IsBackfilledSoon(first)) return shared;
+        }
+
+        return await ReadAsync(first, Math.Min(last, head.Number), head);
+    }
+
     private async Task<StreamStep> AcceptAsync(ServedPage page, BlockId descendant, bool hasSourceAnchor, StreamBounds bounds)
     {
         StreamStep? step = _position.Accept(page.Blocks, hasSourceAnchor);
         if (step is StreamStep.Send send) return send with { Buffers = page };
         page.Dispose();
         return step ?? await FindReorgAsync(descendant, bounds)
-            ?? new StreamStep.Wait("The blocks of a reorg are being backfilled.");
+            ?? new StreamStep.Wait($"Block {_position.Tip} was reorged out. The new branch below it is being backfilled.");
     }
 
-    /// <summary>Follows the parents of the caller's last block down to the common ancestor with a trusted block.</summary>
-    /// <remarks>It uses one trusted block throughout. During a reorg, two would return the stream to the old branch.</remarks>
+    /// <summary>Compares the caller's last block with a trusted block.</summary>
     /// <returns>Null if the caller's block is on the same branch, or if that cannot be determined yet.</returns>
     private async Task<StreamStep?> FindReorgAsync(BlockId head, StreamBounds bounds)
     {
         BlockId tip = _position.Tip!.Value;
         if (_unaffected == (tip, head)) return null;
-        bool isReorgedOut = false;
-        BlockId block = tip;
-        for (int depth = 0; depth <= ReorgDepthMax; depth++)
+        ForkPoint fork = await follower.Forks.FindAsync(tip, head);
+        if (fork is ForkPoint.None) _unaffected = (tip, head);
+        return fork switch
         {
-            if (block.Number <= head.Number)
-            {
-                Hash32? canonical = await FindCanonicalAsync(block.Number, head);
-                if (canonical == block.Hash && isReorgedOut) return _position.Rewind(block);
-                if (canonical == block.Hash) break;
-                if (canonical is null)
-                    return isReorgedOut && !bounds.IsFollowed(block.Number + 1) ? StreamProblems.UnknownParent(tip) : null;
-                isReorgedOut = true;
-            }
-
-            if (block.Number <= query.Genesis.Number) break;
-            if (await payloads.GetByHashAsync(query.ChainId, block.Hash) is not { } stored || stored.Block != block) break;
-            block = new BlockId(block.Number - 1, stored.ParentHash);
-        }
-
-        if (isReorgedOut) return StreamProblems.UnknownParent(tip);
-        _unaffected = (tip, head);
-        return null;
-    }
-
-    /// <summary>Returns the hash of a block's ancestor at a height; null if stored blocks do not link the two.</summary>
-    private async Task<Hash32?> FindCanonicalAsync(ulong number, BlockId head)
-    {
-        if (number == head.Number) return head.Hash;
-        using ServedPage page = await ReadAsync(number + 1, number + 1, head);
-        return page.Blocks is [var child] ? child.ParentHash : null;
+            ForkPoint.Found found => _position.Rewind(found.Ancestor),
+            ForkPoint.Untraceable => StreamProblems.UnknownParent(tip),
+            ForkPoint.Unlinked { IsReorgedOut: true } gap when !bounds.IsFollowed(gap.Number + 1) =>
+                StreamProblems.UnknownParent(tip),
+            ForkPoint.None or ForkPoint.Unlinked => null,
+        };
     }
 
     private Task<ServedPage> ReadAsync(ulong first, ulong last, BlockId descendant) => payloads.ReadPooledAsync(
