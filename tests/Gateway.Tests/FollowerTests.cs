@@ -125,7 +125,7 @@ public sealed class FollowerTests
         calls.Clear();
 
         await PollAsync();
-        Task<bool>[] waits = [.. streams.Select(static s => s.WaitForChunkAsync())];
+        Task<ChunkPoll>[] waits = [.. streams.Select(static s => s.WaitForChunkAsync())];
 
         Assert.Equal([nameof(IChainGrain.RequestChunks), nameof(IChainGrain.WaitForChunk)], calls);
 

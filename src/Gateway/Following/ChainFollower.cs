@@ -42,7 +42,7 @@ internal sealed class ChainFollower
         _reports = new(_ => KeepAsync());
         Heads = new HeadWatch(chainId, grains, time);
         Forks = new ForkFinder(chainId, grains, _recent, Heads, KeepAsync);
-        Chunks = new ChunkWatch(chainId, grains, KeepAsync);
+        Chunks = new ChunkWatch(chainId, grains, time, KeepAsync);
     }
 
     public HeadWatch Heads { get; }

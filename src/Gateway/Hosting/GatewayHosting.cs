@@ -18,7 +18,6 @@ using Microsoft.Net.Http.Headers;
 using OpSync.Contracts;
 using OpSync.Gateway.Dashboard;
 using OpSync.Gateway.Endpoints;
-using OpSync.Gateway.Following;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Live;
 using OpSync.Gateway.Problems;
@@ -87,7 +86,6 @@ public static class GatewayHosting
         services.AddSingleton<LiveSource>();
         services.AddSingleton<LiveFeeds>();
         services.AddSingleton<BlockPages>();
-        services.AddSingleton<ChainFollowers>();
         services.AddSingleton<BlockDownload>();
         services.AddSingleton<ChainStream>();
         services.AddSingleton<BlockLoader>();

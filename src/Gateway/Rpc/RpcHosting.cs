@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using OpSync.Codec.Receipts;
+using OpSync.Gateway.Following;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Rpc.Filters;
@@ -34,6 +35,7 @@ public static class RpcHosting
         services.TryAddSingleton<IPayloadReader, GrainPayloadReader>();
         services.AddSingleton<PayloadSource>();
         services.AddSingleton<HeadsReportCache>();
+        services.AddSingleton<ChainFollowers>();
         services.AddSingleton<HeadFeeds>();
         services.AddSingleton<RpcBudgets>();
         services.AddSingleton<OnDemandBlocks>();

@@ -18,7 +18,7 @@ internal sealed class ChunkFetcher(
     private (ulong Number, SourceAnchorResult Result, long At)? _latest;
     private bool _hasChunks;
     private ChunkRequest[] _awaited = [];   // the chunks of the last request, if it has found the first one incomplete
-    private Task<bool>? _hasEnded;   // the long poll since that request
+    private Task<ChunkPoll>? _poll;   // the long poll since that request
     private volatile bool _isClosed;
 
     public ChunkPlan Plan { get; } = new(query);
@@ -48,12 +48,11 @@ internal sealed class ChunkFetcher(
     }
 
     /// <summary>Waits for the end of the current chunk's download, for about a second.</summary>
-    /// <returns>True if it has ended. False may also be returned early.</returns>
-    public Task<bool> WaitForChunkAsync()
+    public Task<ChunkPoll> WaitForChunkAsync()
     {
-        if (_awaited is [] || Plan.Current is not { } chunk) return Task.FromResult(false);
-        _hasEnded = follower.Chunks.WaitAsync(chunk);
-        return _hasEnded;
+        if (_awaited is [] || Plan.Current is not { } chunk) return Task.FromResult(ChunkPoll.NotRunning);
+        _poll = follower.Chunks.WaitAsync(chunk);
+        return _poll;
     }
 
     public static StreamStep AwaitBackfill(ulong number, StreamBounds bounds) =>
@@ -80,8 +79,8 @@ internal sealed class ChunkFetcher(
     /// <summary>The lease keeps a demand, so a stream sends its own only if it has changed, or if the wait is over.</summary>
     private async Task<ChunkStatus> RequestAsync(ChunkDemand demand)
     {
-        bool hasEnded = _hasEnded is { IsCompletedSuccessfully: true } poll && await poll;
-        _hasEnded = null;
+        bool hasEnded = _poll is { IsCompletedSuccessfully: true } poll && await poll == ChunkPoll.Ended;
+        _poll = null;
         bool isRepeat = !hasEnded && demand.Chunks.SequenceEqual(_awaited);
         if (isRepeat && await follower.Chunks.RepeatAsync(demand) is { } waiting) return waiting;
         if (_isClosed) return new ChunkStatus(ChunkState.Waiting, StreamProblems.Stopping.Detail);

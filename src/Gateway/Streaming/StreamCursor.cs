@@ -96,9 +96,9 @@ internal sealed class StreamCursor(
         else
         {
             // The delay also limits the long poll, because a call through a dead silo is never answered.
-            Task<bool> ended = fetcher.WaitForChunkAsync();
-            await Task.WhenAny(delay, ended);
-            if (ended.IsCompleted && !await ended) await delay;
+            Task<ChunkPoll> poll = fetcher.WaitForChunkAsync();
+            await Task.WhenAny(delay, poll);
+            if (poll.IsCompleted && await poll == ChunkPoll.NotRunning) await delay;
         }
 
         _pollInterval = _pollInterval * 1.25 < PollIntervalMax ? _pollInterval * 1.25 : PollIntervalMax;
