@@ -48,9 +48,11 @@ internal sealed class ChunkFetcher(
     }
 
     /// <summary>Waits for the end of the current chunk's download, for about a second.</summary>
+    /// <remarks>It polls once per request. A stream that waits for something else would spin on an ended chunk.</remarks>
     public Task<ChunkPoll> WaitForChunkAsync()
     {
-        if (_awaited is [] || Plan.Current is not { } chunk) return Task.FromResult(ChunkPoll.NotRunning);
+        if (_poll is not null || _awaited is [] || Plan.Current is not { } chunk)
+            return Task.FromResult(ChunkPoll.NotRunning);
         _poll = follower.Chunks.WaitAsync(chunk);
         return _poll;
     }
