@@ -40,7 +40,7 @@ internal sealed class ForkFinder(ulong chainId, IGrainFactory grains, RecentBloc
             {
                 if (await FindAncestorAsync(canonical, block.Number) is not { } ancestor)
                     return new ForkPoint.Unlinked(block.Number, isReorgedOut);
-                if (ancestor == block) return isReorgedOut ? new ForkPoint.Found(block) : new ForkPoint.None();
+                if (ancestor == block) return isReorgedOut ? await ConfirmAsync(block, head) : new ForkPoint.None();
 
                 // The reader may have come from a gateway that already knows a newer head.
                 if (!isReorgedOut && !await IsCanonicalAsync(head)) return new ForkPoint.Unlinked(block.Number, false);
@@ -54,6 +54,11 @@ internal sealed class ForkFinder(ulong chainId, IGrainFactory grains, RecentBloc
 
         return isReorgedOut ? new ForkPoint.Untraceable() : new ForkPoint.None();
     }
+
+    /// <summary>Until the new branch is canonical down to the fork point, a reader would get the old blocks again.</summary>
+    private async Task<ForkPoint> ConfirmAsync(BlockId ancestor, BlockId head) =>
+        await ReadCanonicalAsync(head, ancestor.Number) == ancestor
+            ? new ForkPoint.Found(ancestor) : new ForkPoint.Unlinked(ancestor.Number, IsReorgedOut: true);
 
     private async ValueTask<BlockId?> FindAncestorAsync(BlockId descendant, ulong number)
     {

@@ -40,6 +40,7 @@ internal sealed class StreamCursor(
     private StreamBounds? _sentWithin;   // on an unfollowed chain, the bounds of the last step if it has sent blocks
     private bool _awaitsHead;
     private bool _hasCaughtUp;
+    private long? _reorgSequence;   // of the heads with which the last reorg was found
     private TimeSpan _pollInterval = PollIntervalMin;
     private (BlockId Tip, BlockId Head)? _unaffected;   // the last pair that showed no reorg
 
@@ -184,7 +185,9 @@ internal sealed class StreamCursor(
 
     private async Task<ServedPage> ReadBelowAsync(BlockId head, ulong first, ulong last, bool willWait, StreamBounds bounds)
     {
-        if (_hasCaughtUp || willWait)
+        // The report that revealed a reorg may still have a lower head on the old branch, whose pages may still be shared.
+        bool mayBeReorgedOut = _reorgSequence == _heads!.Sequence && head != bounds.Unsafe;
+        if ((_hasCaughtUp || willWait) && !mayBeReorgedOut)
         {
             // An empty shared page may be outdated. That is harmless only where it leads to a wait.
             ServedPage shared = await follower.ReadAsync(first, last, head);
@@ -211,6 +214,7 @@ internal sealed class StreamCursor(
         if (_unaffected == (tip, head)) return null;
         ForkPoint fork = await follower.Forks.FindAsync(tip, head);
         if (fork is ForkPoint.None) _unaffected = (tip, head);
+        if (fork is ForkPoint.Found) _reorgSequence = _heads!.Sequence;
         return fork switch
         {
             ForkPoint.Found found => _position.Rewind(found.Ancestor),
