@@ -15,7 +15,7 @@ public enum HoldKind : byte
     /// <summary>A range of OpSync itself holds its blocks while it is open.</summary>
     OwnRange = 3,
 
-    /// <summary>A posted range holds its blocks while it is open.</summary>
+    /// <summary>A posted range holds its blocks while it is open, unless it is idle while streams wait for pruning.</summary>
     PostedRange = 4,
 
     /// <summary>A posted range that has completed holds its blocks for up to 30 minutes, so that they can be read.</summary>

@@ -41,7 +41,7 @@ public enum StallReason
     /// </summary>
     RulesMismatch,
 
-    /// <summary>It has not started, because its heights are about to be pruned.</summary>
+    /// <summary>It does not run, because its heights are about to be pruned.</summary>
     WaitingForPruning,
 
     /// <summary>It completed, and some or all of its blocks have since been pruned.</summary>

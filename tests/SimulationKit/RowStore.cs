@@ -30,6 +30,9 @@ internal abstract class RowStore(StoredChain rows) : IBlockStore
     /// <summary>Pruning deletes its blocks when the returned task completes.</summary>
     public Func<Task> PruningDelay { get; set; } = static () => Task.CompletedTask;
 
+    /// <summary>A query for the runs from a height completes when the returned task does.</summary>
+    public Func<ulong, Task>? RunsDelay { get; set; }
+
     /// <summary>The reason why the store reports that it is full, or null.</summary>
     public string? Problem { get; set; }
 
@@ -121,11 +124,12 @@ internal abstract class RowStore(StoredChain rows) : IBlockStore
             ? new BlockId(run.Range.Last, run.LastHash) : null);
     }
 
-    public ValueTask<IReadOnlyList<BlockRun>> GetRunsAsync(
+    public async ValueTask<IReadOnlyList<BlockRun>> GetRunsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         Before(nameof(GetRunsAsync), range.First);
-        return new(rows.Runs(range, rankMin));
+        if (RunsDelay is not null) await RunsDelay(range.First);
+        return rows.Runs(range, rankMin);
     }
 
     public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)

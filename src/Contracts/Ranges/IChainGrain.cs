@@ -6,7 +6,7 @@ using Orleans.Concurrency;
 namespace OpSync.Contracts.Ranges;
 
 /// <summary>Anchors, open ranges, open streams and peers of one chain. Keyed by chain id.</summary>
-/// <remarks>Every call for a stream is idempotent.</remarks>
+/// <remarks>Every call for a stream is idempotent, and interleaves, so that fork choice never waits behind one.</remarks>
 [Alias("opsync.IChainGrain"), Version(2)]
 public interface IChainGrain : IGrainWithIntegerKey
 {
@@ -50,13 +50,18 @@ public interface IChainGrain : IGrainWithIntegerKey
     [Alias("report-pruning")]
     Task ReportPruning(bool isRunning);
 
+    /// <summary>Reports the hold outside this grain that keeps blocks that are due, so that a wait can name it.</summary>
+    /// <param name="holder">Human-readable description of the holder.</param>
+    [Alias("report-hold")]
+    Task ReportHold(ulong first, HoldKind kind, string holder);
+
     /// <summary>Registers a stream, or renews its lease and that of its chunks. A lease lasts 45 s.</summary>
-    [Alias("renew-stream")]
+    [Alias("renew-stream"), AlwaysInterleave]
     Task RenewStream(string streamId);
 
     /// <summary>Replaces the chunks that a stream needs, and starts those that the limits allow.</summary>
     /// <returns>The status of the first chunk.</returns>
-    [Alias("request-chunks")]
+    [Alias("request-chunks"), AlwaysInterleave]
     Task<ChunkStatus> RequestChunks(ChunkDemand demand);
 
     /// <summary>Long poll that waits until the range of a requested chunk has ended.</summary>
@@ -67,7 +72,7 @@ public interface IChainGrain : IGrainWithIntegerKey
 
     /// <summary>Releases a stream's chunks. Those that no other stream needs end.</summary>
     /// <param name="isClosed">True if the stream has ended.</param>
-    [Alias("release-chunks")]
+    [Alias("release-chunks"), AlwaysInterleave]
     Task ReleaseChunks(string streamId, bool isClosed);
 
     /// <summary>Registers a silo as serving this chain.</summary>
@@ -89,7 +94,7 @@ public interface IChainGrain : IGrainWithIntegerKey
     Task<ChainReport> GetReport();
 
     /// <summary>Reports that a range ended. May be lost, duplicated or delayed.</summary>
-    [Alias("range-moved"), OneWay]
+    [Alias("range-moved"), OneWay, AlwaysInterleave]
     Task RangeStateChanged(RangeStateChange change);
 
     /// <summary>Reports that a peer became usable or unusable. May be lost, duplicated or delayed.</summary>

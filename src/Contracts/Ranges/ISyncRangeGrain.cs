@@ -58,6 +58,10 @@ public interface ISyncRangeGrain : IGrainWithStringKey
     [Alias("cancel")]
     Task Cancel();
 
+    /// <summary>Deletes the stored state of an internal range, after canceling the range if it is open. Idempotent.</summary>
+    [Alias("delete")]
+    Task Delete();
+
     /// <summary>Returns a status snapshot.</summary>
     [Alias("get")]
     Task<RangeReport> GetReport();
@@ -127,7 +131,7 @@ public sealed record RangeContext(
     /// <summary>When completed ranges must stop delaying pruning; null while they do not delay it.</summary>
     [Id(7)] public DateTimeOffset? ReadLimit { get; init; }
 
-    /// <summary>True if the range must not start yet, because its heights are about to be pruned.</summary>
+    /// <summary>True if the range must not run, because its heights are about to be pruned.</summary>
     [Id(8)] public bool AwaitsPruning { get; init; }
 
     /// <summary>The caller whose share of each peer the range uses.</summary>

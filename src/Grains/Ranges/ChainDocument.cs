@@ -36,6 +36,9 @@ internal sealed class ChainDocument : IDocument
     /// <summary>Ended user-requested ranges, oldest first.</summary>
     public List<string> Ended { get; set; } = [];
 
+    /// <summary>Ended internal ranges whose own documents may still be stored; null if there are none.</summary>
+    public List<string>? Discarded { get; set; }
+
     /// <summary>Holds of completed ranges; null if there are none, as in a document of 0.5.0.</summary>
     public List<ReadHold>? ReadHolds { get; set; }
 
@@ -54,6 +57,7 @@ internal sealed class ChainDocument : IDocument
     {
         Ranges = Ranges.ConvertAll(static r => r.ToRange()),
         Ended = [.. Ended],
+        Discarded = [.. Discarded ?? []],
         ReadHolds = [.. ReadHolds ?? []],
         ReadDelay = DelayedPruning,
         PruningBelow = PruningBelow,
@@ -65,6 +69,7 @@ internal sealed class ChainDocument : IDocument
     {
         Ranges = state.Ranges.ConvertAll(RangeEntry.From);
         Ended = [.. state.Ended];
+        Discarded = state.Discarded.Count > 0 ? [.. state.Discarded] : null;
         ReadHolds = state.ReadHolds.Count > 0 ? [.. state.ReadHolds] : null;
         DelayedPruning = state.ReadDelay;
         PruningBelow = state.PruningBelow;

@@ -5,6 +5,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Chains;
+using OpSync.Sync.Holds;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
@@ -37,6 +38,8 @@ internal sealed class ChainGrain(
     private RangeOpener _opener = null!;
     private RangeCommander _ranges = null!;
     private ChunkProvider _chunks = null!;
+    private Task _latestWrite = Task.CompletedTask;
+    private Task _previousWrite = Task.CompletedTask;
 
     private ulong ChainId => ChainGrainKey.Parse(this);
 
@@ -54,6 +57,8 @@ internal sealed class ChainGrain(
         _chunks = new ChunkProvider(ChainId, _core, _anchors, _opener, stores, CommitAsync, time);
         this.RegisterGrainTimer(
             ReviewAsync, new GrainTimerCreationOptions { DueTime = ReviewPeriod, Period = ReviewPeriod, KeepAlive = true });
+        this.RegisterGrainTimer(
+            ReviewChunksAsync, new GrainTimerCreationOptions(ReviewPeriod, ReviewPeriod) { Interleave = true });
         return Task.CompletedTask;
     }
 
@@ -87,7 +92,8 @@ internal sealed class ChainGrain(
 
     public async Task RangeStateChanged(RangeStateChange change)
     {
-        if (!change.State.HasEnded() || _core.State.Find(change.RangeId) is null) return;
+        // The call that cancels a range also closes it, and must not return before that is complete.
+        if (!change.State.HasEnded() || change.State == RangeState.Cancelled || _core.State.Find(change.RangeId) is null) return;
         ChainDecision decision = new();
         await _ranges.CloseAsync(change.RangeId, decision);
         await CommitAsync(decision);
@@ -106,6 +112,12 @@ internal sealed class ChainGrain(
         ChainDecision decision = new();
         _core.Holds.OnPruning(isRunning, Now, decision);
         return CommitAsync(decision);
+    }
+
+    public Task ReportHold(ulong first, HoldKind kind, string holder)
+    {
+        _core.Holds.OnReported(new Hold(first, kind, holder), Now);
+        return Task.CompletedTask;
     }
 
     public Task RenewStream(string streamId)
@@ -218,17 +230,23 @@ internal sealed class ChainGrain(
     private async Task ReviewAsync()
     {
         await ConfirmEpochAsync();
-        _core.Streams.RemoveExpired(Now.Steady);
-        await LogFailureAsync("range", _chunks.EndExpiredAsync());
         ChainDecision decision = new();
         _core.Review(Now, decision);
-        await PollAsync([.. _core.State.Ranges], decision);
+        await PollAsync(_core.State.Ranges.FindAll(static r => r.Kind != RangeKind.Chunk), decision);
 
         // Activating a peer's grain makes it send an update.
         string[] silent = _core.State.Ranges.Count > 0 ? _peers.TakeSilent() : [];
         await Task.WhenAll(silent.Select(id => LogFailureAsync("peer", GrainFactory.GetPeer(id).GetReport())));
         await RaiseAsync();
         if (HasFailedWrite) await TryAsync(SaveAsync());   // otherwise a newly known peer would never be persisted
+    }
+
+    /// <summary>The part of the review whose work grows with the streams. It interleaves, so it never delays the tip.</summary>
+    private async Task ReviewChunksAsync()
+    {
+        await LogFailureAsync("range", _chunks.ReviewAsync());
+        await PollAsync(_core.State.Ranges.FindAll(static r => r.Kind == RangeKind.Chunk), new ChainDecision());
+        await LogFailureAsync("range", Task.WhenAll(_core.State.Discarded.ToArray().Select(_ranges.DeleteAsync)));
     }
 
     /// <summary>Checks the disk and the ranges' anchors, commits that with a decision, and then polls the ranges.</summary>
@@ -263,6 +281,8 @@ internal sealed class ChainGrain(
             throw;
         }
 
+        foreach (OpenRange range in decision.Closed.Where(static r => r.Rules.IsInternal))
+            _ranges.DeleteAsync(range.Id).Ignore();   // the review repeats it after a failure
         if (decision is { Commands: [], MustNotify: false }) return;
         await ConfirmEpochAsync();
         if (decision.Commands is [])
@@ -282,10 +302,13 @@ internal sealed class ChainGrain(
         }
     }
 
+    /// <remarks>Changes share a write that has not begun, so a change of the head never queues behind many writes.</remarks>
     private Task SaveAsync()
     {
         Document.Update(_core.State);
-        return WriteAsync();
+        if (!_previousWrite.IsCompleted) return _latestWrite;
+        _previousWrite = _latestWrite;
+        return _latestWrite = WriteAsync();
     }
 
     /// <summary>

@@ -8,6 +8,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Grains.Ranges;
 
 /// <summary>Answers a stream's request for a chunk: finds its blocks in the store, or opens a range for them.</summary>
+/// <remarks>Its calls interleave with all others, so the core may have changed after each await.</remarks>
 /// <param name="commit">Executes a decision.</param>
 internal sealed class ChunkProvider(
     ulong chainId, ChainCore core, ChainAnchors anchors, RangeOpener opener, IBlockStores stores,
@@ -19,8 +20,12 @@ internal sealed class ChunkProvider(
     /// <summary>Maximum duration of a long poll. Orleans deactivates or migrates a grain only after its calls end.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
 
-    private readonly StreamWaitReporter _waits = new(core);
+    /// <summary>Time for which streams share one read of the stored runs, which is the most expensive query.</summary>
+    private static readonly TimeSpan RetentionLifetime = TimeSpan.FromSeconds(1);
+
+    private readonly StreamWaitReporter _waits = new(chainId, core);
     private readonly Dictionary<string, TaskCompletionSource> _ends = [];   // by range id, for long polls
+    private (Task Read, TimeSpan At)? _retention;
 
     private ChainTime Now => time.GetChainTime();
 
@@ -33,16 +38,28 @@ internal sealed class ChunkProvider(
     public async Task<ChunkStatus> ProvideAsync(ChunkDemand demand)
     {
         ChunkKey[] chunks = Array.ConvertAll(demand.Chunks, ChainMessages.ToKey);
+        bool dropsChunk = core.Streams.Find(demand.StreamId)?.Chunks.Except(chunks).Any() == true;
         StreamLease lease = core.Streams.Demand(demand.StreamId, demand.Caller, chunks, Now.Steady);
-        await EndExpiredAsync();
-        if (!await IsAnchorAcceptedAsync(demand)) return new ChunkStatus(ChunkState.NoAnchor, "");
-        (ChunkStatus first, StreamWaitCause? wait) = await ProvideAsync(demand.Caller, chunks[0], isLookAhead: false);
-        lease.Wait = wait;
+        StreamWaitCause? known = core.Chunks.FindKnownWait(lease, Now);
+        if (dropsChunk) await EndExpiredAsync();
+        if (known is null && !await IsAnchorAcceptedAsync(demand))
+        {
+            lease.Wait = null;
+            lease.LookedUpAt = null;
+            return new ChunkStatus(ChunkState.NoAnchor, "");
+        }
+
+        (ChunkStatus first, StreamWaitCause? wait) =
+            known is { } cause ? Waiting(chunks[0], cause) : await ProvideAsync(demand.Caller, chunks[0], isLookAhead: false);
+        lease.Wait = wait == StreamWaitCause.Fetching ? null : wait;
+        if (known is null) lease.LookedUpAt = Now.Steady;
 
         // Without its first chunk, a stream cannot read the others, and they would delay pruning.
         for (int i = 1; i < chunks.Length && core.Chunks.Find(chunks[i - 1]) is not null; i++)
         {
-            if (core.Chunks.Find(chunks[i]) is null) await ProvideAsync(demand.Caller, chunks[i], isLookAhead: true);
+            if (core.Chunks.Find(chunks[i]) is not null) continue;
+            if (core.Chunks.CheckAdmission(chunks[i], demand.Caller, isLookAhead: true, Now) is null)
+                await ProvideAsync(demand.Caller, chunks[i], isLookAhead: true);
         }
 
         return first;
@@ -69,12 +86,21 @@ internal sealed class ChunkProvider(
 
     public Task ReleaseAsync(string streamId, bool isClosed)
     {
+        bool hadChunks = core.Streams.Find(streamId) is { Chunks: not [] };
         if (isClosed) core.Streams.Close(streamId);
         else core.Streams.Demand(streamId, caller: "", [], Now.Steady);
-        return EndExpiredAsync();
+        return hadChunks ? EndExpiredAsync() : Task.CompletedTask;
     }
 
-    public Task EndExpiredAsync()
+    /// <summary>Ends the expired leases and chunks, and finds out whether pruning has made room for waiting streams.</summary>
+    public async Task ReviewAsync()
+    {
+        core.Streams.RemoveExpired(Now.Steady);
+        await EndExpiredAsync();
+        if (core.Streams.AwaitPruning) await UpdateRetentionAsync();
+    }
+
+    private Task EndExpiredAsync()
     {
         ChainDecision decision = new();
         core.Chunks.EndExpired(Now, decision);
@@ -114,7 +140,7 @@ internal sealed class ChunkProvider(
         if (chunk is not null && isStored) return (stored, null);
         if (chunk is not null) core.Chunks.Remove(chunk);   // pruned manually, or on a full disk
 
-        await ReadRetentionAsync();
+        await UpdateRetentionAsync();
         StreamWaitCause? wait = core.Chunks.CheckAdmission(key, caller, isLookAhead, Now);
         if (!isStored) return wait is { } cause ? Waiting(key, cause) : await OpenAsync(post, key, isLookAhead);
 
@@ -127,6 +153,12 @@ internal sealed class ChunkProvider(
     {
         ChainDecision decision = new();
         (RangeRequest? request, RangePostResult? refused) = await opener.PrepareAsync(post, decision);
+
+        // Other streams may have opened this chunk, or taken the last free one.
+        StreamWaitCause? wait = core.Chunks.Find(key) is null
+            ? core.Chunks.CheckAdmission(key, post.Caller!, isLookAhead, Now)
+            : StreamWaitCause.Fetching;
+        if (wait is { } cause) return Waiting(key, cause);
         RangePostResult posted = refused ?? opener.Open(request!, decision);
         if (posted.RangeId is not null) core.Chunks.Add(key, post.Caller!, posted.RangeId, isLookAhead, Now);
         await commit(decision);
@@ -141,11 +173,18 @@ internal sealed class ChunkProvider(
         {
             chunk.IsLookAhead = false;
             ChainDecision decision = new();
-            core.Join(range, new RangeRequest(range.Target, Priority: 0, range.Purpose), Now, decision);
+            core.SetPriority(range, 0, decision);
             await commit(decision);
         }
 
         return Fetching(key, chunk.Stall);
+    }
+
+    private Task UpdateRetentionAsync()
+    {
+        if (_retention is not var (read, at) || (read.IsCompleted && Now.Steady - at >= RetentionLifetime))
+            _retention = (ReadRetentionAsync(), Now.Steady);
+        return _retention.Value.Read;
     }
 
     /// <summary>Passes the lowest height that the retention policy keeps to the core.</summary>

@@ -28,8 +28,26 @@ internal sealed class RangeCommander(
         ChainCommand.CheckStore check => grains.GetRange(chainId, check.RangeId).OthersStored(check.HasOtherEnded),
     };
 
-    public Task NotifyAsync() =>
-        Task.WhenAll(core.State.Ranges.ConvertAll(range => grains.GetRange(chainId, range.Id).SetContext(ContextOf(range))));
+    /// <remarks>A chunk's grain may be busy with the store, so its call is not awaited. The next poll repeats it.</remarks>
+    public Task NotifyAsync()
+    {
+        List<Task> awaited = [];
+        foreach (OpenRange range in core.State.Ranges)
+        {
+            Task call = grains.GetRange(chainId, range.Id).SetContext(ContextOf(range));
+            if (range.Kind == RangeKind.Chunk) call.Ignore();
+            else awaited.Add(call);
+        }
+
+        return Task.WhenAll(awaited);
+    }
+
+    /// <summary>Deletes the stored state of a discarded range. If the next write is lost, it is only deleted again.</summary>
+    public async Task DeleteAsync(string rangeId)
+    {
+        await grains.GetRange(chainId, rangeId).Delete();
+        core.State.Discarded.Remove(rangeId);
+    }
 
     /// <summary>Reads the last report of a range that has ended, and closes the range.</summary>
     public async Task CloseAsync(string rangeId, ChainDecision next)
@@ -74,7 +92,7 @@ internal sealed class RangeCommander(
             range.Target.PreferredPeer?.Value)
         {
             ReadLimit = core.Holds.Completed.LimitOf(range.Heights.First, Now.Wall),
-            AwaitsPruning = range.AwaitsPruning,
+            AwaitsPruning = range.AwaitsPruning || range.IsYielding,
             DiskWait = core.Order.DiskWaitOf(range),
             IsConfirmed = range.IsConfirmed,
             Caller = RangeOwners.FindMostUrgent(range),

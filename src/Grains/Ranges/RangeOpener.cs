@@ -16,6 +16,13 @@ internal sealed class RangeOpener(
     /// <returns>The request, or the result for a post that is refused.</returns>
     public async Task<(RangeRequest? Request, RangePostResult? Refusal)> PrepareAsync(RangePost post, ChainDecision decision)
     {
+        if (post is { Kind: RangeKind.Posted, Anchor: null } && post.First <= post.Last
+            && core.FindRepeated(new BlockRange(post.First, post.Last), post.LowerLink, post.Deadline, post.Caller) is { } open)
+        {
+            post = post with { Anchor = open.Target.Anchor.Block, AnchorRank = open.Target.Anchor.Rank };
+            if (RangePostRules.CheckTarget(post, open.Target.Anchor) is null) return (post.ToRequest(open.Target), null);
+        }
+
         (RangeTarget? target, string? refusal) = await new RangeTargetResolver(chainId, anchors, stores, time).ResolveAsync(post);
         if (target is null)
             return (null, new RangePostResult(null, false, refusal) { LacksAnchor = refusal == RangeTargetResolver.NoAnchor });

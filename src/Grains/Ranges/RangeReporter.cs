@@ -15,7 +15,7 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
     private const int PeersMax = 1_024;
 
     private const string AwaitsPruningText =
-        "Blocks at these heights are about to be pruned. The range starts afterward, so that its blocks stay readable.";
+        "Blocks at these heights are about to be pruned. The range fetches them afterward, so that they stay readable.";
 
     private readonly List<HashConflict> _conflicts = [];
     private readonly Dictionary<PeerKey, string?> _peerSilos = [];

@@ -4,7 +4,7 @@ using OpSync.Sync.Chains;
 namespace OpSync.Grains.Ranges;
 
 /// <summary>Describes what the streams of a chain wait for.</summary>
-internal sealed class StreamWaitReporter(ChainCore core)
+internal sealed class StreamWaitReporter(ulong chainId, ChainCore core)
 {
     private const int WaitsMax = 128;
 
@@ -15,7 +15,8 @@ internal sealed class StreamWaitReporter(ChainCore core)
     {
         StreamWaitCause.Fetching => DescribeFetching(key.Heights, core.Chunks.Find(key)?.Stall ?? ""),
         StreamWaitCause.Limit => "Other streams are using all the chunks that this caller or this chain may fetch at once.",
-        StreamWaitCause.Pruning => "Blocks below the retention limit must be pruned before more of them are fetched.",
+        StreamWaitCause.Pruning =>
+            "Blocks below the retention limit must be pruned before more of them are fetched." + DescribeBlocker(),
     };
 
     public StreamWait[] List() =>
@@ -25,6 +26,13 @@ internal sealed class StreamWaitReporter(ChainCore core)
             .OrderBy(static g => g.Key.Cause).ThenBy(static g => g.Key.Chunk.Heights).Take(WaitsMax)
             .Select(g => ToWait(g.Key.Chunk, g.Key.Cause!.Value, [.. g])),
     ];
+
+    private string DescribeBlocker()
+    {
+        if (core.Holds.FindBlocker() is not { } hold) return "";
+        string id = hold.RangeId is { } rangeId ? $" ({RangeName.Format(chainId, rangeId)})" : "";
+        return $" The blocks from {hold.First} are held by {hold.Holder}{id}.";
+    }
 
     private (ChunkKey Chunk, StreamWaitCause? Cause) FindWait(StreamLease stream) =>
         core.Chunks.Find(stream.Chunks[0]) is { RangeId: not null } chunk

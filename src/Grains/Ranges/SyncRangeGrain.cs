@@ -52,6 +52,9 @@ internal sealed class SyncRangeGrain(
     /// <summary>Time for which the grain of an unknown range stays active, so that further late messages find it.</summary>
     private static readonly TimeSpan UnknownLifetime = TimeSpan.FromSeconds(10);
 
+    /// <summary>Time for which a deleted range still reports its end to those that poll it.</summary>
+    private static readonly TimeSpan DeletedLifetime = TimeSpan.FromSeconds(30);
+
     private readonly long _start = time.GetTimestamp();
     private readonly RangeEnding _ending = new(time);
     private readonly RangeReporter _reporter = new(placement.SiloName, time, log);
@@ -109,9 +112,7 @@ internal sealed class SyncRangeGrain(
         // In-flight calls will still complete, but this activation must not act on them. Clearing the runner ensures that.
         _runner = null;
         shares.Release(_key);
-
-        // Internal ranges are created continuously and are not needed after they end, so delete their state.
-        return Document.IsInternal && _ending.GetWrittenState(Document).HasEnded() ? TryAsync(ClearAsync()) : Task.CompletedTask;
+        return Task.CompletedTask;
     }
 
     public async Task<RangeReport> Start(StartRangeRequest request)
@@ -125,6 +126,12 @@ internal sealed class SyncRangeGrain(
         else if (IsOpen && request.Anchor.Hash != Document.AnchorHash)
         {
             await ReplaceAnchorAsync(new Anchor(request.Anchor, request.AnchorRank));
+        }
+        else if (request.Context.AwaitsPruning && _runner?.Status.Result == RangeResult.None)
+        {
+            // The blocks that it has stored are about to be pruned, so the next activation reads the store again.
+            _awaitsPruning = true;
+            Stop();
         }
         else
         {
@@ -231,6 +238,30 @@ internal sealed class SyncRangeGrain(
         await _ending.Written;
     }
 
+    public async Task Delete()
+    {
+        if (Document.State == RangeState.Unknown) Document.State = RangeState.Cancelled;   // ignores a late start
+        else await Cancel();
+        try
+        {
+            await ClearAsync();
+        }
+        catch
+        {
+            DeactivateOnIdle();   // only a new activation can try again
+            throw;
+        }
+
+        _timer?.Dispose();
+        _timer = this.RegisterGrainTimer(End, new GrainTimerCreationOptions(DeletedLifetime, DeletedLifetime));
+
+        Task End()
+        {
+            DeactivateOnIdle();
+            return Task.CompletedTask;
+        }
+    }
+
     public Task<RangeReport> GetReport()
     {
         RangeReport report = BuildReport();
@@ -319,19 +350,21 @@ internal sealed class SyncRangeGrain(
     /// Replaces an anchor that was reorged out. The range keeps its stored blocks and discards the unstored ones fetched for the
     /// previous anchor.
     /// </summary>
-    /// <remarks>
-    /// The new anchor takes effect in the next activation, so responses to this activation's requests cannot be mistaken for new
-    /// ones.
-    /// </remarks>
-    private async Task ReplaceAnchorAsync(Anchor anchor)
+    private Task ReplaceAnchorAsync(Anchor anchor)
+    {
+        Stop();
+        (Document.AnchorNumber, Document.AnchorHash, Document.AnchorRank) = anchor;
+        return WriteAsync();
+    }
+
+    /// <summary>Discards the core. Only the next activation starts another, so it gets no responses to these requests.</summary>
+    private void Stop()
     {
         RangeRunner? previous = _runner;
         _runner = null;
         _timer?.Dispose();
         previous?.Abandon();
-        (Document.AnchorNumber, Document.AnchorHash, Document.AnchorRank) = anchor;
         DeactivateOnIdle();
-        await WriteAsync();
     }
 
     private async Task OnTick()

@@ -203,8 +203,9 @@ internal sealed class PrunerGrain(
 
             // Announce the held blocks too: their hold may end after the delay, or a few blocks at a time.
             _pendingBlocks = DescribePending(_blockDelay, "keep", $"{retention}", "blocks", span.First, end);
-            if (allowed <= span.First || _pendingBlocks is not null) return;
             IChainGrain? holds = isFull ? null : GrainFactory.GetChain(ChainId);
+            await ReportHoldAsync(holds, hold, end);
+            if (allowed <= span.First || _pendingBlocks is not null) return;
             ulong reserved = holds is null ? allowed : await holds.ReservePruning(new BlockRange(span.First, allowed - 1));
             if (reserved <= span.First) return;
             await ApplyAsync(store, retention, span, reserved, holds);
@@ -219,6 +220,10 @@ internal sealed class PrunerGrain(
             Log.PruneFailed(log, ChainId, 0, e);   // not awaited; the next pass retries
         }
     }
+
+    private static Task ReportHoldAsync(IChainGrain? chain, Hold? hold, ulong dueEnd) => chain is not null && hold?.First < dueEnd
+        ? TryAsync(chain.ReportHold(hold.First, hold.Kind, hold.Holder))
+        : Task.CompletedTask;
 
     /// <summary>Prunes the blocks below a height for a policy, and waits until they are deleted.</summary>
     /// <param name="holds">The grain that has reserved these heights, or null.</param>

@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.Sync.Holds;
 using OpSync.Sync.Ranges;
 
@@ -11,6 +12,9 @@ internal sealed class ChainCore
 
     /// <summary>Maximum number of ended ranges that are listed.</summary>
     private const int EndedMax = 256;
+
+    /// <summary>Bounds the document while deletions fail. Beyond it, the oldest range keeps its stored state.</summary>
+    private const int DiscardedMax = 1_024;
 
     private static readonly TimeSpan RepostTimeout = TimeSpan.FromMinutes(3);
 
@@ -36,6 +40,17 @@ internal sealed class ChainCore
     /// <summary>Returns the open range that satisfies a request, or null.</summary>
     public OpenRange? FindSame(RangeRequest request) =>
         State.Ranges.Find(r => IsSame(r, request) && RangeOwners.CanJoin(r, request) && !IsChunkEnding(r));
+
+    /// <summary>Returns the open range that satisfies a post without an anchor, or null.</summary>
+    /// <remarks>
+    /// The heads and the available sources change, so the same post would get another anchor each time. A source's anchor makes
+    /// the blocks visible only through its range, so only an owner joins that.
+    /// </remarks>
+    public OpenRange? FindRepeated(BlockRange heights, BlockId? lowerLink, DateTimeOffset? deadline, string? caller) =>
+        State.Ranges.Find(r => r.Kind == RangeKind.Posted && !RangeOwners.IsAbandoned(r)
+            && (r.Heights, r.Target.LowerLink, r.Deadline) == (heights, lowerLink, deadline)
+            && (r.Target.Anchor.Rank is TrustRank.Signed or TrustRank.Safe or TrustRank.Finalized
+                || (r.IsConfirmed && caller is not null && RangeOwners.IsOwner(r, caller))));
 
     /// <summary>Returns the range that must be canceled first, because each purpose has one range; or null.</summary>
     public OpenRange? FindReplaced(RangeRequest request) =>
@@ -70,7 +85,8 @@ internal sealed class ChainCore
         Order.Prioritize(range);
         decision.Opened.Add(range);
         decision.Commands.Add(new ChainCommand.Start(range));
-        decision.WriteAndNotify();
+        decision.MustWrite = true;
+        decision.MustNotify |= AffectsOthers(range);
         return range;
     }
 
@@ -86,6 +102,15 @@ internal sealed class ChainCore
         if (range.Priority != before.Priority) Order.Prioritize(range);
         if (hasNewOwners || before != (range.Priority, range.Target, range.IsConfirmed)) decision.WriteAndNotify();
         if (RangeOwners.MustResume(range)) Pause(range, isOn: false, decision);
+    }
+
+    /// <summary>Changes the priority of a chunk. That needs no write, because its streams request it again.</summary>
+    public void SetPriority(OpenRange range, int priority, ChainDecision decision)
+    {
+        range.Priority = priority;
+        Order.Prioritize(range);
+        decision.Commands.Add(new ChainCommand.Start(range));
+        decision.MustNotify |= AffectsOthers(range);
     }
 
     public RangeCommandResult Execute(string rangeId, CallerCommand command, ChainDecision decision)
@@ -112,16 +137,20 @@ internal sealed class ChainCore
         return result;
     }
 
-    /// <summary>Applies the timeouts, and admits the ranges whose wait for pruning is over.</summary>
+    /// <summary>Applies the timeouts, and decides which ranges start or stop waiting for pruning.</summary>
     public void Review(ChainTime now, ChainDecision decision)
     {
         Holds.ExpirePruning(now, decision);
         foreach (OpenRange range in State.Ranges.Where(r => r.AwaitsPruning && !Holds.MustWait(r, now)))
         {
             range.AwaitsPruning = false;
+            range.ProgressAt = now.Steady;
             decision.Admitted.Add(range);
             decision.MustWrite = true;
         }
+
+        List<OpenRange> idle = Streams.AwaitPruning ? Holds.FindIdle(now) : [];
+        foreach (OpenRange range in State.Ranges) range.IsYielding = idle.Contains(range);
     }
 
     /// <summary>Polls a range, or cancels it if nobody needs it anymore.</summary>
@@ -144,7 +173,11 @@ internal sealed class ChainCore
     {
         if (State.Find(rangeId) is not { } range) return;
         range.Progress = progress;
+        if (range.ProgressAt is null || range.Position != (progress.Stored, progress.Cursor)) range.ProgressAt = now.Steady;
+        range.Position = (progress.Stored, progress.Cursor);
         Chunks.OnProgress(rangeId, progress, now);
+        if (range.IsYielding && (progress.IsPaused || progress.Stall == StallReason.WaitingForPruning))
+            Yield(range, now, decision);
         if (progress.HasEnded) Close(rangeId, progress, now, decision);   // its own notification was lost
         else if (progress.IsPaused != range.IsPaused) SetPaused(range, progress.IsPaused, decision);   // a command was lost
         else if (RangeOwners.MustResume(range)) Pause(range, isOn: false, decision);
@@ -164,8 +197,10 @@ internal sealed class ChainCore
         State.Ranges.Remove(range);
         if (range.Rules.Listing == RangeListing.Default) State.Ended.Add(rangeId);
         if (State.Ended.Count > EndedMax) State.Ended.RemoveAt(0);
+        Discard(range);
         decision.Closed.Add(range);
-        decision.WriteAndNotify();
+        decision.MustWrite = true;
+        decision.MustNotify |= AffectsOthers(range);
     }
 
     /// <summary>Reverts the changes that must not take effect without their write. The others are written later.</summary>
@@ -176,7 +211,17 @@ internal sealed class ChainCore
         {
             State.Ranges.Remove(range);
             State.Chunks.RemoveAll(c => c.RangeId == range.Id);
+            Discard(range);   // a concurrent poll may have started it
         }
+    }
+
+    /// <summary>Ends the hold of a range that has stopped. After pruning, it starts again and fetches what is missing.</summary>
+    private static void Yield(OpenRange range, ChainTime now, ChainDecision decision)
+    {
+        range.IsYielding = false;
+        range.AwaitsPruning = true;
+        range.YieldedAt = now.Steady;
+        decision.WriteAndNotify();
     }
 
     /// <summary>The withdrawals are written first, so that no caller joins a range whose cancellation is in flight.</summary>
@@ -199,6 +244,20 @@ internal sealed class ChainCore
         bool isEnough = open.Rank == wanted.Rank || (open.IsChainRank && !wanted.IsChainRank);
         return isEnough && open.Block == wanted.Block && range.Purpose == request.Purpose && range.Deadline == request.Deadline
             && range.Heights == request.Target.Range && range.Target.LowerLink == request.Target.LowerLink;
+    }
+
+    /// <summary>Chunks open and close many times per second, and most of them share no height with another range.</summary>
+    private bool AffectsOthers(OpenRange range)
+    {
+        return range.Kind != RangeKind.Chunk || State.Ranges.Exists(r => r != range && Reach(r).Overlaps(Reach(range)));
+
+        static BlockRange Reach(OpenRange open) => new(open.Heights.First, open.Target.Anchor.Number);
+    }
+
+    private void Discard(OpenRange range)
+    {
+        if (range.Rules.IsInternal) State.Discarded.Add(range.Id);
+        if (State.Discarded.Count > DiscardedMax) State.Discarded.RemoveAt(0);
     }
 
     private bool IsChunkEnding(OpenRange range) =>

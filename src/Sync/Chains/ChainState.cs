@@ -11,6 +11,9 @@ internal sealed class ChainState
     /// <summary>Ids of the posted ranges that have ended, oldest first.</summary>
     public List<string> Ended { get; init; } = [];
 
+    /// <summary>Ids of the internal ranges that have ended, until their stored state is deleted.</summary>
+    public List<string> Discarded { get; init; } = [];
+
     public List<ReadHold> ReadHolds { get; set; } = [];
 
     /// <summary>Null unless completed ranges are delaying automatic pruning.</summary>

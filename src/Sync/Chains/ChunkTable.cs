@@ -13,10 +13,22 @@ internal sealed class ChunkTable(ChainState state, StreamLeases streams, HoldLis
     /// <summary>Time for which a failure or a refusal is remembered. A waiting stream repeats its request sooner.</summary>
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromSeconds(10);
 
+    /// <summary>Interval for querying the store for a waiting stream, whose blocks another range may have stored.</summary>
+    private static readonly TimeSpan LookupInterval = TimeSpan.FromSeconds(30);
+
     private TimeSpan? _refusedAt;
 
     /// <summary>Returns the chunk that has all blocks of a request, or null.</summary>
     public Chunk? Find(ChunkKey key) => state.Chunks.Find(c => c.Key.Serves(key));
+
+    /// <summary>Returns what a stream still waits for; null if only the store can answer its request.</summary>
+    public StreamWaitCause? FindKnownWait(StreamLease stream, ChainTime now)
+    {
+        if (stream.LookedUpAt is not { } at || now.Steady - at >= LookupInterval) return null;
+        if (Find(stream.Chunks[0]) is { } chunk)
+            return chunk is { RangeId: not null, IsLookAhead: false } ? StreamWaitCause.Fetching : null;
+        return stream.Wait is null ? null : CheckAdmission(stream.Chunks[0], stream.Caller, isLookAhead: false, now);
+    }
 
     /// <summary>Returns why a new chunk may not start yet, or null. After a refusal, idle chunks must end.</summary>
     public StreamWaitCause? CheckAdmission(ChunkKey key, string caller, bool isLookAhead, ChainTime now)

@@ -42,6 +42,17 @@ internal sealed class OpenRange(string id, string? purpose, RangeTarget target)
     /// <summary>The response to the latest poll; null if there is none. This and the following members are not stored.</summary>
     public RangeProgress? Progress { get; set; }
 
+    /// <summary>When it was first polled, or a poll last showed another position than the one before.</summary>
+    public TimeSpan? ProgressAt { get; set; }
+
+    public (ulong Stored, ulong? Cursor) Position { get; set; }
+
+    /// <summary>True while it is told to stop. It keeps its hold until then, or it might complete with gaps.</summary>
+    public bool IsYielding { get; set; }
+
+    /// <summary>When it lost its hold; null once the pruner has had its turn.</summary>
+    public TimeSpan? YieldedAt { get; set; }
+
     /// <summary>When its lease was last renewed; null until the first review, so a restart extends the lease once.</summary>
     public TimeSpan? RenewedAt { get; set; }
 

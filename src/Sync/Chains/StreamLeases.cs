@@ -13,6 +13,10 @@ internal sealed class StreamLeases
 
     public IReadOnlyCollection<StreamLease> All => _leases.Values;
 
+    public bool AwaitPruning => All.Any(static s => s.Wait == StreamWaitCause.Pruning);
+
+    public StreamLease? Find(string streamId) => _leases.GetValueOrDefault(streamId);
+
     public void Renew(string streamId, TimeSpan now)
     {
         if (_leases.TryGetValue(streamId, out StreamLease? lease)) lease.RenewedAt = now;
@@ -23,7 +27,12 @@ internal sealed class StreamLeases
     public StreamLease Demand(string streamId, string caller, ChunkKey[] chunks, TimeSpan now)
     {
         if (!_leases.TryGetValue(streamId, out StreamLease? lease)) _leases[streamId] = lease = new StreamLease();
-        if (!chunks.Take(1).SequenceEqual(lease.Chunks.Take(1))) lease.Wait = null;
+        if (!chunks.Take(1).SequenceEqual(lease.Chunks.Take(1)))
+        {
+            lease.Wait = null;
+            lease.LookedUpAt = null;
+        }
+
         lease.Caller = caller;
         lease.Chunks = chunks;
         lease.RenewedAt = now;
@@ -50,6 +59,9 @@ internal sealed class StreamLease
     public ChunkKey[] Chunks { get; set; } = [];
 
     public TimeSpan RenewedAt { get; set; }
+
+    /// <summary>When the store was last queried for the first chunk; null if it has not been.</summary>
+    public TimeSpan? LookedUpAt { get; set; }
 
     /// <summary>Why the first chunk was not allowed to start; null if it was, or if it is stored.</summary>
     public StreamWaitCause? Wait { get; set; }

@@ -14,6 +14,7 @@ internal sealed class HoldList(ChainState state, TimeSpan started)
     private TimeSpan _prunerCalledAt = started;
     private PruningDelay? _chunkDelay;
     private ulong _keptFrom;
+    private (Hold Hold, TimeSpan At)? _reported;   // the lowest of the holds that the pruner applies
 
     public ReadHolds Completed { get; } = new(state);
 
@@ -38,6 +39,8 @@ internal sealed class HoldList(ChainState state, TimeSpan started)
         Completed.RemoveExpired(now.Wall);
         ulong end = due.Last + 1;
         ulong allowed = All.Select(static h => h.First).Append(end).Min();
+        if (_reported?.Hold.First < end) _reported = null;
+        foreach (OpenRange range in state.Ranges) range.YieldedAt = null;
 
         // Only a completed range begins its delay. Once overdue, only pruning ends it, even if another hold is in the way now.
         // Blocks that became due since then do not count, because a reader that follows the oldest blocks always holds some.
@@ -63,9 +66,29 @@ internal sealed class HoldList(ChainState state, TimeSpan started)
         decision.MustWrite = true;
     }
 
+    public void OnReported(Hold hold, ChainTime now) => _reported = (hold, now.Steady);
+
+    /// <summary>Returns the hold that keeps pruning from deleting more of the due blocks; null if there is none.</summary>
+    public Hold? FindBlocker() => state.PruningBelow is null ? ListDue().MinBy(static h => h.First) : null;
+
+    /// <summary>Returns the ranges that lose their holds if streams wait for pruning.</summary>
+    /// <remarks>A range at or above a hold that remains keeps its own, because pruning would gain nothing.</remarks>
+    public List<OpenRange> FindIdle(ChainTime now)
+    {
+        if (state.PruningBelow is not null) return [];
+        List<OpenRange> idle = state.Ranges.FindAll(r => r.Rules.Hold != HoldKind.Chunk && !r.AwaitsPruning
+            && now.Steady - r.ProgressAt >= HoldRules.Of(r.Rules.Hold).IdleMax);
+
+        // The holds of chunks end soon, because no new chunks start.
+        ulong end = ListDue().Where(h => h.Kind != HoldKind.Chunk && !idle.Exists(r => r.Id == h.RangeId))
+            .Select(static h => h.First).Append(_keptFrom).Min();
+        return idle.FindAll(r => r.Heights.First < end);
+    }
+
     /// <summary>Discards the delays and the reservation if the pruner has stopped calling, as it does without a policy.</summary>
     public void ExpirePruning(ChainTime now, ChainDecision decision)
     {
+        if (now.Steady - _reported?.At >= PrunerTimeout) _reported = null;
         if (now.Steady - _prunerCalledAt < PrunerTimeout) return;
         decision.MustWrite |= state is not { ReadDelay: null, PruningBelow: null };
         state.ReadDelay = null;
@@ -97,11 +120,12 @@ internal sealed class HoldList(ChainState state, TimeSpan started)
         return delay?.IsOverdue(kind, now.Wall) == true;
     }
 
-    /// <summary>Returns true if a posted range must not start yet, because its heights are about to be pruned.</summary>
+    /// <summary>Returns true if a posted range must not run, because its heights are about to be pruned.</summary>
     public bool MustWait(OpenRange range, ChainTime now)
     {
         if (range.Deadline <= now.Wall) return false;   // it must start in order to end
-        return IsAboutToBePruned(range.Heights.First, now.Wall - range.Began, now);
+        return now.Steady - range.YieldedAt < PrunerTimeout
+            || IsAboutToBePruned(range.Heights.First, now.Wall - range.Began, now);
     }
 
     /// <summary>Returns true if chunks have used up their time or their space, so that this one must wait for pruning.</summary>
@@ -120,6 +144,8 @@ internal sealed class HoldList(ChainState state, TimeSpan started)
         // An open range may hold its blocks for any time, so wait only for the pruning of the blocks below it.
         return first < lowestOpen && waited?.Duration() < PartialDrainMax && FindLowest(HoldKind.CompletedRange) < lowestOpen;
     }
+
+    private IEnumerable<Hold> ListDue() => (_reported is var (hold, _) ? All.Append(hold) : All).Where(h => h.First < _keptFrom);
 
     private ulong FindLowest(HoldKind kind) =>
         All.Where(h => h.Kind == kind).Select(static h => h.First).Append(ulong.MaxValue).Min();

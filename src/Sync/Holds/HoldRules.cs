@@ -20,7 +20,7 @@ internal readonly record struct HoldRules(PruningMode Strongest, TimeSpan? IdleM
         HoldKind.Finality => new(PruningMode.Automatic),
         HoldKind.StateSync => new(PruningMode.Manual),
         HoldKind.OwnRange => new(PruningMode.Manual),
-        HoldKind.PostedRange => new(PruningMode.Manual),
+        HoldKind.PostedRange => new(PruningMode.Manual, IdleMax: TimeSpan.FromMinutes(2)),
         HoldKind.CompletedRange => new(PruningMode.Automatic, DelayMax: ReadHoldPolicy.DelayMax - ReadHoldPolicy.DrainTime),
         HoldKind.Chunk => new(PruningMode.Automatic, IdleMax: TimeSpan.FromMinutes(2), DelayMax: TimeSpan.FromMinutes(10)),
     };

@@ -149,6 +149,22 @@ public sealed class PostTests
         Assert.Equal((3, 0, 3 * BlockSize), (report.Requests, report.Copies, report.Bytes));
     }
 
+    [Theory]
+    [InlineData(true, "b", true)]
+    [InlineData(false, "a", true)]
+    [InlineData(false, "b", false)]   // the blocks of a source's anchor are not visible to all
+    public void Repeated_post_without_an_anchor_joins_its_range_although_the_chain_has_a_new_anchor(
+        bool hasChainAnchor, string caller, bool isSame)
+    {
+        GrainWorld world = Start();
+        RangePost post = new(100, 200, null, Caller, null, 0) { Caller = "a" };
+        world.Anchor(300, Safe);
+        string first = world.Post(hasChainAnchor ? post : post with { Anchor = Id(200), IsConfirmed = true });
+        world.Anchor(250, Finalized);
+
+        Assert.Equal(isSame, world.Post(post with { Caller = caller }) == first);
+    }
+
     [Long]
     [Fact]
     public void With_256_open_user_ranges_another_is_rejected_until_one_ends_but_an_internal_one_is_not()

@@ -1,3 +1,4 @@
+using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Sync.Holds;
 using OpSync.Sync.Peers;
@@ -368,16 +369,21 @@ public sealed class StreamTests
     }
 
     [Fact]
-    public void Streams_do_not_fill_the_disk_while_a_paused_range_blocks_pruning()
+    public void Streams_do_not_fill_the_disk_while_a_backfill_blocks_pruning_and_name_it()
     {
         StreamWorld world = new(tip: 45_000);
-        string paused = world.World.Post(NewRangePost(101, 290, TrustRank.Caller));
-        world.World.Wait(world.World.ChainGrain.PauseRange(paused, on: true));
+        string paused = world.World.Post(NewRangePost(101, 290, TrustRank.Caller) with { Purpose = "head/test" });
+        RangeCommand pause = new(paused, RangeAction.Pause, "operator", IsAdministrator: true);
+        world.World.Wait(world.World.ChainGrain.ExecuteRangeCommand(pause));
         StreamCaller caller = world.Open(1_025, 39_000);
 
         world.Until(() => caller.WaitsFor.Contains("must be pruned", StringComparison.Ordinal), minutes: 10);
         world.Restart();
-        world.Pass(120);
+        world.Pass(300);
+
+        Assert.EndsWith($"held by the open range 101 to 290 (10-{paused}).", caller.WaitsFor, StringComparison.Ordinal);
+        StreamWait wait = Assert.Single(world.World.ChainReport.StreamWaits);
+        Assert.Equal((StreamWaitCause.Pruning, caller.Next, caller.WaitsFor), (wait.Cause, wait.Heights.First, wait.Text));
 
         // The stream's four chunks are still being fetched when the limit is reached.
         Assert.InRange(world.Unpruned, ChunkBacklog.BlocksMax, ChunkBacklog.BlocksMax + (4 * ChunkPlan.Length));

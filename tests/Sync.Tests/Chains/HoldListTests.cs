@@ -62,6 +62,65 @@ public sealed class HoldListTests
         Assert.Equal(range.Id, Assert.Single(Core.Holds.All).RangeId);
     }
 
+    [Theory]
+    [InlineData(true, 0UL, null, true)]
+    [InlineData(false, 0UL, null, false)]
+    [InlineData(true, 1UL, null, false)]
+    [InlineData(true, 0UL, 101UL, false)]
+    [InlineData(true, 0UL, 102UL, true)]
+    public void Idle_range_yields_only_while_streams_wait_and_no_node_holds_its_blocks(
+        bool streamsWait, ulong stored, ulong? node, bool yields)
+    {
+        OpenRange range = _rig.Open(101, 200);
+        Poll(range, new RangeProgress());
+        _rig.Pass(2);
+        Poll(range, new RangeProgress { Stored = stored });
+        if (streamsWait) AwaitPruning();
+        if (node is { } head) Core.Holds.OnReported(new Hold(head, HoldKind.Node, "node a"), _rig.Now);
+
+        Core.Review(_rig.Now, new ChainDecision());
+
+        Assert.Equal(yields, range.IsYielding);
+        Assert.Equal(101UL, Core.Holds.FindBlocker()?.First);
+    }
+
+    [Fact]
+    public void Yielding_range_holds_its_blocks_until_it_has_stopped_and_again_after_one_pruning_pass()
+    {
+        OpenRange range = _rig.Open(101, 200);
+        Poll(range, new RangeProgress());
+        _rig.Pass(2);
+        AwaitPruning();
+        Core.Review(_rig.Now, new ChainDecision());
+        Assert.Equal(101UL, _rig.Prune());
+
+        Poll(range, new RangeProgress { Stall = StallReason.WaitingForPruning });
+        Core.Review(_rig.Now, new ChainDecision());
+        Assert.Equal(100_000UL, _rig.Prune());
+
+        Core.Review(_rig.Now, new ChainDecision());
+        Assert.Equal((101UL, false), (_rig.Prune(), range.IsYielding));
+    }
+
+    [Fact]
+    public void Wait_names_the_node_that_the_pruner_reports_until_pruning_passes_it()
+    {
+        Hold node = new(50, HoldKind.Node, "node a");
+        _rig.Open(101, 200);
+        Core.Holds.OnReported(node, _rig.Now);
+        Assert.Equal(node, Core.Holds.FindBlocker());
+
+        _rig.Prune();
+
+        Assert.Equal(HoldKind.PostedRange, Core.Holds.FindBlocker()?.Kind);
+    }
+
+    private void Poll(OpenRange range, RangeProgress progress) =>
+        Core.OnPolled(range.Id, progress, _rig.Now, new ChainDecision());
+
+    private void AwaitPruning() =>
+        Core.Streams.Demand("s", "b", [ChainRig.Key(1_025)], _rig.Now.Steady).Wait = StreamWaitCause.Pruning;
+
     private StreamWaitCause? Admit(ulong first) =>
         Core.Chunks.CheckAdmission(ChainRig.Key(first), "b", isLookAhead: false, _rig.Now);
 }
