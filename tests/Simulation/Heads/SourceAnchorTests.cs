@@ -123,6 +123,81 @@ public sealed class SourceAnchorTests
         }
     }
 
+    /// <summary>The safe head stays below the first stored block, and no proof of finality fetches the blocks between.</summary>
+    [Fact]
+    public void New_installation_fetches_the_links_to_a_lagging_safe_head_and_then_supplies_anchors()
+    {
+        Start(FinalityMode.Source, Healthy);
+        _world.Add(Honest());
+        for (ulong safe = 8_500; safe < 8_503; safe++) ReportLagging(safe);
+        AssertRefused(200, "OpSync's chain", isTemporary: true);
+
+        for (ulong safe = 8_503; safe < 8_508; safe++) ReportLagging(safe);
+
+        Assert.Equal(Id(200), Find(200).Block);
+    }
+
+    [Fact]
+    public void Block_between_the_finalized_head_and_the_first_stored_one_is_linked_only_on_request()
+    {
+        Start(FinalityMode.Source, Healthy);
+        _world.Add(Honest());
+        for (int i = 0; i < 3; i++) ReportLagging(8_500);
+        Assert.Equal(0, _world.Requests);
+
+        AssertRefused(8_450, "reported block 8400 as finalized", isTemporary: true);
+        for (int i = 0; i < 5; i++) ReportLagging(8_500);
+
+        _world.Holds(8_450, 9_000, TrustRank.Signed);
+        Assert.Equal(8_450UL, ReportLagging(8_500).ProofFrom);
+        _world.Pass(600);
+        Assert.Null(ReportLagging(8_500).ProofFrom);
+    }
+
+    [Fact]
+    public void Refusal_does_not_call_a_block_unfinalized_that_an_unlinked_source_has_finalized()
+    {
+        const string Resyncing = "http://resyncing.example/";
+        Start(FinalityMode.Proven, Resyncing, Healthy);
+
+        ReportLagging(8_500);
+        Report(new SourceUpdate(RefOf(9_100), RefOf(9_050), RefOf(100), null, Source: Resyncing));
+        ReportLagging(8_500);
+
+        AssertRefused(200, "OpSync's chain", isTemporary: true);
+    }
+
+    [Fact]
+    public void History_source_is_used_as_soon_as_a_backfill_links_its_safe_head()
+    {
+        _world = new GrainWorld(Plan with
+        {
+            Peers = [Honest()],
+            OldestOutput = 9_000,
+            HistoryHeads = new Dictionary<string, ulong> { ["safe"] = 8_490, ["finalized"] = 8_400 },
+            Following = new FollowOptions
+            {
+                Finality = FinalityMode.Source,
+                Sources = [new SourceEndpoint(new Uri(Healthy), SourceKind.OpNode, [])],
+                HistorySource = new Uri("http://history.example/"),
+            },
+        });
+        _world.Store().Import(9_000, 9_100, TrustRank.Signed);
+        ReportLagging(8_500);
+        AssertRefused(200, "does not link", isTemporary: true);
+
+        for (int i = 0; i < 5; i++) ReportLagging(8_500);
+
+        Assert.Equal(Id(200), Find(200).Block);
+    }
+
+    private HeadsReport ReportLagging(ulong safe)
+    {
+        Report(new SourceUpdate(RefOf(9_100), RefOf(safe), RefOf(8_400), null, Source: Healthy));
+        _world.Pass(4);
+        return _world.Wait(Heads.GetReport());
+    }
+
     private static L2BlockRef RefOf(ulong number, ulong fork = 0) =>
         new(Id(number, fork), Chain.Parent(number, fork), Chain.Block(number, fork).Timestamp, null, 0);
 

@@ -224,7 +224,7 @@ internal sealed class HeadGrain(
     public Task<SourceAnchorResult> FindAnchor(ulong number) => stores.Find(ChainId) switch
     {
         { } store when _isServed =>
-            new SourceAnchorFinder(BuildReport(), store, poller, _history).FindAsync(number, _source.ListReports()),
+            new SourceAnchorFinder(BuildReport(), store, poller, _history, DemandLinks).FindAsync(number, _source.ListReports()),
         not null when poller.Find(ChainId) is null => Task.FromResult(SourceAnchorFinder.NoSource),
         _ => Task.FromResult(SourceAnchorFinder.NotServed),
     };
@@ -255,6 +255,12 @@ internal sealed class HeadGrain(
         StartReconcile();
         _publisher.Publish();   // the state also depends on elapsed time
         return Task.CompletedTask;
+    }
+
+    private void DemandLinks(ulong height)
+    {
+        _reconciler.DemandLinks(height, _steady.Now);
+        if (!_reconciler.IsIdle) TickSoon();
     }
 
     private void OnSuspensionChanged()

@@ -118,7 +118,7 @@ internal sealed class HeadPublisher(
             ClaimedFinalized = choice.NeedsProof ? choice.Claimed.Finalized : null,
             IsAwaitingBatch = source.IsAnyResponding && MayNeedBatch(choice),
             IsAwaitingConfirmation = choice.FinalityWait == FinalityWait.Confirmation,
-            ProofFrom = signers.IsFollowed && source.HasSources ? ProofRetentionHold.FindHeight(chain, View) : null,
+            ProofFrom = signers.IsFollowed ? ProofRetentionHold.FindHeight(chain, View, source.HasSources) : null,
             ProofMissing = View.ProofMissing,
         };
     }

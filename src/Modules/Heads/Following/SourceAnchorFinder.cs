@@ -15,11 +15,15 @@ namespace OpSync.Modules.Heads.Following;
 /// A source that stalled on a dead branch contradicts no stored block, so it may still vote. Only a link from its safe head to
 /// one of OpSync's heads shows that its lower blocks are canonical.
 /// </remarks>
+/// <param name="demandLinks">Backfills the chain down to a height. A new installation has no blocks below its first head.</param>
 internal sealed class SourceAnchorFinder(
-    HeadsReport heads, IBlockStore store, IHeadSourcePoller poller, HistorySourceCooldown cooldown)
+    HeadsReport heads, IBlockStore store, IHeadSourcePoller poller, HistorySourceCooldown cooldown, Action<ulong> demandLinks)
 {
     /// <summary>A height that is further above the head is probably a typo, so its caller should not retry.</summary>
     private const ulong AheadMax = 8_192;
+
+    private const string UnlinkedText = "No trusted source can supply one yet: none that has finalized the block responds "
+        + "with a safe head that stored blocks link to OpSync's chain.";
 
     public static SourceAnchorResult NoSource { get; } = Reject("There is no trusted source of this chain to request one from.");
 
@@ -47,14 +51,18 @@ internal sealed class SourceAnchorFinder(
         SourceBlockResult[] tagged = await Task.WhenAll(
             poller.FindTaggedAsync(heads.ChainId, source, "safe"), poller.FindTaggedAsync(heads.ChainId, source, "finalized"));
         if (Array.Find(tagged, static t => t.Block is null) is { } failed) return FromHistory(failed);
-        if (!await IsOnChainAsync(tagged[0].Block!.Value))
+        BlockId safe = tagged[0].Block!.Value;
+        BlockId finalized = tagged[1].Block!.Value;
+        DemandLinks(number, safe, finalized);
+        if (!await IsOnChainAsync(safe))
         {
-            if (tagged[0].Block!.Value.Number <= tip.Id.Number) cooldown.Start(url);   // otherwise OpSync is only behind
-            return Defer("The safe head of the history source does not link to OpSync's chain.");
+            if (safe.Number <= tip.Id.Number) cooldown.Start(url, safe);   // otherwise OpSync is only behind
+            return Defer($"The safe head of the history source, block {safe.Number}, does not link to OpSync's chain.");
         }
 
-        if (cooldown.IsActive(url)) return Defer("A recent safe head of the history source did not link to OpSync's chain.");
-        if (tagged[1].Block!.Value.Number < number) return Defer($"The history source has not finalized block {number} yet.");
+        if (await cooldown.IsActiveAsync(url, IsOnChainAsync))
+            return Defer("A recent safe head of the history source did not link to OpSync's chain.");
+        if (finalized.Number < number) return Defer($"The history source has finalized only block {finalized.Number}.");
         return FromHistory(await poller.FindBlockAsync(heads.ChainId, [source], number));
 
         static SourceAnchorResult FromHistory(SourceBlockResult found) => found.Block is null
@@ -69,11 +77,11 @@ internal sealed class SourceAnchorFinder(
         List<(SourceEndpoint Source, SourceHeads[] Reports)> linked = [];
         foreach ((SourceEndpoint source, SourceHeads[] reports) in sources)
         {
+            foreach (SourceHeads report in reports) DemandLinks(number, report.Safe?.Id, report.Finalized?.Id);
             if (await AreOnChainAsync(reports)) linked.Add((source, reports));
         }
 
-        if (linked is [])
-            return Defer("No trusted source can supply one yet: none responds with a safe head that links to OpSync's chain.");
+        if (linked is []) return Defer(UnlinkedText);
 
         // Above its own finalized head, a lagging node behind the same URL may be on a dead branch.
         SourceEndpoint[] usable =
@@ -83,7 +91,7 @@ internal sealed class SourceAnchorFinder(
             bool mayExist = linked.Count < sources.Length || heads.Unsafe?.Id.Number + AheadMax >= number
                 || linked.Exists(s => s.Reports.Any(r => r.Tip?.Number + AheadMax >= number));
             return mayExist
-                ? Defer($"A trusted source supplies one only for finalized blocks, and block {number} is not finalized yet.")
+                ? Defer(ExplainUnfinalized(number, sources, linked))
                 : Reject($"Block {number} is far above the head of the chain.");
         }
 
@@ -91,6 +99,26 @@ internal sealed class SourceAnchorFinder(
         if (found.Block is not null) return new SourceAnchorResult(found.Block, null);
         string problem = $"No trusted source returned block {number} ({found.Problem}).";
         return found.IsTemporary || usable.Length < sources.Length ? Defer(problem) : Reject(problem);
+    }
+
+    /// <summary>No source supplies a block above its finalized head, so such a block must itself be linked to the head.</summary>
+    private void DemandLinks(ulong number, BlockId? safe, BlockId? finalized)
+    {
+        if (safe is { } linking && finalized is { } final) demandLinks(number <= final.Number ? linking.Number : number);
+    }
+
+    /// <summary>Names the sources' finalized height, because the block may be old and only the sources may be behind.</summary>
+    private static string ExplainUnfinalized(
+        ulong number, (SourceEndpoint Source, SourceHeads[] Reports)[] sources,
+        List<(SourceEndpoint Source, SourceHeads[] Reports)> linked)
+    {
+        if (Array.Exists(sources, s => s.Reports is [_, ..] && s.Reports.All(r => r.Finalized?.Id.Number >= number)))
+            return UnlinkedText;
+        ulong? highest = linked.Where(static s => s.Reports.All(static r => r.Finalized is not null))
+            .Max(static s => s.Reports.Min(static r => r.Finalized?.Id.Number));
+        return highest is null
+            ? "No trusted source can supply one yet: none reports a finalized head that L1 has confirmed."
+            : $"The trusted sources have not finalized block {number}: they recently reported block {highest} as finalized.";
     }
 
     /// <summary>Checks every recent report, because any of the nodes behind a source's URL may respond to the request.</summary>

@@ -36,6 +36,9 @@ internal sealed record ChainHeads
     /// <summary>Number of blocks missing between the sources' heads and the followed blocks above them.</summary>
     public ulong ProofMissing { get; init; }
 
+    /// <summary>The lowest height that requests for anchors need to be linked to the head, or null.</summary>
+    public ulong? DemandedHeight { get; init; }
+
     /// <summary>A block of the head's chain and the higher-ranked entry that occupies its height; or null.</summary>
     public (BlockId Wanted, CanonicalEntry Existing)? Obstacle { get; init; }
 

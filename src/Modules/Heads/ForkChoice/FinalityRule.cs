@@ -18,7 +18,7 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     private const int GrowthSteps = 3;
 
     /// <summary>Depth of the proof below a signed head: a week of 2 s blocks, less than two windows of Base.</summary>
-    private const ulong SignedProofBlocks = 302_400;
+    public const ulong SignedProofBlocks = 302_400;
 
     private readonly AncestryIndex _ancestry = context.Ancestry;
     private readonly InteropDelay _interop = new(context, chain, voters);

@@ -36,6 +36,7 @@ internal sealed class HeadReconciler(
     // None of this needs to survive a restart.
     private readonly StoredBranches _stored = new(store, chain);
     private readonly HeadBackfill _fetch = new(ranges);
+    private readonly LinkDemand _demand = new();
     private readonly Instant _startedAt = now;
     private readonly bool _isRestarted = record.From is not null;
     private ForkChoiceResult _previous = new();
@@ -149,6 +150,14 @@ internal sealed class HeadReconciler(
         _isDirty = true;
     }
 
+    /// <summary>Requests the blocks that link a height to the head, because a caller's anchor depends on them.</summary>
+    public void DemandLinks(ulong height, Instant now)
+    {
+        if (Heads.Unsafe is not { } head || height >= Record.From) return;
+        _demand.Add(height, head.Id, Heads.Finalized?.Id, now);
+        _isDirty |= _demand.Find(now) != Heads.DemandedHeight;
+    }
+
     /// <summary>Requests a reconcile pass on the next tick.</summary>
     public void Wake() => _isDirty = true;
 
@@ -232,8 +241,9 @@ internal sealed class HeadReconciler(
 
         await PublishAsync(choice, head, runs, update, now);
 
-        Gap? proof = await FindProofGapAsync(choice, update.Branch);
-        Heads = Heads with { ProofMissing = proof?.Range.Count ?? 0 };
+        ulong? demanded = _demand.Find(now);
+        Gap? proof = await FindProofGapAsync(choice, update.Branch, new[] { choice.ProofHeight, demanded }.Min());
+        Heads = Heads with { ProofMissing = CountFrom(choice.ProofHeight, proof), DemandedHeight = demanded };
         PersistedHeadState fetching = await _fetch.RunAsync(
             Record, Ancestors, choice, update.Branch, Heads.ContiguousHead, runs, chain.Genesis.Number + 1, proof);
         if (!ReferenceEquals(fetching, Record))
@@ -324,9 +334,9 @@ internal sealed class HeadReconciler(
     }
 
     /// <summary>Finds the blocks that link the followed chain to the sources' heads below it. No client waits for them.</summary>
-    private async ValueTask<Gap?> FindProofGapAsync(ForkChoiceResult choice, HeadBranchStatus branch)
+    private async ValueTask<Gap?> FindProofGapAsync(ForkChoiceResult choice, HeadBranchStatus branch, ulong? lowest)
     {
-        if (choice.ProofHeight is not { } height || height >= Record.From || Heads.ContiguousHead is not { } top) return null;
+        if (lowest is not { } height || height >= Record.From || Heads.ContiguousHead is not { } top) return null;
         if (branch.Missing?.Number < Record.From) return null;   // a reorg reaches below the followed blocks
         if (await store.FindBelowAsync(top, height, TrustRank.Signed) is not { } missing) return null;
         if (missing.Number < height || missing.Number >= Record.From || Ancestors.Diverge(choice.Head, missing)) return null;
@@ -438,6 +448,9 @@ internal sealed class HeadReconciler(
     }
 
     private static BlockId? TopOf(BlockRun? run) => run is { } r ? new BlockId(r.Range.Last, r.LastHash) : null;
+
+    private static ulong CountFrom(ulong? height, Gap? gap) =>
+        gap is { Range.Last: var last } && height <= last ? last - height.Value + 1 : 0;
 
     private static ulong CountMissing(BlockId head, BlockId? contiguous, ulong from, IReadOnlyList<BlockRun> runs)
     {
