@@ -386,6 +386,13 @@ groups:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A requested range failed."
           description: "Run 'opsync ranges' for the reason, then request the range again."
           runbook_url: docs/runbooks/backfill-stalled.md
+      - alert: OpSyncStreamStalled
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="streamStalled"}[1m]))
+        labels: { code: streamStalled }
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Streams are waiting for a block that cannot be fetched."
+          description: "Add an RPC endpoint that has the block, or a trusted source that supplies its anchor."
+          runbook_url: docs/runbooks/backfill-stalled.md
       - alert: OpSyncStateStalled
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="stateStalled"}[1m]))
         labels: { code: stateStalled }

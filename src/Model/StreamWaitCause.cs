@@ -11,4 +11,7 @@ public enum StreamWaitCause : byte
 
     /// <summary>Blocks below the retention limit must be pruned first.</summary>
     Pruning = 2,
+
+    /// <summary>Neither a trusted source nor the chain has an anchor that the stream accepts.</summary>
+    Anchor = 3,
 }

@@ -280,6 +280,10 @@ public static class Conditions
         "rangeFailed", Warning, "A requested range failed.",
         "Run 'opsync ranges' for the reason, then request the range again."));
 
+    public static readonly Condition StreamStalled = Add(new(
+        "streamStalled", Warning, "Streams are waiting for a block that cannot be fetched.",
+        "Add an RPC endpoint that has the block, or a trusted source that supplies its anchor."));
+
     public static readonly Condition StateStalled = Add(new(
         "stateStalled", Warning, "A state sync is not progressing.",
         "Add a peer or execution client that serves the state of that block."));

@@ -44,9 +44,15 @@ public sealed record ChainReport(
     /// <summary>The chunks that streams wait for, at most 128, ordered by cause and then by height.</summary>
     [Id(22)] public StreamWait[] StreamWaits { get; init; } = [];
 
+    /// <summary>Blocks that chunks have recently stored per second, including the chunks that have ended.</summary>
+    [Id(23)] public double StreamBlocksPerSecond { get; init; }
+
     /// <summary>Open internal ranges, except the chunks of streams.</summary>
     public string[] InternalRangeIds =>
         [.. Ranges.Where(static r => r.Kind.Rules.Listing == RangeListing.Own).Select(static r => r.Id)];
+
+    /// <summary>The ranges of the chunks that streams wait for.</summary>
+    public IEnumerable<string> AwaitedChunkIds => StreamWaits.Select(static w => w.RangeId).OfType<string>().Distinct();
 
     /// <summary>All data sources: peers, endpoints and nodes.</summary>
     public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds);
@@ -65,7 +71,14 @@ public sealed record OpenRangeReport(
     [property: Id(0)] string Id,
     [property: Id(1)] RangeKind Kind,
     [property: Id(2)] BlockRange Heights,
-    [property: Id(3)] string[] Owners);
+    [property: Id(3)] string[] Owners)
+{
+    /// <summary>Its rate at the chain's latest poll; 0 before the first one.</summary>
+    [Id(4)] public double BlocksPerSecond { get; init; }
+
+    /// <summary>True if it was not progressing at that poll.</summary>
+    [Id(5)] public bool IsStalled { get; init; }
+}
 
 /// <summary>A chunk that streams need next and cannot read yet.</summary>
 /// <param name="Text">Human-readable description of what they wait for.</param>

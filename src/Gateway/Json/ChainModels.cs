@@ -41,6 +41,9 @@ internal sealed record ChainJson
     /// <summary>Open requests to the route /stream, on all gateways; absent if unknown.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public int? OpenStreams { get; init; }
 
+    /// <summary>The work that the default list of ranges omits; absent if there is none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public FetchingJson? Fetching { get; init; }
+
     [JsonRequired] public int Peers { get; init; }
 
     [JsonRequired] public int UsablePeers { get; init; }
@@ -89,6 +92,31 @@ internal sealed record ChainJson
 
     /// <summary>The state being downloaded, or else the one that ended last, or null. The states route lists all.</summary>
     public StateReport? StateSync { get; init; }
+}
+
+/// <summary>The blocks that OpSync is fetching for streams and for itself.</summary>
+internal sealed record FetchingJson
+{
+    /// <summary>Blocks stored per second, over the last few seconds.</summary>
+    public required double BlocksPerSecond { get; init; }
+
+    /// <summary>The open automatic ranges, lowest first.</summary>
+    public required AutomaticRangeJson[] Ranges { get; init; }
+}
+
+/// <summary>An open range that no caller has posted.</summary>
+internal sealed record AutomaticRangeJson
+{
+    /// <summary>What needs the blocks: streams, the chain's heads, a node, or a request for one block.</summary>
+    [AllowedValues("chunk", "headGap", "nodeBackfill", "onDemand")]
+    public required string Kind { get; init; }
+
+    public required ulong First { get; init; }
+
+    public required ulong Last { get; init; }
+
+    /// <summary>True if the range is not progressing.</summary>
+    public required bool Stalled { get; init; }
 }
 
 /// <summary>Details of a chain.</summary>

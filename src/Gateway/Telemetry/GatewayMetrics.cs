@@ -79,7 +79,7 @@ internal sealed class GatewayMetrics : IDisposable
             ChainJson chain = view.Chain;
             if (view.Heads is { Reorganisations: var latest })
                 reorgs.Add(new(latest is [.., var last] ? last.Sequence : 0, ChainLabels.Of(chain.ChainId, chain.Name)));
-            open.Add(new Measurement<int>(view.Report.OpenRangeIds.Count(), ChainLabels.Of(chain.ChainId, chain.Name)));
+            open.Add(new Measurement<int>(view.Report.Ranges.Length, ChainLabels.Of(chain.ChainId, chain.Name)));
             if (view is { IsStale: false, Heads: { } current }) heads[chain.ChainId] = current;
             stalled.AddRange(ranges.Where(static r => r.IsStalled).CountBy(static r => r.Obstacle!.Code).Select(
                 reason => new Measurement<int>(
@@ -99,7 +99,7 @@ internal sealed class GatewayMetrics : IDisposable
     private async Task<(ChainView View, RangeReport[] Ranges)> ReadAsync(ChainViewCache views, GatewayChain chain)
     {
         ChainView view = await views.GetAsync(chain);
-        IEnumerable<string> open = view.IsStale ? [] : view.Report.OpenRangeIds;
+        IEnumerable<string> open = view.IsStale ? [] : view.Report.Ranges.Select(static r => r.Id);
         return (view, await Task.WhenAll(open.Select(id => _reports.OfRangeAsync(chain.ChainId, id))));
     }
 

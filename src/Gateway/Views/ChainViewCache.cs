@@ -96,12 +96,31 @@ internal sealed class ChainViewCache(
             Anchors = report.Anchors.Length,
             OpenRanges = report.RangeIds.Length,
             OpenStreams = report.OpenStreams,
+            Fetching = DescribeFetching(report),
             Peers = report.PeerIds.Length,
             UsablePeers = report.UsablePeerIds.Length,
             GossipOnlyPeers = report.GossipOnlyPeerIds.Length,
             Note = HeadsReportCache.Unreadable,
         };
         return tip is null ? shown : shown.WithHeads(tip, chain.Spec, time.GetUtcNow());
+    }
+
+    private static FetchingJson? DescribeFetching(ChainReport report)
+    {
+        OpenRangeReport[] automatic = Array.FindAll(report.Ranges, static r => r.Kind.Rules.Listing != RangeListing.Default);
+        if (automatic is [] && report.StreamBlocksPerSecond == 0) return null;
+        double own = automatic.Where(static r => r.Kind.Rules.Listing == RangeListing.Own).Sum(static r => r.BlocksPerSecond);
+        return new FetchingJson
+        {
+            BlocksPerSecond = Math.Round(own + report.StreamBlocksPerSecond, 1),
+            Ranges =
+            [
+                .. automatic.OrderBy(static r => r.Heights.First).Select(static r => new AutomaticRangeJson
+                {
+                    Kind = EnumText<RangeKind>.Of(r.Kind), First = r.Heights.First, Last = r.Heights.Last, Stalled = r.IsStalled,
+                }),
+            ],
+        };
     }
 
     /// <summary>Reads an optional part of the summary; null if it is unavailable.</summary>

@@ -209,6 +209,7 @@ internal sealed class ChainGrain(
         NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
         OpenStreams = _core.Streams.All.Count,
         StreamWaits = _chunks.ListWaits(),
+        StreamBlocksPerSecond = _core.Chunks.Rate.Measure(Now.Steady),
     });
 
     private async Task<AnchorPostResult> PostAsync(Anchor anchor, string source, bool isHead)

@@ -26,6 +26,7 @@ internal static class ChainMessages
         IsPaused = report.State == RangeState.Paused,
         HasConflict = report is { State: RangeState.AnchorMismatch } or { State: RangeState.Complete, IsProven: false },
         Stored = report.Stored,
+        BlocksPerSecond = report.BlocksPerSecond,
         Cursor = report.Cursor,
         Stall = report.Stall,
         StallText = report.StallText,
@@ -35,7 +36,11 @@ internal static class ChainMessages
     public static ChunkKey ToKey(this ChunkRequest request) => new(request.Heights, request.SourceAnchor);
 
     public static OpenRangeReport ToReport(this OpenRange range) =>
-        new(range.Id, range.Kind, range.Heights, RangeOwners.ListCallers(range) ?? []);
+        new(range.Id, range.Kind, range.Heights, RangeOwners.ListCallers(range) ?? [])
+        {
+            BlocksPerSecond = range.Progress?.BlocksPerSecond ?? 0,
+            IsStalled = range.Progress?.Stall is not (null or StallReason.None or StallReason.WaitingForOtherRange),
+        };
 
     public static StartRangeRequest ToStartRequest(this OpenRange range, RangeContext context) => new(
         range.Heights.First,

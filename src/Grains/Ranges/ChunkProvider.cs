@@ -44,7 +44,7 @@ internal sealed class ChunkProvider(
         if (dropsChunk) await EndExpiredAsync();
         if (known is null && !await IsAnchorAcceptedAsync(demand))
         {
-            lease.Wait = null;
+            lease.Wait = StreamWaitCause.Anchor;
             lease.LookedUpAt = null;
             return new ChunkStatus(ChunkState.NoAnchor, "");
         }
@@ -129,7 +129,8 @@ internal sealed class ChunkProvider(
         if (chunk is { RangeId: not null }) return (await JoinAsync(chunk, key, isLookAhead), null);
 
         RangePost post = ToPost(key, caller, isLookAhead);
-        if (await anchors.ChooseAsync(post) is not { } anchor) return (new ChunkStatus(ChunkState.NoAnchor, ""), null);
+        if (await anchors.ChooseAsync(post) is not { } anchor)
+            return (new ChunkStatus(ChunkState.NoAnchor, ""), StreamWaitCause.Anchor);
         if (key.SourceAnchor is { } given && await anchors.IsCanonicalAsync(given) == false)
             return (Fail(key, $"The canonical chain has another block than {given}."), null);
 

@@ -17,6 +17,7 @@ internal sealed class StreamWaitReporter(ulong chainId, ChainCore core)
         StreamWaitCause.Limit => "Other streams are using all the chunks that this caller or this chain may fetch at once.",
         StreamWaitCause.Pruning =>
             "Blocks below the retention limit must be pruned before more of them are fetched." + DescribeBlocker(),
+        StreamWaitCause.Anchor => $"Block {key.Heights.First} needs an anchor.",
     };
 
     public StreamWait[] List() =>

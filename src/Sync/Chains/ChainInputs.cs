@@ -34,6 +34,8 @@ internal sealed record RangeProgress
 
     public ulong Stored { get; init; }
 
+    public double BlocksPerSecond { get; init; }
+
     /// <summary>Highest height that is not linked to the anchor yet, or null.</summary>
     public ulong? Cursor { get; init; }
 

@@ -18,6 +18,9 @@ internal sealed class ChunkTable(ChainState state, StreamLeases streams, HoldLis
 
     private TimeSpan? _refusedAt;
 
+    /// <summary>The blocks that chunks store. Most chunks are too short to measure a rate of their own.</summary>
+    public RecentRate Rate { get; } = new();
+
     /// <summary>Returns the chunk that has all blocks of a request, or null.</summary>
     public Chunk? Find(ChunkKey key) => state.Chunks.Find(c => c.Key.Serves(key));
 
@@ -27,7 +30,8 @@ internal sealed class ChunkTable(ChainState state, StreamLeases streams, HoldLis
         if (stream.LookedUpAt is not { } at || now.Steady - at >= LookupInterval) return null;
         if (Find(stream.Chunks[0]) is { } chunk)
             return chunk is { RangeId: not null, IsLookAhead: false } ? StreamWaitCause.Fetching : null;
-        return stream.Wait is null ? null : CheckAdmission(stream.Chunks[0], stream.Caller, isLookAhead: false, now);
+        bool wasRefused = stream.Wait is StreamWaitCause.Limit or StreamWaitCause.Pruning;
+        return wasRefused ? CheckAdmission(stream.Chunks[0], stream.Caller, isLookAhead: false, now) : null;
     }
 
     /// <summary>Returns why a new chunk may not start yet, or null. After a refusal, idle chunks must end.</summary>
@@ -73,8 +77,7 @@ internal sealed class ChunkTable(ChainState state, StreamLeases streams, HoldLis
     public void OnProgress(string rangeId, RangeProgress progress, ChainTime now)
     {
         if (state.Chunks.Find(c => c.RangeId == rangeId) is not { } chunk) return;
-        if (progress.Stored > chunk.Stored) chunk.ProgressAt = now.Steady;
-        chunk.Stored = Math.Max(chunk.Stored, progress.Stored);
+        CountStored(chunk, progress, now);
         chunk.Stall = progress.StallText;
     }
 
@@ -82,6 +85,7 @@ internal sealed class ChunkTable(ChainState state, StreamLeases streams, HoldLis
     public void OnClosed(string rangeId, RangeProgress last, ChainTime now)
     {
         if (state.Chunks.Find(c => c.RangeId == rangeId) is not { } chunk) return;
+        CountStored(chunk, last, now);
         chunk.RangeId = null;
         chunk.Failure = last.HasConflict ? last.StallText : null;
         chunk.ProgressAt = now.Steady;
@@ -106,5 +110,13 @@ internal sealed class ChunkTable(ChainState state, StreamLeases streams, HoldLis
             || (chunk.Failure is not null && !IsWithin(chunk.ProgressAt, FailureLifetime));
 
         bool IsWithin(TimeSpan? at, TimeSpan? duration) => now.Steady - at < duration;
+    }
+
+    private void CountStored(Chunk chunk, RangeProgress progress, ChainTime now)
+    {
+        if (progress.Stored <= chunk.Stored) return;
+        Rate.Add(progress.Stored - chunk.Stored, now.Steady);
+        chunk.Stored = progress.Stored;
+        chunk.ProgressAt = now.Steady;
     }
 }

@@ -5,7 +5,10 @@ import { test } from 'node:test';
 import {
   curve, describeRate, finishedRates, hoursKnown, lagHeight, periodOf, place, rateAxisTop, steadyLag, stepsOf, summary,
 } from '../../../src/Gateway/Dashboard/Assets/curve.js';
-import { gapsOf, countMissing, pieces, stretches, withProgress } from '../../../src/Gateway/Dashboard/Assets/scale.js';
+import { Model } from '../../../src/Gateway/Dashboard/Assets/model.js';
+import {
+  automaticRanges, gapsOf, countMissing, pieces, stretches, withProgress,
+} from '../../../src/Gateway/Dashboard/Assets/scale.js';
 import { chain, range } from '../Scenes/answers.mjs';
 
 const now = Date.parse('2026-12-01T09:00:00Z');
@@ -114,4 +117,24 @@ test('A small lag does not flicker, and a large one disappears as soon as the no
 test('The highest average omits the unfinished step, as the chart does', () => {
   assert.equal(describeRate(1, { blocksPerSecond: [null, 50] }), '1.0 now');
   assert.equal(describeRate(1, { blocksPerSecond: [8, 50] }), '1.0 now, highest average 8.0');
+});
+
+test('the chunks of streams are in the bar and the rate, and are no gaps', () => {
+  const ranges = [
+    { kind: 'chunk', first: 1, last: 256, stalled: true },
+    { kind: 'chunk', first: 257, last: 512, stalled: false },
+    { kind: 'headGap', first: 1001, last: 1001, stalled: false },
+  ];
+  const islands = [{ first: 900, last: 1000 }];
+  const summary = { chainId: 10, state: 'live', stored: { number: 1000 }, fetching: { blocksPerSecond: 100, ranges } };
+  const detail = { chain: summary, islands, islandCount: 1, genesis: { number: 0 } };
+  const open = automaticRanges(summary);
+
+  assert.deepEqual(
+    stretches(detail, open).map(({ first, last, kind }) => `${first}-${last} ${kind}`),
+    ['1-256 stalled', '257-512 running', '513-899 missing', '900-1000 stored'],
+  );
+  assert.deepEqual(gapsOf(detail, open).map(({ first, last }) => [first, last]), [[513, 899]]);
+  assert.equal(automaticRanges({ ...summary, state: 'behind' }).length, 3);
+  assert.equal(new Model().speedOf({ ...summary, state: 'off' }), 100);
 });

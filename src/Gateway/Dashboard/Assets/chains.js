@@ -5,7 +5,7 @@ import { attribute, make, text } from './dom.js';
 import { about, bytes, count, hour, plural, short } from './format.js';
 import { lagChart, rateChart } from './charts.js';
 import { actionButton, ageLabel, chip, showFacts, unfold } from './row.js';
-import { gapsOf, countMissing, pieces, stretches, withProgress } from './scale.js';
+import { automaticRanges, gapsOf, countMissing, pieces, stretches, withProgress } from './scale.js';
 import { chainState, isEnded, describeHeads, describePeers } from './labels.js';
 
 const gapsListed = 20;
@@ -256,7 +256,7 @@ export function chainView(act, model) {
       stock.hidden = Boolean(detail.isPlaceholder);
       noRuns.hidden = !detail.isPlaceholder || !isOld;
       stockAsOf.show(stock, hasOldRange && !isOld ? Math.max(...rangeAges) : null);
-      showStrip(open, !isOld && !hasOldRange);
+      showStrip([...open, ...automaticRanges(chain)], !isOld && !hasOldRange);
       showStore(chain);
     },
   };

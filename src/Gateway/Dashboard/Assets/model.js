@@ -189,10 +189,10 @@ export class Model {
     this.#nodes.set(node.name, node);
   }
 
-  /** Returns the blocks stored per second for a chain, from its ranges and new heads; null while unknown. */
-  speedOf({ chainId, state }) {
+  /** Returns the blocks stored per second for a chain, from ranges of every kind and new heads; null while unknown. */
+  speedOf({ chainId, state, fetching }) {
     const fetched = [...this.#ranges.values()].filter(r => r.chainId === chainId && r.state === 'running')
-      .reduce((sum, r) => sum + r.blocksPerSecond, 0);
+      .reduce((sum, r) => sum + r.blocksPerSecond, fetching?.blocksPerSecond ?? 0);
     const added = state === 'live' ? this.#rates.get(chainId).at(this.now()) : 0;
     return added === null ? null : fetched + added;
   }

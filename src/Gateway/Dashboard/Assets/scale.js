@@ -13,6 +13,13 @@ function kindOf(range) {
 
 const order = ['missing', 'paused', 'stalled', 'running'];
 
+/** Returns a chain's automatic ranges, in the form of listed ones. At the tip, each new block may be one, which is no gap. */
+export function automaticRanges({ chainId, state, stored, fetching }) {
+  return (fetching?.ranges ?? [])
+    .filter(range => state !== 'live' || range.kind !== 'headGap' || range.last < stored?.number)
+    .map(({ first, last, stalled }) => ({ chainId, first, last, state: 'running', stall: stalled ? {} : null }));
+}
+
 /** Returns the heights that the strip shows, or null. Above the stored blocks, only known gaps are included. */
 function extent({ chain, islands }, ranges) {
   const lows = [islands[0]?.first, ...ranges.map(r => r.first)].filter(n => n !== undefined);

@@ -236,6 +236,7 @@ internal sealed class HealthMonitorGrain(
         Task<StoreReport?> store = TryCallAsync(id, () => GrainFactory.GetPruner(id).Reconcile());
         Task<StateReport[]?> states = TryCallAsync(id, () => GrainFactory.GetStateSync(id).List());
         ChainReport? chain = await TryCallAsync(id, () => GrainFactory.GetChain(id).GetReport());
+        Task<RangeReport?[]> chunks = Task.WhenAll((chain?.AwaitedChunkIds ?? []).Select(r => TryGetRangeAsync(id, r)));
         RangeReport?[] open = await Task.WhenAll((chain?.OpenRangeIds ?? []).Select(r => TryGetRangeAsync(id, r)));
         return new ChainSnapshot(stores.SpecOf(id)!)
         {
@@ -246,6 +247,7 @@ internal sealed class HealthMonitorGrain(
             States = await states ?? [],
             IsComplete = chain is not null && await heads is not null && await store is not null && await states is not null
                 && open.All(static r => r is not null),
+            AwaitedChunks = [.. (await chunks).OfType<RangeReport>()],
             Ranges = [.. open.OfType<RangeReport>(), .. await GetEndedRangesAsync(id, chain?.EndedRangeIds ?? [])],
         };
     }
@@ -271,9 +273,9 @@ internal sealed class HealthMonitorGrain(
     /// <summary>Records the chain's current metrics in its history.</summary>
     private async Task RecordHistoryAsync(ChainSnapshot snapshot)
     {
-        if (snapshot is not { Chain: not null, Heads: { } heads }) return;
+        if (snapshot is not { Chain: { } chain, Heads: { } heads }) return;
         ulong id = snapshot.Spec.ChainId;
-        double perSecond = snapshot.Ranges.Sum(static r => r.BlocksPerSecond);
+        double perSecond = snapshot.Ranges.Sum(static r => r.BlocksPerSecond) + chain.StreamBlocksPerSecond;
         long at = time.GetTimestamp();
         if (heads.Stored is { } stored)
         {

@@ -16,7 +16,7 @@ internal static class ChainHealthRules
     private static readonly TimeSpan FailureShown = TimeSpan.FromHours(1);
 
     /// <summary>Grace period for a stall: a new or busy peer serves blocks within this time.</summary>
-    private static readonly TimeSpan StallGracePeriod = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan StallGracePeriod = TimeSpan.FromMinutes(1);
 
     /// <summary>A missing block that is younger than this cannot have been missing for the grace period.</summary>
     private static readonly TimeSpan FetchAgeMax = TimeSpan.FromSeconds(30);
@@ -206,12 +206,14 @@ internal static class ChainHealthRules
         _ => null,
     };
 
+    /// <summary>True if a range is stalled, other than by a wait that OpSync or its owner has chosen.</summary>
+    public static bool IsStuck(RangeReport range) => range.IsStalled
+        && range.Stall is not (StallReason.WaitingForOtherRange or StallReason.WaitingForPruning or StallReason.Paused);
+
     /// <summary>Ranges usually stall for the same reason, so they are reported once, with one range as the example.</summary>
     private static HealthFinding? CheckStalledRanges(IReadOnlyList<RangeReport> ranges, bool isExplained)
     {
-        RangeReport[] stalled = [.. ranges.Where(r => r.IsStalled
-            && r.Stall is not (StallReason.WaitingForOtherRange or StallReason.WaitingForPruning or StallReason.Paused)
-            && !(isExplained && r.Stall == StallReason.NoPeers))];
+        RangeReport[] stalled = [.. ranges.Where(r => IsStuck(r) && !(isExplained && r.Stall == StallReason.NoPeers))];
         if (stalled.Length == 0) return null;
         RangeReport one = stalled.GroupBy(static r => r.Stall).MaxBy(static g => g.Count())!.First();
         string what = stalled.Length == 1

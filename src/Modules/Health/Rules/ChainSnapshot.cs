@@ -22,8 +22,11 @@ internal sealed record ChainSnapshot(ChainSpec Spec)
     /// <summary>True if the request for <see cref="Store"/> failed or timed out.</summary>
     public bool IsStoreUnreadable { get; init; }
 
-    /// <summary>The open ranges, including internal ones, and the recently ended ranges.</summary>
+    /// <summary>The open ranges of every kind but chunks, and the recently ended ranges.</summary>
     public IReadOnlyList<RangeReport> Ranges { get; init; } = [];
+
+    /// <summary>The chunks for which streams are waiting.</summary>
+    public IReadOnlyList<RangeReport> AwaitedChunks { get; init; } = [];
 
     public IReadOnlyList<StateReport> States { get; init; } = [];
 

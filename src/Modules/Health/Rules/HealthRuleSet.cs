@@ -14,6 +14,7 @@ internal sealed class HealthRuleSet(HealthMonitorDocument document, IHeadSourceP
     private readonly ResumedDetectionRules _resumed = new(document);
     private readonly HeadAgeRules _headAges = new(document.HeadProgress, document.MarkChanged);
     private readonly ProgressTracker _progress = new(document);
+    private readonly StreamHealthRules _streams = new();
     private readonly ChainServingRules _serving = new(
         document.ServedChains, [.. document.Incidents.Where(static i => i.Ended is null)]);
 
@@ -61,6 +62,7 @@ internal sealed class HealthRuleSet(HealthMonitorDocument document, IHeadSourceP
     [
         i => i.Cluster.IsDatabaseDown ? []
             : ChainHealthRules.Evaluate(chain, i.Now).Select(f => chain.Attribute(CatchUp.CheckChain(chain, f, i.Clock))),
+        i => _streams.Evaluate(chain, i.Clock).Select(chain.Attribute),
         i => SourceProgress.Evaluate(chain, i.Clock),
         i => _headAges.Evaluate(chain, i.Clock).Select(chain.Attribute),
         i => chain.Nodes

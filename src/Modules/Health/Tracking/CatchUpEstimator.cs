@@ -51,8 +51,8 @@ internal static class CatchUpEstimator
             return $"Catching up: {Incidents.FormatNames(late)} {(late.Length == 1 ? "is" : "are")} not at the tip yet.";
         }
 
-        HealthFinding? delay =
-            pending.FirstOrDefault(static f => f.Level > Severity.Notice && f.Condition != Conditions.RangeStalled);
+        HealthFinding? delay = pending.FirstOrDefault(static f => f.Level > Severity.Notice
+            && f.Condition != Conditions.RangeStalled && f.Condition != Conditions.StreamStalled);
         return delay is null ? null : $"Possible problem: {FirstSentence(delay.Text)}";
     }
 

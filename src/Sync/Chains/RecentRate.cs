@@ -1,0 +1,22 @@
+namespace OpSync.Sync.Chains;
+
+/// <summary>Measures a rate over a sliding window of whole seconds.</summary>
+internal sealed class RecentRate
+{
+    /// <summary>Several times the interval at which a chain polls its ranges, so that the rate does not jump.</summary>
+    private const int WindowSeconds = 10;
+
+    private readonly (long Second, ulong Count)[] _buckets = new (long, ulong)[WindowSeconds + 1];
+
+    public void Add(ulong count, TimeSpan now)
+    {
+        long second = (long)now.TotalSeconds;
+        ref (long Second, ulong Count) bucket = ref _buckets[second % _buckets.Length];
+        bucket = (second, bucket.Second == second ? bucket.Count + count : count);
+    }
+
+    /// <summary>Returns the count per second, without the current second, which is incomplete.</summary>
+    public double Measure(TimeSpan now) =>
+        _buckets.Where(b => (long)now.TotalSeconds - b.Second is > 0 and <= WindowSeconds).Sum(static b => (double)b.Count)
+            / WindowSeconds;
+}
