@@ -37,6 +37,7 @@ internal sealed class GrainWorld
     public GrainWorld(WorldPlan plan, bool keepsCursorWaits = false, int eventsKept = Trace.Usual, GrainWorld? beside = null)
     {
         (Plan, ForkMissingFrom) = (plan, plan.ForkMissingFrom);
+        CommitTime = plan.CommitTime;
         Scheduler = (beside?.Scheduler ?? plan.Clock)?.AddProcess() ?? new EventScheduler(TimeSpan.Zero);
         Trace = new Trace(eventsKept);
         Chance = new FaultInjector(plan.Seed, plan.Loss);
@@ -90,6 +91,9 @@ internal sealed class GrainWorld
     public ulong? ForkMissingFrom { get; private set; }
 
     public bool IsDiskFull { get; set; }
+
+    /// <inheritdoc cref="WorldPlan.CommitTime"/>
+    public TimeSpan CommitTime { get; set; }
 
     /// <summary>The chains whose write queues accept no blocks.</summary>
     public ulong[] UnwritableChains { get; set; } = [];
@@ -197,6 +201,23 @@ internal sealed class GrainWorld
             default:
                 throw new SimulationException($"There is no disturbance {kind}.");
         }
+    }
+
+    /// <summary>
+    /// Cuts the silo that downloads off from the database, for good. It notices that after 3 s, and 2 s later its peers are on a
+    /// silo with another writer. Block grains that are active by then keep the old writer, as they stay on their silo.
+    /// </summary>
+    public void LoseDatabaseOfOneSilo()
+    {
+        SimWriter lost = Writer;
+        if (lost.HasLostStore) return;
+        lost.HasLostStore = true;
+        Scheduler.After(TimeSpan.FromSeconds(3), () => lost.IsEvacuating = true);
+        Scheduler.After(TimeSpan.FromSeconds(5), () =>
+        {
+            Writer = new SimWriter(this);
+            Silo.Add<IStoreQueue>(Writer);
+        });
     }
 
     /// <summary>Makes the sequencer reorg its latest blocks.</summary>

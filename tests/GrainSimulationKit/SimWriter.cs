@@ -21,6 +21,9 @@ internal sealed class SimWriter(GrainWorld world) : IStoreQueue
 
     public bool IsEvacuating { get; set; }
 
+    /// <summary>True if this writer's silo cannot reach the database.</summary>
+    public bool HasLostStore { get; set; }
+
     public bool IsQueued(ulong chainId, Hash32 hash) => _queued.Contains(chainId, hash);
 
     public bool TryJoin(RangeKey range, Hash32 hash, TrustRank rank) => _queued.TryJoin(range.ChainId, hash, rank, range);
@@ -44,7 +47,7 @@ internal sealed class SimWriter(GrainWorld world) : IStoreQueue
         }
 
         if (_queue.Count >= world.Plan.WriterQueueMax) return false;
-        if (_queue.Count == 0) world.Scheduler.After(Linger + world.Plan.CommitTime, Commit);
+        if (_queue.Count == 0) world.Scheduler.After(Linger + world.CommitTime, Commit);
         _queued.Add(job);
         _queue.Enqueue(job);
         if (!_isNotifying) world.Scheduler.After(QueuedBlocks.NoticePeriod, NotifyWaiting);
@@ -63,7 +66,14 @@ internal sealed class SimWriter(GrainWorld world) : IStoreQueue
     private void Commit()
     {
         IGrainFactory grains = world.Silo.Grains;
-        if (world.IsDiskFull)
+        if (HasLostStore && IsEvacuating)
+        {
+            foreach (RangeKey range in _stalled) _ = NotifyStoreRecoveredAsync(range);   // they continue with another silo
+            world.Scheduler.After(RetryAfter, Commit);
+            return;
+        }
+
+        if (world.IsDiskFull || HasLostStore)
         {
             _stalled.AddRange([.. _queue.Select(static j => j.Range).OfType<RangeKey>().Except(_stalled)]);
             foreach (RangeKey range in _stalled) _ = grains.GetRange(range).StoreChanged("the disk is full");
@@ -83,7 +93,7 @@ internal sealed class SimWriter(GrainWorld world) : IStoreQueue
         foreach (IGrouping<RangeKey, StoreAck> some in acks.GroupBy(static a => a.Range, static a => a.Ack))
             _ = grains.GetRange(some.Key).Acknowledge(new AckBatch([.. some]));
         foreach (RangeKey range in _stalled) _ = NotifyStoreRecoveredAsync(range);
-        if (_queue.Count > 0) world.Scheduler.After(world.Plan.CommitTime, Commit);
+        if (_queue.Count > 0) world.Scheduler.After(world.CommitTime, Commit);
     }
 
     /// <summary>Notifies a range that the store has recovered. If the call fails, the next commit retries it.</summary>

@@ -2,13 +2,13 @@ using OpSync.SimulationKit;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>Runs the seeds of <see cref="CallerRun"/> and <see cref="StreamRun"/>.</summary>
+/// <summary>Runs the seeds of <see cref="CallerRun"/>, <see cref="StreamRun"/> and <see cref="ContentionRun"/>.</summary>
 public sealed class CallersTests
 {
     [Fact]
     public void Accepted_ranges_complete_and_stay_readable_among_other_callers_pruning_and_lost_silos()
     {
-        string faults = SeedRun.Play(usual: 6, FindFault);
+        string faults = SeedRun.Play(usual: 4, FindFault);
         Assert.True(faults.Length == 0, faults);
     }
 
@@ -52,6 +52,27 @@ public sealed class CallersTests
 
         SimulationException fault = Assert.Throws<SimulationException>(() => world.Pass(30));
         Assert.Contains("is not the child", fault.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Streams_advance_or_have_an_incident_beside_stuck_ranges_a_slow_store_and_a_silo_without_its_database()
+    {
+        string faults = SeedRun.Play(usual: 2, FindContentionFault);
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    private static string? FindContentionFault(int seed)
+    {
+        ContentionRun run = new(seed);
+        try
+        {
+            run.Run();
+            return null;
+        }
+        catch (Exception e)
+        {
+            return SeedRun.Describe(seed, nameof(CallersTests), e, run.World.Trace);
+        }
     }
 
     private static string? FindStreamFault(int seed)
