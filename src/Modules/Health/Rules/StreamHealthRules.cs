@@ -11,9 +11,6 @@ namespace OpSync.Modules.Health.Rules;
 /// </remarks>
 internal sealed class StreamHealthRules
 {
-    /// <summary>Brief stalls at ever new blocks open no incident, even if each evaluation coincides with one.</summary>
-    private static readonly TimeSpan StallTimeMin = TimeSpan.FromSeconds(45);
-
     private readonly Dictionary<ulong, Dictionary<BlockRange, Stall>> _stalls = [];
 
     public IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, TimeSpan clock)
@@ -32,12 +29,15 @@ internal sealed class StreamHealthRules
         }
 
         if (stalled is []) return [];
-        List<(StreamWait Wait, Stall Stall)> lasting = stalled.FindAll(s => clock - s.Stall.Since >= StallTimeMin);
+
+        // Each block has its own grace period. Brief stalls at new blocks do not add up, and a missing report does not reset it.
+        List<(StreamWait Wait, Stall Stall)> lasting =
+            stalled.FindAll(s => clock - s.Stall.Since >= ChainHealthRules.StallGracePeriod);
         return
         [
             new HealthFinding(Conditions.StreamStalled, Describe(lasting is [] ? stalled : lasting))
             {
-                GracePeriod = lasting is [] ? HealthFinding.KeepOpenOnly : ChainHealthRules.StallGracePeriod,
+                GracePeriod = lasting is [] ? HealthFinding.KeepOpenOnly : TimeSpan.Zero,
                 IsDelay = true,
             },
         ];
