@@ -142,6 +142,13 @@ public sealed class RpcEndpoint : IAsyncDisposable
                 return;
             }
 
+            if (context.Request.HttpMethod == "GET")
+            {
+                context.Response.StatusCode = (int)HttpStatusCode.MethodNotAllowed;
+                context.Response.Close();
+                return;
+            }
+
             using JsonDocument request = await JsonDocument.ParseAsync(context.Request.InputStream);
             (int status, ReadOnlyMemory<byte> body, int? retryAfter) = await AnswerAsync(request.RootElement);
             context.Response.StatusCode = status;

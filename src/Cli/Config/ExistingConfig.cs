@@ -66,7 +66,10 @@ internal static class ExistingConfig
         if (known["follow"] is JsonObject follow && follow.ContainsKey("finality")) chain.Remove("follow");
         foreach (string list in Lists.Where(l => chain.ContainsKey(l) && !(l == "source" && hasSource)))
         {
-            string[] all = [.. Texts(known[list]).Union(Texts(chain[list]))];
+            // A gateway's URL with a new token replaces the one with the old token.
+            string[] added = [.. Texts(chain[list])];
+            IEnumerable<string> kept = Texts(known[list]).Select(t => Array.Find(added, a => GatewayUrl.IsSameRoute(a, t)) ?? t);
+            string[] all = [.. kept.Union(added)];
             chain[list] = all is [var only] && list == "source" ? only
                 : new JsonArray([.. all.Select(static t => JsonValue.Create(t))]);
         }

@@ -21,6 +21,9 @@ namespace OpSync.Cli.Diagnostics;
 /// <param name="isReadOnly">Returns true for a URL that must not even receive an empty payload call.</param>
 internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri, bool> isReadOnly)
 {
+    /// <summary>The start of the version that OpSync reports.</summary>
+    public const string OpSyncPrefix = "opsync/";
+
     /// <summary>Maximum displayed length of a version string.</summary>
     private const int VersionLengthMax = 40;
 
@@ -70,6 +73,15 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
         ProbedNode found = await ProbeClientAsync(url, node, chain, secret: null, cancellationToken) with { IsProvider = true };
         _results[url] = found;
         return found;
+    }
+
+    /// <summary>True if OpSync serves both the op-node's and the execution client's methods at a node's URL.</summary>
+    public async Task<bool> IsOpSyncAsync(ProbedNode node, CancellationToken cancellationToken)
+    {
+        if (node.Fault is not null || !node.Version.StartsWith(OpSyncPrefix, StringComparison.Ordinal)) return false;
+        NodeRpc client = Connect(node.Url, secret: null, cancellationToken);
+        (JsonElement version, _) = await client.CallAsync("web3_clientVersion", "[]", JsonValueKind.String);
+        return version.Text()?.StartsWith(OpSyncPrefix, StringComparison.Ordinal) == true;
     }
 
     /// <summary>Returns whether the URL is an op-supernode, which detects blocks that are invalidated by other chains.</summary>

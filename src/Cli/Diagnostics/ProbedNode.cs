@@ -57,6 +57,15 @@ internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
     /// <summary>True for a JSON-RPC URL that also serves an op-node's methods, which no single client does.</summary>
     public bool IsProvider { get; init; }
 
+    /// <summary>True for the gateway of another OpSync. It reports heads like an op-node, and also serves blocks.</summary>
+    public bool IsGateway { get; init; }
+
+    /// <summary>For a gateway: the reachable P2P addresses of its silos.</summary>
+    public IReadOnlyList<string> SiloPeers { get; init; } = [];
+
+    /// <summary>Why <see cref="SiloPeers"/> lacks a silo, or null.</summary>
+    public string? SiloProblem { get; init; }
+
     /// <summary>True for a source without P2P, and for its execution client. Their head advances once per batch.</summary>
     public bool HasOnlyBatchedBlocks { get; init; }
 

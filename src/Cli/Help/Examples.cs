@@ -18,6 +18,7 @@ internal static class Examples
         [
             "opsync init http://10.0.0.7:9545",
             "opsync init http://10.0.0.7:9545 http://10.0.0.7:8545 http://10.0.0.8:8551 --jwt-secret jwt.hex",
+            "opsync init http://opsync:8645/rpc/op-mainnet/TOKEN http://10.0.0.8:8551 --jwt-secret jwt.hex",
         ],
         ["doctor"] = ["opsync doctor", "opsync doctor --gateway http://127.0.0.1:8645"],
         ["up"] =

@@ -18,7 +18,8 @@ internal static class InitCommand
     {
         Argument<string[]> urls = new("URL")
         {
-            Description = "Your nodes: an op-node (port 9545) or op-supernode, its client's JSON-RPC (8545), Engine APIs (8551)",
+            Description = "Your nodes: an op-node (port 9545) or op-supernode, its client's JSON-RPC (8545), Engine APIs (8551). "
+                + "A cluster's gateway (/rpc/CHAIN/TOKEN) can replace the first two",
             Arity = ArgumentArity.ZeroOrMore,
         };
         Option<string[]> secrets = Flag.Of<string[]>(
@@ -114,6 +115,7 @@ internal static class InitCommand
                 "Not all of these nodes can be used, so nothing was written. Fix or omit the failing ones.");
         }
 
+        RequirePrivateFile(target, usable);
         IReadOnlyList<InitChain> chains = await dialog.ChooseAsync(usable, cancellationToken);
         string directory = Path.GetDirectoryName(target)!;
         IEnumerable<string> peers = chains.SelectMany(
@@ -141,6 +143,17 @@ internal static class InitCommand
         if (kept is not null) Terminal.WriteError(kept);
         await PrintResultAsync(target, chains, sentences, prober, cancellationToken);
         return ExitCode.Done;
+    }
+
+    /// <summary>An existing file keeps its permissions, because the service may run as another user.</summary>
+    private static void RequirePrivateFile(string target, ProbedNode[] nodes)
+    {
+        bool hasToken = nodes.Any(static n => n.IsGateway && GatewayUrl.TokenOf(n.Url) is not null);
+        if (!hasToken || OperatingSystem.IsWindows() || !File.Exists(target)) return;
+        if (!File.GetUnixFileMode(target).HasFlag(UnixFileMode.OtherRead)) return;
+        throw new CommandFailedException(
+            $"Cannot write the gateway's token to '{target}', because all users can read that file. Run 'chmod o-r' on it, and "
+            + "make sure that the service's user can still read it.");
     }
 
     /// <summary>Asks only on a first setup, and not if a JWT secret shows that the clients are to be driven.</summary>
@@ -256,7 +269,15 @@ internal static class InitCommand
         string chain = node.ChainId == 0 ? "" : $" It is on {ValueParser.NetworkOf(node.ChainId) ?? $"chain {node.ChainId}"}.";
         CheckResult check = NodeChecks.Evaluate(node.DisplayUrl, node, later: null, chain: null, isDriven: false, now);
         yield return check with { Text = check.Text + (node.Fault is null ? chain : "") };
-        if (!isObserved && node is { Kind: ProbedNodeKind.OpNode, AcceptsPayloads: false, IsSupernode: false, Fault: null })
+        if (node.SiloProblem is { } problem)
+        {
+            yield return new CheckResult(
+                node.DisplayUrl, Severity.Notice, problem,
+                "To receive blocks from a silo by gossip, ask the cluster's operator for its address, for chains[].peers.");
+        }
+
+        bool isOwnOpNode = node is { Kind: ProbedNodeKind.OpNode, IsSupernode: false, IsGateway: false, Fault: null };
+        if (!isObserved && isOwnOpNode && !node.AcceptsPayloads)
         {
             yield return new CheckResult(
                 node.DisplayUrl, Severity.Notice, "OpSync cannot send blocks to this op-node.",

@@ -106,7 +106,7 @@ internal static class InitConfigBuilder
 
             if (!isDriver) continue;
             summary.Add("stays on standby while an op-node drives a client, and takes over if the op-node fails"
-                + (chain.Sources is [{ Kind: ProbedNodeKind.OpNode } source, ..]
+                + (chain.Sources is [{ Kind: ProbedNodeKind.OpNode, IsGateway: false } source, ..]
                     ? $". The source {source.DisplayUrl} must keep running, with its own execution client" : ""));
         }
 
@@ -119,11 +119,14 @@ internal static class InitConfigBuilder
     }
 
     /// <summary>
-    /// Returns the static peers: the listed nodes, except op-supernodes, which by default select a new P2P port on each start. A
-    /// static peer that disappears is an incident until the operator removes it.
+    /// Returns the static peers: a gateway's silos and the listed nodes, except op-supernodes, which by default select a new P2P
+    /// port on each start. A static peer that disappears is an incident until the operator removes it.
     /// </summary>
     public static IReadOnlyList<string> PeersOf(IReadOnlyList<ProbedNode> nodes) =>
-        [.. nodes.Where(static n => !n.IsSupernode).Select(static n => n.Peer).OfType<string>().DistinctBy(IdOf)];
+    [
+        .. nodes.Where(static n => !n.IsSupernode).Select(static n => n.Peer).OfType<string>()
+            .Concat(nodes.SelectMany(static n => n.SiloPeers)).DistinctBy(IdOf),
+    ];
 
     /// <summary>
     /// Returns peers to suggest, because only the operator knows whether their addresses are permanent. Public peers are found by
@@ -159,7 +162,10 @@ internal static class InitConfigBuilder
     {
         // A node that has only batched blocks would count as stalled between any two batches.
         ProbedNode[] observed =
-            [.. nodes.Where(static n => n is { IsSupernode: false, IsProvider: false, HasOnlyBatchedBlocks: false })];
+        [
+            .. nodes.Where(
+                static n => n is { IsSupernode: false, IsProvider: false, IsGateway: false, HasOnlyBatchedBlocks: false }),
+        ];
         foreach (ProbedNode node in observed)
         {
             JsonObject json = new() { ["name"] = NameOf(node, observed, names) };
@@ -190,8 +196,13 @@ internal static class InitConfigBuilder
         chain.Sources.Any(source => source.Url == node.Url)
         || (chain is { Sources.Count: > 0, SourceRpc: null } && node == FirstClient(nodes));
 
-    private static ProbedNode? FirstClient(ProbedNode[] nodes) =>
-        Array.Find(nodes, static n => n is { Kind: ProbedNodeKind.Execution, IsProvider: false });
+    /// <summary>Returns null behind a gateway, which has no client, unless an op-node is listed too.</summary>
+    private static ProbedNode? FirstClient(ProbedNode[] nodes)
+    {
+        ProbedNode[] sources = Array.FindAll(nodes, static n => n.Kind == ProbedNodeKind.OpNode);
+        if (sources is not [] && Array.TrueForAll(sources, static n => n.IsGateway)) return null;
+        return Array.Find(nodes, static n => n is { Kind: ProbedNodeKind.Execution, IsProvider: false });
+    }
 
     private static bool HasSupernode(ProbedNode node, ProbedNode[] nodes) =>
         node.Kind != ProbedNodeKind.OpNode && nodes.Any(n => n.IsSupernode && IsOnSameHost(n, node))
@@ -265,7 +276,7 @@ internal static class InitConfigBuilder
 
         // In observe mode, the first client is that of the source. The others are replicas.
         if (chain.IsObserved) clients = clients.Where(n => n.IsProvider || n == FirstClient(nodes));
-        List<Uri> endpoints = [.. clients.Select(static n => n.Url)];
+        List<Uri> endpoints = [.. nodes.Where(static n => n.IsGateway).Concat(clients).Select(static n => n.Url)];
         if (chain.SourceRpc is { } sourceRpc) endpoints.Add(sourceRpc);
         if (endpoints.Count == 0) return;
         json["endpoints"] = new JsonArray([.. endpoints.Select(static u => JsonValue.Create(u.OriginalString))]);

@@ -68,6 +68,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         ProbedNode[] found = await Task.WhenAll(urls.Select(u => prober.ProbeAsync(u, _secrets, cancellationToken)));
         for (int i = 0; i < found.Length; i++)
         {
+            found[i] = GatewayInspector.ExplainFailure(found[i]);
             while (found[i].RequiresSecret && ask is not null)
             {
                 string refused = _secrets.Count > 0 ? "needs a different JWT secret" : "needs a JWT secret";
@@ -105,12 +106,16 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
 
     /// <summary>
     /// Some RPC providers forward an op-node's methods. As an op-node, a provider would become a trusted source and could supply
-    /// the chain's rules, so it counts as one only if --source names it.
+    /// the chain's rules, so it counts as one only if --source names it. A provider may also forward to OpSync, so a gateway
+    /// needs no --source only at its own route.
     /// </summary>
     private async Task<ProbedNode> DetectProviderAsync(ProbedNode node, CancellationToken cancellationToken)
     {
         bool isNamed = answers.Source is { } source and not NoSource && IsSourceAt(node, ReadUrl(source));
-        if (node.Kind != ProbedNodeKind.OpNode || isNamed) return node;
+        if (node.Kind != ProbedNodeKind.OpNode) return node;
+        if ((isNamed || GatewayUrl.IsRoute(node.Url)) && await prober.IsOpSyncAsync(node, cancellationToken))
+            return await GatewayInspector.InspectAsync(node, cancellationToken);
+        if (isNamed) return node;
         if (await prober.ProbeProviderAsync(node.Url, cancellationToken) is not { } provider) return node;
         if (provider.Fault is not null) return provider;
         Terminal.WriteError(
@@ -154,7 +159,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     {
         if (node is not { Kind: ProbedNodeKind.Engine, Fault: null, HasOnlyBatchedBlocks: false, Head: { } head }
             || TimeProvider.System.GetUtcNow() - head.Time <= NodeChecks.AgeMax
-            || all.Any(n => n.Kind == ProbedNodeKind.OpNode && n.Url.IdnHost == node.Url.IdnHost))
+            || all.Any(n => n is { Kind: ProbedNodeKind.OpNode, IsGateway: false } && n.Url.IdnHost == node.Url.IdnHost))
         {
             return node;
         }
@@ -191,7 +196,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         }
 
         if (answers.Source is { } source and not NoSource && !chains.Exists(static c => c.Sources.Count > 0))
-            throw new UsageException($"--source '{source}' is not one of the usable nodes.");
+            throw new UsageException($"--source '{HidePath(source)}' is not one of the usable nodes.");
         return chains;
     }
 
@@ -214,7 +219,8 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         if (answers.Source is null && ExistingConfig.ChainSetting(config, chain.Id, "historySource") is not null) return null;
 
         // An execution client as a source supplies all hashes itself. One with only batched blocks is usually a proxy for a pool.
-        if (chain.Sources.Any(static s => s.Kind != ProbedNodeKind.OpNode || s.HasOnlyBatchedBlocks)) return null;
+        // A gateway has no client of its own.
+        if (chain.Sources.Any(static s => s.Kind != ProbedNodeKind.OpNode || s.HasOnlyBatchedBlocks || s.IsGateway)) return null;
         return nodes.Where(static n => n is { Kind: ProbedNodeKind.Execution, IsProvider: false })
             .Select(static n => (Uri?)n.Url).Prepend(chain.SourceRpc)
             .FirstOrDefault(url => chain.Sources.Any(source => source.Url.IdnHost == url?.IdnHost));
@@ -353,6 +359,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     private async Task<Uri?> AskForSourceRpcAsync(InitChain chain, ProbedNode[] nodes, CancellationToken cancellationToken)
     {
         bool hasEndpoint = nodes.Any(static n => n is { Kind: ProbedNodeKind.Execution, HasOnlyBatchedBlocks: false })
+            || nodes.Any(static n => n.IsGateway)
             || ExistingConfig.ChainSetting(config, chain.Id, "endpoints") is not null;
         if (hasEndpoint || !nodes.Any(static n => n.AcceptsPayloads)) return null;
         string question = chain.Sources.Any(static s => s.HasOnlyBatchedBlocks)
@@ -414,7 +421,15 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         return Uri.TryCreate(withScheme, UriKind.Absolute, out Uri? url)
             && url is { Scheme: "http" or "https" or "ws" or "wss", Host.Length: > 0 }
             ? url
-            : throw new UsageException($"'{text}' is not a valid node URL. Example: http://10.0.0.7:9545.");
+            : throw new UsageException($"'{HidePath(text)}' is not a valid node URL. Example: http://10.0.0.7:9545.");
+    }
+
+    /// <summary>Returns a URL, which may be invalid, without its path, which may contain a token.</summary>
+    private static string HidePath(string text)
+    {
+        int scheme = text.IndexOf("://", StringComparison.Ordinal);
+        int path = text.IndexOf('/', scheme < 0 ? 0 : scheme + "://".Length);
+        return path < 0 || path == text.Length - 1 ? text : $"{text[..path]}/...";
     }
 
     private static SecretFile ReadSecret(string file) => TextFile.TryReadSecret(file, out JwtSecret? secret, out string? error)

@@ -183,6 +183,7 @@ public static class GatewayHosting
         BlockEndpoints.Map(v1);
         StreamEndpoints.Map(v1);
         PeerEndpoints.Map(v1);
+        SiloEndpoints.Map(v1);
         BlockedEndpoints.Map(v1);
         NodeEndpoints.Map(v1);
         NodeHealthEndpoint.Map(v1);

@@ -25,6 +25,7 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(PageJson<TargetJson>), TypeInfoPropertyName = "TargetPage")]
 [JsonSerializable(typeof(PageJson<StateReport>), TypeInfoPropertyName = "StatePage")]
 [JsonSerializable(typeof(PageJson<PeerReport>), TypeInfoPropertyName = "PeerPage")]
+[JsonSerializable(typeof(PageJson<SiloPeerJson>), TypeInfoPropertyName = "SiloPeerPage")]
 [JsonSerializable(typeof(PageJson<NodeReport>), TypeInfoPropertyName = "NodePage")]
 [JsonSerializable(typeof(PageJson<BlockedJson>), TypeInfoPropertyName = "BlockedPage")]
 [JsonSerializable(typeof(PageJson<Incident>), TypeInfoPropertyName = "IncidentPage")]

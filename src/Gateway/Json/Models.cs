@@ -37,6 +37,12 @@ internal sealed record BlockIdJson
 /// <param name="Next">Give it as <c>cursor</c> for the next page; null on the last.</param>
 internal sealed record PageJson<T>(T[] Items, string? Next);
 
+/// <summary>A silo as a libp2p peer.</summary>
+/// <param name="Name">Its <c>cluster.siloName</c>; empty for a single instance.</param>
+/// <param name="PeerId">Its libp2p identity in base58.</param>
+/// <param name="Addresses">The multiaddrs on which it listens, with its peer ID.</param>
+internal sealed record SiloPeerJson(string Name, string PeerId, string[] Addresses);
+
 /// <summary>A trusted block and its trust rank.</summary>
 internal sealed record AnchorJson
 {

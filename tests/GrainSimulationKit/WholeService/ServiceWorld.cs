@@ -57,7 +57,16 @@ internal sealed class ServiceWorld
         foreach (TrueChain chain in Chains) chain.Signed += block => Gossip(chain, block);
     }
 
+    /// <summary>Raised after the checks of each second.</summary>
+    public event Action? SecondEnded;
+
     public ServicePlan Plan { get; }
+
+    /// <summary>Records the sync status that the first instance serves; null to record nothing.</summary>
+    public GatewayRecording? Recording { get; init; }
+
+    /// <summary>The gateway that responds in place of the plan's sources, or null.</summary>
+    public GatewayRecording? Upstream { get; init; }
 
     public EventScheduler Scheduler { get; } = new(TimeSpan.Zero);
 
@@ -177,6 +186,7 @@ internal sealed class ServiceWorld
             instance.ConnectedFor = isConnected && instance.HasWorkingStore ? instance.ConnectedFor + 1 : 0;
 
         Operator.OnSecond();
+        Recording?.Record(this);
         if (Now < QuietSince + SettleSeconds || Now % 5 == 0) Instances.ForEach(static instance => instance.RefreshViews());
 
         RunUntil(second + 0.9);
@@ -184,6 +194,7 @@ internal sealed class ServiceWorld
         Timeline.OnSecond();
         CheckGuarantees();
         Coverage.EndSecond(hasFault: Array.Exists(Plan.Events, e => e.IsFault && e.IsActiveAt(Now)));
+        SecondEnded?.Invoke();
     }
 
     private void CheckGuarantees()

@@ -29,9 +29,16 @@ internal sealed class OptimismMethods(HeadsReportCache heads, BlockResolver bloc
     }
 
     /// <summary>
-    /// Writes the trusted source's sync status, with the local unsafe head if that is newer. OpSync derives nothing, so the
-    /// pending safe head is zero, as with a light op-node.
+    /// Returns the trusted source's sync status, with the stored head if that is newer. OpSync derives nothing, so the pending
+    /// safe head is zero, as with a light op-node.
     /// </summary>
+    public static SyncStatus AsServed(SyncStatus status, L2BlockRef? stored)
+    {
+        if (stored is { L1Origin: not null } head && head.Id.Number > status.UnsafeL2.Id.Number)
+            status = status with { UnsafeL2 = head };
+        return status with { PendingSafeL2 = default };
+    }
+
     private async Task WriteStatusAsync(RpcCall call)
     {
         TrustedHeads trusted = await heads.FindSourceAsync(call.Chain.ChainId);
@@ -45,9 +52,6 @@ internal sealed class OptimismMethods(HeadsReportCache heads, BlockResolver bloc
         using JsonDocument document = JsonDocument.Parse(json);
         if (SyncStatus.Read(document.RootElement, out SyncStatus? status) is { } fault)
             throw RpcException.Server($"the sync status is unavailable: {fault}");
-        if (await blocks.ReadHeadAsync(call) is { L1Origin: not null } head && head.Id.Number > status!.UnsafeL2.Id.Number)
-            status = status with { UnsafeL2 = head };
-        status = status! with { PendingSafeL2 = default };
-        status.Write(call.Result);
+        AsServed(status!, await blocks.ReadHeadAsync(call)).Write(call.Result);
     }
 }

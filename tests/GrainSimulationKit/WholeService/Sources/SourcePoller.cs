@@ -23,6 +23,9 @@ internal sealed class SourcePoller(ServiceWorld world, Instance instance, Truste
 
     public async Task<SourceUpdate> PollAsync()
     {
+        // A gateway's status needs each complete response.
+        if ((world.Recording ?? world.Upstream) is not null) return (await _client.PollAsync(CancellationToken.None)).Update;
+
         DerivingNode node = source.Node;
         var state = (node.CurrentL1, node.Safe, node.ReportedFinalized, source.CurrentSince);
         bool isUnchanged = state == _state && source.CurrentSince is not null && instance.Reaches(source);

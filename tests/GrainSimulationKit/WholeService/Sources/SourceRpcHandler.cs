@@ -4,6 +4,8 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using OpSync.Codec.OpStack;
+using OpSync.Gateway.Heads;
+using OpSync.Gateway.Rpc.Methods;
 using OpSync.Modules.Heads.Polling;
 using OpSync.SimulationKit.Derivation;
 
@@ -21,14 +23,17 @@ internal sealed class SourceRpcHandler(ServiceWorld world, Instance instance, Tr
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        if (!instance.Reaches(source) && world.Plan.Sabotage != Sabotage.G9)
+        TrustedHeads? gateway = world.Upstream?.At(world.Now);
+        bool isReachable = world.Upstream is null ? instance.Reaches(source) : gateway is not null;
+        if (!isReachable && world.Plan.Sabotage != Sabotage.G9)
         {
             throw new HttpRequestException(
                 HttpRequestError.ConnectionError, "connection refused", new SocketException((int)SocketError.ConnectionRefused));
         }
 
         using JsonDocument call = JsonDocument.Parse(await request.Content!.ReadAsByteArrayAsync(cancellationToken));
-        return new HttpResponseMessage(HttpStatusCode.OK) { Content = new ByteArrayContent(Respond(call.RootElement)) };
+        byte[] body = gateway is null ? Respond(call.RootElement) : RespondAsGateway(call.RootElement, gateway);
+        return new HttpResponseMessage(HttpStatusCode.OK) { Content = new ByteArrayContent(body) };
     }
 
     private static byte[] Result(ReadOnlySpan<byte> json) => [.. """{"jsonrpc":"2.0","id":1,"result":"""u8, .. json, (byte)'}'];
@@ -50,6 +55,14 @@ internal sealed class SourceRpcHandler(ServiceWorld world, Instance instance, Tr
 
         // OpSync reads only whether this call succeeds.
         TrustedSourceClient.SupernodeMethod when source.Node.IsSupernode => Result("{}"u8),
+        _ => MethodNotFound,
+    };
+
+    private byte[] RespondAsGateway(JsonElement call, TrustedHeads heads) => call.GetProperty("method").GetString() switch
+    {
+        "optimism_syncStatus" => heads.StatusJson is { } json ? Result(json) : Error(-32000, "the sync status is unavailable"),
+        "optimism_rollupConfig" => _rollupConfig,
+        "optimism_version" => Result(Encoding.UTF8.GetBytes($"\"{EthMethods.Version}\"")),
         _ => MethodNotFound,
     };
 
