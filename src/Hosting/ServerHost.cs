@@ -253,7 +253,7 @@ internal static class ServerHost
     {
         ClusterId = cluster.ClusterId,
         ServiceId = cluster.ServiceId,
-        ConnectionString = config.Postgres!.CompleteConnectionString(),
+        Database = config.Postgres!.CreateSource(),
         FastFailover = cluster.FastFailover,
         Tls = cluster.Tls,
     };

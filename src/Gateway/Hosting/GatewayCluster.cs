@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Orleans.Connections.Security;
 
 namespace OpSync.Gateway.Hosting;
@@ -9,8 +10,8 @@ public sealed record GatewayCluster
 
     public required string ServiceId { get; init; }
 
-    /// <summary>Connection string of the PostgreSQL database with the membership table.</summary>
-    public required string ConnectionString { get; init; }
+    /// <summary>Connections to the PostgreSQL database with the membership table.</summary>
+    public required DbDataSource Database { get; init; }
 
     /// <summary>Whether an unresponsive silo is declared dead within seconds. Must be the same across the cluster.</summary>
     public bool FastFailover { get; init; }

@@ -58,7 +58,7 @@ internal static class GatewayOrleans
         client.UseAdoNetClustering(o =>
         {
             o.Invariant = "Npgsql";
-            o.ConnectionString = cluster.ConnectionString;
+            o.DataSource = cluster.Database;
         });
         client.Services.AddSingleton<IGatewayListProvider>(static s => new PreferredSiloList(
             ActivatorUtilities.CreateInstance<AdoNetGatewayListProvider>(s), s.GetRequiredService<Outages>()));

@@ -28,17 +28,18 @@ public sealed class PostgresDatabase : IAsyncDisposable
     private TaskCompletionSource? _nextStateResponse;
 
     private PostgresDatabase(
-        NpgsqlDataSource source, StandbySessionEvictor standby, PostgresOptions options, NpgsqlConnectionStringBuilder settings,
-        string server, TimeProvider time)
+        NpgsqlDataSource source, StandbySessionEvictor standby, PostgresPasswordProbe password, PostgresOptions options,
+        NpgsqlConnectionStringBuilder settings, TimeProvider time)
     {
         int connections = settings.MaxPoolSize;
         ConnectionsMax = connections;
         Pooler = new PostgresPoolerProbe(settings, time);
+        Password = password;
         _standby = standby;
         Source = source;
         _options = options;
         _time = time;
-        Server = server;
+        Server = $"PostgreSQL at {settings.Host}:{settings.Port}/{settings.Database ?? settings.Username}";
         ReadGate = new SemaphoreSlim(Math.Max(1, connections / 2));
         StateGate = new SemaphoreSlim(Math.Max(1, connections / 4));
         _chainReadsMax = Math.Max(1, connections / 4);
@@ -54,6 +55,8 @@ public sealed class PostgresDatabase : IAsyncDisposable
     public int ConnectionsMax { get; }
 
     public PostgresPoolerProbe Pooler { get; }
+
+    public PostgresPasswordProbe Password { get; }
 
     /// <summary>Receives warnings for the operator, on any thread.</summary>
     public Action<string>? OnWarning { get; set; }
@@ -270,6 +273,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
                 }
                 catch (NpgsqlException e)
                 {
+                    if (PostgresFaults.FindPasswordFailure(e) is not null) Password.IsRejected = true;
                     throw PostgresFaults.Translate(e, Server);
                 }
             }
@@ -309,18 +313,18 @@ public sealed class PostgresDatabase : IAsyncDisposable
     {
         options.Validate();
         NpgsqlConnectionStringBuilder text = options.CompleteForPool();
-        NpgsqlDataSourceBuilder builder = new(text.ConnectionString);
+        NpgsqlDataSourceBuilder builder = PostgresPassfile.CreateBuilder(text.ConnectionString);
+        PostgresPasswordProbe password = new(text);
         StandbySessionEvictor standby = new(time ?? TimeProvider.System);
         string settings = options.Manner?.ToString() ?? "";
         builder.UsePhysicalConnectionInitializer(
-            c => Initialize(c, settings, standby), c => InitializeAsync(c, settings, standby));
-        string server = $"PostgreSQL at {text.Host}:{text.Port}/{text.Database ?? text.Username}";
+            c => Initialize(c, settings, standby, password), c => InitializeAsync(c, settings, standby, password));
         NpgsqlDataSource source = Build(builder);
         standby.Source = source;
-        return new PostgresDatabase(source, standby, options, text, server, time ?? TimeProvider.System);
+        return new PostgresDatabase(source, standby, password, options, text, time ?? TimeProvider.System);
     }
 
-    private static NpgsqlDataSource Build(NpgsqlDataSourceBuilder builder)
+    internal static NpgsqlDataSource Build(NpgsqlDataSourceBuilder builder)
     {
         try
         {
@@ -352,14 +356,18 @@ public sealed class PostgresDatabase : IAsyncDisposable
           CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', false) END
         """;
 
-    private static void Initialize(NpgsqlConnection connection, string settings, StandbySessionEvictor standby)
+    private static void Initialize(
+        NpgsqlConnection connection, string settings, StandbySessionEvictor standby, PostgresPasswordProbe password)
     {
+        password.IsRejected = false;
         using NpgsqlCommand command = connection.Command(InitializeSql, settings);
         if (command.ExecuteScalar() is true) standby.OnReadOnlySession();
     }
 
-    private static async Task InitializeAsync(NpgsqlConnection connection, string settings, StandbySessionEvictor standby)
+    private static async Task InitializeAsync(
+        NpgsqlConnection connection, string settings, StandbySessionEvictor standby, PostgresPasswordProbe password)
     {
+        password.IsRejected = false;
         await using NpgsqlCommand command = connection.Command(InitializeSql, settings);
         if (await command.ExecuteScalarAsync().ConfigureAwait(false) is true) standby.OnReadOnlySession();
     }

@@ -15,6 +15,10 @@ internal static class PostgresFaults
         "Either give the server a certificate that names the host, and set 'sslrootcert' (Root Certificate) to the file of its "
         + "authority. Or, on a trusted network, set 'sslmode=disable' (SSL Mode=Disable) to connect without TLS.";
 
+    private const string PasswordAdvice =
+        "Put the user's current password in the file that 'Passfile' or PGPASSFILE names, which a running service reads for "
+        + "each new connection. Without such a file, correct the connection string or PGPASSWORD, and restart.";
+
     /// <summary>Advice for the operator when the server is read-only.</summary>
     public const string ReadOnlyAdvice =
         "It is a standby, or was set read-only. OpSync resumes automatically when the address points to a writable server.";
@@ -43,6 +47,13 @@ internal static class PostgresFaults
     /// <summary>True if PgBouncer has too many clients, or has ended a client's wait for a server connection.</summary>
     public static bool IsPoolerLimit(Exception e) => e is PostgresException { SqlState: PostgresErrorCodes.ProtocolViolation } p
         && (p.MessageText.Contains("max_client_conn", StringComparison.Ordinal) || p.MessageText == "query_wait_timeout");
+
+    /// <summary>Returns the error of a wrong or missing password, from the only host or one of several; otherwise null.</summary>
+    public static NpgsqlException? FindPasswordFailure(Exception e)
+    {
+        IEnumerable<Exception> failures = e.InnerException is AggregateException hosts ? hosts.InnerExceptions : [e];
+        return failures.OfType<NpgsqlException>().FirstOrDefault(IsPasswordFailure);
+    }
 
     /// <summary>Converts a driver error to the exception that a store's caller sees.</summary>
     /// <param name="server">Human-readable server address.</param>
@@ -78,6 +89,12 @@ internal static class PostgresFaults
         {
             const string limit = "In PgBouncer, raise default_pool_size and max_client_conn.";
             return new StoreUnavailableException($"The pooler of {server} has no free connection: {Text(e)}. {limit}", e);
+        }
+
+        if (FindPasswordFailure(e) is { } password)
+        {
+            string text = $"{server} rejected the password: {Text(password)}. {PasswordAdvice}";
+            return IsTransient(e) ? new StoreUnavailableException(text, e) : new IOException(text, e);
         }
 
         if (FindTlsFailure(e) is { } tls)
@@ -121,6 +138,16 @@ internal static class PostgresFaults
             or DirectoryNotFoundException or UnauthorizedAccessException
         || e.Message.StartsWith("SSL connection requested", StringComparison.Ordinal);
 
+    /// <summary>Only the message identifies the error of PgBouncer, and the driver's error for a missing password.</summary>
+    private static bool IsPasswordFailure(NpgsqlException e) => e switch
+    {
+        PostgresException { SqlState: PostgresErrorCodes.InvalidPassword } => true,
+        PostgresException { SqlState: PostgresErrorCodes.ProtocolViolation } pooler =>
+            pooler.MessageText.EndsWith("authentication failed", StringComparison.Ordinal),
+        { InnerException: PassfileException } => true,
+        _ => e.Message.StartsWith("No password has been provided", StringComparison.Ordinal),
+    };
+
     private static bool HasNoHost(NpgsqlException e) => AreAllHostsMarkedDown(e)
         || (e.InnerException is AggregateException hosts && hosts.InnerExceptions.OfType<NpgsqlException>().Any(IsTransient));
 
@@ -131,6 +158,7 @@ internal static class PostgresFaults
     private static string Text(NpgsqlException e) => e switch
     {
         PostgresException p => $"{p.MessageText} ({p.SqlState})",
+        { InnerException: PassfileException file } => $"the Passfile {file.Message.TrimEnd('.')}",
         { InnerException: { } inner } => $"{e.Message.TrimEnd('.')} ({inner.GetBaseException().Message.TrimEnd('.')})",
         _ => e.Message.TrimEnd('.'),
     };

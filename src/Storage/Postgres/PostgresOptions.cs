@@ -73,11 +73,11 @@ public sealed record PostgresOptions
     /// <summary>Omits the connection string, which may contain a password.</summary>
     public override string ToString() => $"PostgreSQL with {ConnectionsMax} connections";
 
-    /// <summary>
-    /// Returns the connection string with OpSync's defaults filled in, for a client that has its own pool. It may contain a
-    /// password.
-    /// </summary>
-    public string CompleteConnectionString()
+    /// <summary>Creates a plain pool for a client that needs its own, without connecting.</summary>
+    public NpgsqlDataSource CreateSource() => PostgresDatabase.Build(PostgresPassfile.CreateBuilder(CompleteConnectionString()));
+
+    /// <summary>Returns the connection string of <see cref="CreateSource"/>, which may contain a password.</summary>
+    internal string CompleteConnectionString()
     {
         NpgsqlConnectionStringBuilder text = Complete();
         if (!IsGiven(text, "Connection Lifetime")) text.ConnectionLifetime = LifetimeSeconds;

@@ -48,7 +48,7 @@ public sealed class PostgresPoolerProbe
     /// <summary>Runs a statement on a new connection, and returns true if the pooler rejects it at one of its limits.</summary>
     private async Task<bool> IsRefusedAsync(CancellationToken cancellationToken)
     {
-        NpgsqlDataSourceBuilder builder = new(_connectionString);
+        NpgsqlDataSourceBuilder builder = PostgresPassfile.CreateBuilder(_connectionString);
         builder.ConfigureTypeLoading(static types => types.EnableTypeLoading(false));
         await using NpgsqlDataSource source = builder.Build();
         try

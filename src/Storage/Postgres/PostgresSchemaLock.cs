@@ -99,7 +99,7 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         try
         {
-            await using NpgsqlDataSource source = NpgsqlDataSource.Create(options.CompleteConnectionString());
+            await using NpgsqlDataSource source = options.CreateSource();
             await using NpgsqlCommand command = source.CreateCommand($"SELECT pg_try_advisory_xact_lock_shared({Key})");
             return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is false;
         }

@@ -46,6 +46,20 @@ public sealed class ClusterHealthRulesTests
     }
 
     [Theory]
+    [InlineData(false, Severity.Warning)]
+    [InlineData(true, Severity.Critical)]
+    public void Rejected_password_is_named_with_its_fix_also_while_open_connections_work(bool isDown, Severity level)
+    {
+        ClusterSnapshot cluster = new(isDown) { IsPasswordRejected = true };
+
+        HealthFinding finding = Assert.Single(ClusterHealthRules.Evaluate(cluster));
+
+        Assert.Equal(level, finding.Level);
+        Assert.Contains("rejects OpSync's password", finding.Text, StringComparison.Ordinal);
+        Assert.Contains("Passfile", finding.Advice, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("a 90, b 90, c 90 stopped 1", 2, "a pool of 50: 12 per silo")]
     [InlineData(null, 0, "a pool of 16.")]
     public void Exhausted_pooler_is_a_warning_with_its_address_and_the_number_needed(string? table, int gateways, string text)

@@ -17,6 +17,7 @@ internal sealed class ClusterStatusService(
     : BackgroundService, IClusterStatus
 {
     private static readonly TimeSpan PoolerPeriod = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan PasswordPeriod = TimeSpan.FromSeconds(10);
 
     private volatile MembershipEntry[]? _entries;
     private volatile ExhaustedPooler? _pooler;
@@ -30,6 +31,7 @@ internal sealed class ClusterStatusService(
             _entries is { } entries ? SiloListBuilder.Build(entries, StateOf, time.GetUtcNow(), ActivityOf) : null)
         {
             Pooler = _pooler,
+            IsPasswordRejected = settings.Database is { Password.IsRejected: true },
         };
 
         SiloActivity? ActivityOf(SiloAddress silo) =>
@@ -42,7 +44,8 @@ internal sealed class ClusterStatusService(
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
         Loop.RunPeriodicAsync(ClusterMonitor.Period, time, RefreshAsync, OnError, stoppingToken),
-        Loop.RunPeriodicAsync(PoolerPeriod, time, ProbePoolerAsync, OnError, stoppingToken));
+        Loop.RunPeriodicAsync(PoolerPeriod, time, ProbePoolerAsync, OnError, stoppingToken),
+        Loop.RunPeriodicAsync(PasswordPeriod, time, ProbePasswordAsync, OnError, stoppingToken));
 
     private void OnError(Exception e) => SharedLog.Failed(log, nameof(ClusterStatusService), e);
 
@@ -52,6 +55,10 @@ internal sealed class ClusterStatusService(
         bool isExhausted = await database.Pooler.IsExhaustedAsync(stop).ConfigureAwait(false);
         _pooler = isExhausted ? new ExhaustedPooler(database.Server, database.ConnectionsMax) : null;
     }
+
+    /// <summary>The driver observes cancellation only when the server responds, which must not delay a shutdown.</summary>
+    private Task ProbePasswordAsync(CancellationToken stop) =>
+        settings.Database?.Password.CheckAsync(stop).WaitAsync(stop) ?? Task.CompletedTask;
 
     private async Task RefreshAsync(CancellationToken stop)
     {

@@ -17,6 +17,9 @@ internal sealed record ClusterSnapshot(bool IsDatabaseDown = false, SiloReport[]
     /// <summary>The connection pooler, while it has no free connection; otherwise null.</summary>
     public ExhaustedPooler? Pooler { get; init; }
 
+    /// <summary>True if the database rejects this silo's password. Connections that are already open may still work.</summary>
+    public bool IsPasswordRejected { get; init; }
+
     /// <summary>Number of gateways that report to the health monitor.</summary>
     public int Gateways { get; init; }
 

@@ -18,7 +18,11 @@ internal static class ClusterHealthRules
     public static IEnumerable<HealthFinding> Evaluate(ClusterSnapshot cluster)
     {
         SiloReport[] silos = cluster.Silos ?? [];
-        if (cluster.IsDatabaseDown)
+        if (cluster.IsPasswordRejected)
+        {
+            yield return DescribeRejectedPassword(cluster);
+        }
+        else if (cluster.IsDatabaseDown)
         {
             const string text = "The database is not responding. Safe and finalized heads, reorgs, catch-up and commands wait. "
                 + "New nodes, including a replaced pod without a name, receive no blocks.";
@@ -54,6 +58,19 @@ internal static class ClusterHealthRules
             [var one] => $"Silo {one}",
             var several => $"Silos {Incidents.FormatNames(several)}",
         };
+    }
+
+    /// <summary>While open connections still work, the grace period covers the time between the steps of a rotation.</summary>
+    private static HealthFinding DescribeRejectedPassword(ClusterSnapshot cluster)
+    {
+        HealthFinding finding = new(
+            Conditions.DatabaseUnavailable, "The database rejects OpSync's password, so every new connection to it fails.")
+        {
+            Advice = "Put the current password in the file that Passfile names; with the Helm chart, in the Secret's key "
+                + "cluster.postgres.passwordKey. That needs no restart. Without such a file, correct the connection string "
+                + "or PGPASSWORD, and restart OpSync.",
+        };
+        return cluster.IsDatabaseDown ? finding with { IsUrgent = true, GracePeriod = TimeSpan.Zero } : finding;
     }
 
     private static string Describe(ExhaustedPooler pooler, ClusterSnapshot cluster)
