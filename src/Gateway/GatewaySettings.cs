@@ -87,6 +87,13 @@ public sealed record GatewaySettings
 }
 
 /// <summary>A configured access token. Holds only the hash, never the token itself.</summary>
-/// <param name="Name">Identifies the token in logs and limits.</param>
+/// <param name="Name">The team that owns the token. Tokens with one name share their limits and their ranges.</param>
 /// <param name="Hash">SHA-256 of the token's UTF-8 bytes, 32 bytes.</param>
-public sealed record GatewayToken(string Name, byte[] Hash, GatewayScopes Scopes);
+public sealed record GatewayToken(string Name, byte[] Hash, GatewayScopes Scopes)
+{
+    /// <summary>The file with the token or its hash; null if the configuration has the hash itself.</summary>
+    public string? File { get; init; }
+
+    /// <summary>True if <see cref="File"/> could not be read, although it may exist.</summary>
+    public bool IsUnread { get; init; }
+}

@@ -31,7 +31,6 @@ public sealed class SidecarTokenTests
         GatewayObservation? withoutFile = await gateways.ReadHealthAsync(stop);
         Assert.Equal("/v1/nodes/b/health", gateway.LastPath);
         await File.WriteAllTextAsync(temp["token"], "new\n", stop);
-        await gateways.ReadHealthAsync(stop);
 
         Assert.True(withoutFile?.IsDenied);
         Assert.Equal(ServingStatus.Drained, (await gateways.ReadHealthAsync(stop))?.Status);

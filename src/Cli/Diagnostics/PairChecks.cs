@@ -63,7 +63,7 @@ internal sealed class PairChecks(ServiceConfig config, string? identity)
             from token in Readers
             where token.Scopes == GatewayScopes.Read && other.ReadTokens?.Contains(Fingerprint(token.Hash)) == false
             select token.Name;
-        if (Incidents.FormatNames(rejected) is { } names)
+        if (Incidents.FormatNames(rejected.Distinct()) is { } names)
         {
             yield return new CheckResult(
                 "tokens of the pair", Severity.Notice, $"The other instance rejects these read tokens: {names}.",

@@ -20,7 +20,7 @@ internal static class TokenCommand
     {
         Option<string> name = new("--name")
         {
-            Description = "Name of the token, for logs and limits",
+            Description = "Team that owns the token; several tokens may share a name",
             HelpName = "NAME",
             DefaultValueFactory = _ => "operator"
         };

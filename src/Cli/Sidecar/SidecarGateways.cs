@@ -41,9 +41,14 @@ internal sealed class SidecarGateways
     /// <summary>Returns the node's health; null if no gateway responds.</summary>
     public async Task<GatewayObservation?> ReadHealthAsync(CancellationToken cancellationToken)
     {
-        GatewayObservation?[] all = await Task.WhenAll(_settings.Gateways.Select(g => ReadHealthAsync(g, cancellationToken)));
-        if (all.Any(static o => o is { IsDenied: true })) RereadToken();
+        GatewayObservation?[] all = await ReadAllAsync();
+
+        // A sidecar without a valid token ignores a drain, so a rotation must not cost it even one poll.
+        if (all.Any(static o => o is { IsDenied: true }) && RereadToken()) all = await ReadAllAsync();
         return GatewayObservation.Best(all);
+
+        Task<GatewayObservation?[]> ReadAllAsync() =>
+            Task.WhenAll(_settings.Gateways.Select(g => ReadHealthAsync(g, cancellationToken)));
     }
 
     /// <summary>True only if OpSync requests a restart. A proxy in front of a stopped gateway also returns 503.</summary>
@@ -94,9 +99,10 @@ internal sealed class SidecarGateways
         return health;
     }
 
-    /// <summary>The token may have been rotated. A file that cannot be read leaves the previous token in use.</summary>
-    private void RereadToken()
+    /// <summary>Returns true if the token was rotated. A file that cannot be read leaves the previous token in use.</summary>
+    private bool RereadToken()
     {
+        string? previous = _token;
         try
         {
             if (_settings.TokenFile is { } file) _token = RemoteOptions.FindToken(file) ?? _token;
@@ -105,6 +111,8 @@ internal sealed class SidecarGateways
         {
             _log.Report("Token", e.Message);
         }
+
+        return _token != previous;
     }
 
     private GatewayObservation? ParseHealth(string text)

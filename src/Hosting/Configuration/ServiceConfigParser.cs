@@ -6,7 +6,6 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway;
 using OpSync.Gateway.Rpc;
-using OpSync.Gateway.Security;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Multiaddrs;
@@ -25,7 +24,6 @@ namespace OpSync.Hosting.Configuration;
 internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeProvider? time = null)
 {
     private const int ChainsMax = 128;
-    private const int TokensMax = 256;
 
     private readonly ClusterConfigParser _cluster = new(values);
     private readonly RpcEndpointConfigParser _endpoints = new(values);
@@ -373,7 +371,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
     private GatewaySettings Gateway(IReadOnlyList<ChainConfig> chains, Uri? otlp)
     {
         GatewayLimits defaults = new();
-        List<GatewayToken> tokens = Tokens();
+        List<GatewayToken> tokens = new TokenConfigParser(values).Parse();
         JwtSecret? secret = null;
         string? secretFile = values.Get(Settings.HttpJwtSecret);
         if (secretFile is not null && !TextFile.TryReadSecret(secretFile, out secret, out string? error))
@@ -460,72 +458,6 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
                 : throw new UsageException($"'{t}' is not ADDRESS:PORT, for example 127.0.0.1:8645 or [::1]:8645."));
         if (values.Get(Settings.HttpListen).Count == 0) values.AddError(Settings.HttpListen, "At least one address is needed.");
         return listen;
-    }
-
-    private List<GatewayToken> Tokens()
-    {
-        List<GatewayToken> tokens = [];
-        IReadOnlyList<int> entries = values.Entries(Settings.Tokens);
-        if (entries.Count > TokensMax)
-            values.AddErrorAt(Settings.Tokens, $"{entries.Count} tokens exceed the limit of {TokensMax}.");
-        foreach (int index in entries.Take(TokensMax))
-        {
-            byte[] hash = TokenHash(index);
-            GatewayScopes scopes = GatewayScopes.None;
-            foreach (string text in values.Get(Settings.TokenScopes[index]))
-            {
-                if (text is "read" or "stream" or "sync" or "admin") scopes |= Enum.Parse<GatewayScopes>(text, ignoreCase: true);
-                else values.AddError(Settings.TokenScopes[index], $"'{text}' is not read, stream, sync or admin.");
-            }
-
-            if (scopes == GatewayScopes.None)
-                values.AddError(Settings.TokenScopes[index], "is empty: expected read, stream, sync or admin.");
-            string name = values.Get(Settings.TokenName[index]) ?? $"token-{index}";
-            if (name.Length > 64 || tokens.Exists(t => t.Name == name))
-                values.AddError(Settings.TokenName[index], $"'{name}' must be unique and have at most 64 characters.");
-            tokens.Add(new GatewayToken(name, hash, scopes));
-        }
-
-        return tokens;
-    }
-
-    /// <summary>
-    /// Reads a token's hash. An inline hash overrides a hash file. An unreadable file yields a hash that matches no token,
-    /// because an error would leave the previous token valid.
-    /// </summary>
-    private byte[] TokenHash(int index)
-    {
-        if (values.Get(Settings.TokenFile[index]) is { } tokenFile) return HashOfTokenFile(index, tokenFile);
-        Setting<string?> setting = Settings.TokenHash[index];
-        string? text = values.Get(setting);
-        string? error = null;
-        if (text is null && values.Get(Settings.TokenHashFile[index]) is { } file)
-        {
-            setting = Settings.TokenHashFile[index];
-            if (!TextFile.TryReadTrimmed(file, out text, out error))
-                values.AddWarning(setting, $"{file} {error}, so this token is not accepted.");
-        }
-
-        byte[] hash = new byte[32];
-        if (error is null && !Hex.TryDecodeExact(text?.Replace("sha256:", "", StringComparison.Ordinal), hash))
-            values.AddError(setting, "must be the SHA-256 of the token, 64 hex digits: 'opsync token new' prints it.");
-        return hash;
-    }
-
-    /// <summary>Hashes a plain token. An unusable file is only a warning, as for a hash file.</summary>
-    private byte[] HashOfTokenFile(int index, string file)
-    {
-        Setting<string?> setting = Settings.TokenFile[index];
-        if (values.Has(Settings.TokenHash[index]) || values.Has(Settings.TokenHashFile[index]))
-            values.AddError(setting, "cannot be combined with hash or hashFile. Remove one of them, from the file or variables.");
-        if (TextFile.TryReadTrimmed(file, out string? token, out string? error))
-        {
-            if (TokenRegistry.IsWellFormed(token)) return TokenRegistry.HashOf(token);
-            error = $"must contain {TokenRegistry.TextMin} to {TokenRegistry.TextMax} printable ASCII characters without spaces";
-        }
-
-        values.AddWarning(setting, $"{file} {error}, so this token is not accepted.");
-        return new byte[32];
     }
 
     private Uri? Url(Setting<string?> setting) => values.Get(setting, static t =>

@@ -320,7 +320,7 @@ internal static class Settings
         Secrecy = Secrecy.File,
     };
     public static readonly EntrySetting<string?> TokenName = Text(
-        "http.tokens[].name", "Name of a token, for logs and limits") with
+        "http.tokens[].name", "Team that owns the token; tokens with one name share limits and ranges") with
     { IsLive = true };
     public static readonly EntrySetting<string?> TokenHash = Text(
         "http.tokens[].hash", "SHA-256 of the token in hex, as 'opsync token new' prints it") with

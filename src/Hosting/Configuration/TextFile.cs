@@ -21,6 +21,9 @@ internal static class TextFile
     /// <summary>Error text for an empty file.</summary>
     public const string Empty = "is empty";
 
+    /// <summary>Start of the error text for a failed read, after which the file's content is unknown.</summary>
+    public const string Unreadable = "cannot be read";
+
     /// <summary>Cached content of pipes, which can be read only once although the configuration is reloaded.</summary>
     private static readonly ConcurrentDictionary<string, ReadOnlyMemory<byte>> Pipes = new(StringComparer.Ordinal);
 
@@ -82,7 +85,7 @@ internal static class TextFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            error = $"cannot be read: {e.Message}";
+            error = $"{Unreadable}: {e.Message}";
         }
 
         return error is null;

@@ -28,6 +28,7 @@ internal sealed record ConfigDiff(
             .Select(f => IsNewOrGone(f.Owner, started, wanted) ? f.Owner : f.Path).Distinct()];
         ChainConfig[] chains = [.. running.Chains.Select(c => Current(c, wanted, time, restart))];
         NodeConfigDiff nodes = new(running, wanted);
+        TokenConfigDiff tokens = new(TokensOf(running), TokensOf(wanted));
 
         SettingFingerprint[] fingerprints = MergeFingerprints(running, wanted);
         HashSet<string> changed = [.. Diff(running, wanted with { Fingerprints = fingerprints })
@@ -36,15 +37,18 @@ internal sealed record ConfigDiff(
             .Select(static f => f.Owner.Length > 0 ? f.Owner : f.Setting.Path)];
         changed.UnionWith(running.Chains.Zip(chains).Where(static c => !RollupOf(c.First).SequenceEqual(RollupOf(c.Second)))
             .Select(static c => $"chains[{c.First.Name}]"));
+        changed.UnionWith(tokens.ChangedNames.Select(static name => $"{Settings.Tokens}[{name}]"));
 
         List<string> warnings =
         [
             .. nodes.ReplacedChains.Select(static c =>
                 $"The configuration now has another chain instead of chain {c.Spec.ChainId} '{c.Name}', which keeps running "
                 + "with its nodes. Check 'network' and the rollup file, or restart to switch."),
+            .. tokens.Warnings,
         ];
         GatewaySettings? gateway = wanted.Gateway is { } given
-            ? running.Gateway!.WithReloaded(given with { Chains = [.. chains.Select(static c => c.Gateway)] })
+            ? running.Gateway!.WithReloaded(
+                given with { Chains = [.. chains.Select(static c => c.Gateway)], Tokens = tokens.Tokens })
             : null;
         if (gateway is { HasCredentials: true } && !wanted.Gateway!.HasCredentials)
         {
@@ -81,6 +85,8 @@ internal sealed record ConfigDiff(
 
         static bool IsRollup(SettingFingerprint fingerprint) => fingerprint.Setting == Settings.ChainRollup.Declaration;
     }
+
+    private static IReadOnlyList<GatewayToken> TokensOf(ServiceConfig config) => config.Gateway?.Tokens ?? [];
 
     /// <summary>Returns the steps for everything except nodes, in the order in which they are applied.</summary>
     private static IEnumerable<ConfigChange> SettingSteps(ServiceConfig running, ServiceConfig next, HashSet<string> changed)
@@ -137,9 +143,7 @@ internal sealed record ConfigDiff(
         };
 
     /// <summary>Returns the settings that differ between two configurations.</summary>
-    /// <remarks>
-    /// Two fingerprints can share a path: a gateway does not validate node names, and a silo does not validate token names.
-    /// </remarks>
+    /// <remarks>Two fingerprints can share a path: tokens may share a name, and a gateway does not check node names.</remarks>
     private static IEnumerable<SettingFingerprint> Diff(ServiceConfig one, ServiceConfig other) =>
         other.Fingerprints.Except(one.Fingerprints).Concat(one.Fingerprints.Except(other.Fingerprints));
 

@@ -19,6 +19,7 @@ internal sealed class ConfigSource
     private SettingValues _last;   // determines the files to watch
     private Dictionary<string, ReadOnlyMemory<byte>> _lastValidFiles = [];   // file contents of the running configuration
     private string[] _tls;   // certificate, key and CA files, which must change together
+    private string[] _tokenFiles;   // of the running configuration
     private byte[] _lastHash;
     private volatile Task _reloadRequested;   // stays completed until HasChanged reports the request
 
@@ -30,6 +31,7 @@ internal sealed class ConfigSource
         _role = role;
         _reloadRequested = _reload.Next;
         _tls = TlsOf(values);
+        _tokenFiles = [.. TokenConfigParser.FilesOf(values)];
         _lastHash = HashFiles(out _lastValidFiles);
     }
 
@@ -67,7 +69,7 @@ internal sealed class ConfigSource
 
     /// <summary>
     /// Reads the current configuration. If it is invalid, the previous one stays in effect, but updated secret and key files are
-    /// still applied.
+    /// still applied, and deleting a token's file still revokes it.
     /// </summary>
     /// <param name="errors">The validation errors; empty if there are none.</param>
     /// <param name="running">The running chains. One whose entry is invalid keeps its settings.</param>
@@ -93,6 +95,7 @@ internal sealed class ConfigSource
             {
                 _lastValidFiles = texts.IntersectBy(values.Files, static t => t.Key).ToDictionary();
                 _tls = TlsOf(values);
+                _tokenFiles = [.. TokenConfigParser.FilesOf(values)];
             }
 
             if (!HashFiles(out _).AsSpan().SequenceEqual(before)) continue;
@@ -112,10 +115,16 @@ internal sealed class ConfigSource
         IEnumerable<string> changed = texts.Keys.Where(f => f != _first.ConfigFile
             && !(_lastValidFiles.TryGetValue(f, out ReadOnlyMemory<byte> previous)
                 && texts[f].Span.SequenceEqual(previous.Span)));
-        foreach (IGrouping<string, string> together in changed.GroupBy(f => _tls.Contains(f) ? "" : f).ToArray())
+        IEnumerable<string> revoked = _tokenFiles.Where(f => _lastValidFiles.ContainsKey(f) && IsMissing(f));
+        foreach (IGrouping<string, string> together in changed.Union(revoked).GroupBy(f => _tls.Contains(f) ? "" : f).ToArray())
         {
             Dictionary<string, ReadOnlyMemory<byte>> mixed = new(_lastValidFiles);
-            foreach (string file in together) mixed[file] = texts[file];
+            foreach (string file in together)
+            {
+                if (texts.TryGetValue(file, out ReadOnlyMemory<byte> text)) mixed[file] = text;
+                else mixed.Remove(file);
+            }
+
             if (TextFile.ReadWithOverrides(mixed, () => Load(loader)) is { } renewed)
             {
                 config = renewed;
@@ -125,6 +134,8 @@ internal sealed class ConfigSource
 
         return config;
     }
+
+    private static bool IsMissing(string file) => !TextFile.TryRead(file, out _, out string? error) && error == TextFile.Missing;
 
     private static string[] TlsOf(SettingValues values) => [.. TlsFiles.AllSettings.Select(values.Get).OfType<string>()];
 
