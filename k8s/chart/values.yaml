@@ -50,9 +50,16 @@ fleet:
   # More settings of the entry in nodes: chain, head, syncMode and skipSyncStartCheck.
   settings: {}
 
-# API tokens by name, each a plain token in an existing Secret. An entry without secretName is skipped.
+# API tokens: see docs/reference/security.md. An entry has scopes, and either a hash, or the secretName and key of a plain token.
+# One with neither is skipped. Its name, which is the team, defaults to its key in this map, and several entries may share it.
+#
+#   team-a: { hash: "sha256:...", scopes: [stream] }
+#   team-a-nodes: { name: team-a, secretName: opsync-tokens, key: team-a-nodes, scopes: [read] }
+#
+# The Secret opsync-tokens, with the prefix of the other objects' names, is always mounted. Adding a key from it, or a hash,
+# therefore replaces no pod, unlike adding another Secret. Deleting a key or a Secret revokes its tokens.
 tokens:
-  # Required.
+  # Required, in a Secret.
   operator:
     secretName: ""
     key: token
@@ -103,6 +110,8 @@ cluster:
     # The connection string. Default: cluster.secretName.
     secretName: ""
     key: postgres
+    # An optional key of that Secret with only the password. It overrides the connection string's, and changes without a restart.
+    passwordKey: database-password
     # The CA of the server's certificate, unless that is a public one. Only this key of the Secret is mounted.
     ca:
       secretName: ""

@@ -15,6 +15,7 @@ cluster:
   postgres:
     secretName: opsync-db-app
     key: uri
+    passwordKey: password
     ca: { secretName: opsync-db-ca }
 tokens:
   operator: { secretName: opsync-operator }

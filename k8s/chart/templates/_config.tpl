@@ -1,14 +1,30 @@
-{{/* The tokens in use, as a JSON object by name. */}}
+{{/* The Secret that is mounted whole, so that a new key changes no pod. */}}
+{{- define "opsync.sharedTokenSecret" -}}
+{{- include "opsync.fullname" . }}-tokens
+{{- end -}}
+
+{{/*
+The tokens in use, as a JSON object by their keys in the values. One from a Secret gets its path as "file". The runbooks and the
+pair need the tokens "operator" and "pair" in /etc/opsync-secrets, whichever Secret has them.
+*/}}
 {{- define "opsync.tokens" -}}
 {{- $tokens := dict -}}
 {{- range $name, $token := .Values.tokens -}}
-  {{- if $token.secretName -}}
+  {{- if or ($token).secretName ($token).hash -}}
     {{- $_ := set $tokens $name (merge (deepCopy $token) (dict "key" "token")) -}}
   {{- end -}}
 {{- end -}}
 {{- with .Values.pair -}}
   {{- if .enabled -}}
     {{- $_ := set $tokens "pair" (dict "secretName" .secretName "key" .key "scopes" (list "read" "admin")) -}}
+  {{- end -}}
+{{- end -}}
+{{- range $name, $token := $tokens -}}
+  {{- $isShared := eq (default "" $token.secretName) (include "opsync.sharedTokenSecret" $) -}}
+  {{- if and $isShared (not (has $name (list "operator" "pair"))) -}}
+    {{- $_ := set $token "file" (print "/etc/opsync-shared-tokens/" $token.key) -}}
+  {{- else if $token.secretName -}}
+    {{- $_ := set $token "file" (printf "/etc/opsync-secrets/%s.token" $name) -}}
   {{- end -}}
 {{- end -}}
 {{- toJson $tokens -}}
@@ -54,7 +70,8 @@
   {{- $_ := set $config "nodes" (append (default list $config.nodes) $node) -}}
 {{- end -}}
 {{- range $name, $token := include "opsync.tokens" . | fromJson -}}
-  {{- $entry := dict "name" $name "tokenFile" (printf "/etc/opsync-secrets/%s.token" $name) "scopes" $token.scopes -}}
+  {{- $entry := dict "name" (default $name $token.name) "scopes" $token.scopes -}}
+  {{- $_ := set $entry (ternary "hash" "tokenFile" (empty $token.file)) (default $token.hash $token.file) -}}
   {{- $_ := set $config.http "tokens" (append (default list $config.http.tokens) $entry) -}}
 {{- end -}}
 {{- with $hosts := $config.http.hosts -}}

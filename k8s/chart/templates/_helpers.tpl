@@ -125,6 +125,7 @@ volumeMounts:
   - { name: data, mountPath: /var/lib/opsync }
   - { name: config, mountPath: /etc/opsync, readOnly: true }
   - { name: secrets, mountPath: /etc/opsync-secrets, readOnly: true }
+  - { name: shared-tokens, mountPath: /etc/opsync-shared-tokens, readOnly: true }
   - { name: tmp, mountPath: /tmp }
   {{- if ne $role "up" }}
   {{- range $name, $volume := include "opsync.memberSecrets" (list $root $role) | fromYaml }}
@@ -141,21 +142,27 @@ volumeMounts:
 {{- $root := first . -}}
 - name: config
   configMap: { name: {{ last . }} }
-# Files, because a running pod sees a rotated Secret only in a volume.
+# Files, because a running pod sees a rotated Secret only in a volume. Tokens are optional: while a required source is missing,
+# the kubelet starts no pod, and keeps all files of the volume as they were. OpSync cannot start without the pair's token.
 - name: secrets
   projected:
     defaultMode: 0440
     sources:
       {{- range $tokenName, $token := include "opsync.tokens" $root | fromJson }}
+      {{- if hasPrefix "/etc/opsync-secrets/" (default "" $token.file) }}
       - secret:
           name: {{ quote $token.secretName }}
-          items: [{ key: {{ quote $token.key }}, path: {{ $tokenName }}.token }]
+          items: [{ key: {{ quote $token.key }}, path: {{ base $token.file }} }]
+          optional: {{ not (and $root.Values.pair.enabled (eq $tokenName "pair")) }}
+      {{- end }}
       {{- end }}
       {{- with and (ne (index . 1) "gateway") $root.Values.fleet.jwt.secretName }}
       - secret:
           name: {{ quote . }}
           items: [{ key: {{ quote $root.Values.fleet.jwt.key }}, path: jwt.hex }]
       {{- end }}
+- name: shared-tokens
+  secret: { secretName: {{ include "opsync.sharedTokenSecret" $root | quote }}, defaultMode: 0440, optional: true }
 - name: tmp
   emptyDir: { sizeLimit: 64Mi }
 {{- if ne (index . 1) "up" }}

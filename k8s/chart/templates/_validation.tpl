@@ -12,7 +12,7 @@
   {{- fail "The values in cluster have no effect without cluster.enabled. Set it, or remove them." -}}
 {{- end -}}
 {{- with .Values.monitoring -}}
-  {{- if and .serviceMonitor.enabled (not (include "opsync.tokens" $ | fromJson).reader) (not $.Values.config.http.openRead) -}}
+  {{- if and .serviceMonitor.enabled (not ($.Values.tokens.reader).secretName) (not $.Values.config.http.openRead) -}}
     {{- fail "Prometheus needs a token for monitoring.serviceMonitor. Set tokens.reader.secretName, or config.http.openRead." -}}
   {{- end -}}
   {{- if and .rules.enabled (not .serviceMonitor.enabled) -}}
@@ -54,19 +54,16 @@
     {{- fail "pair.enabled sets config.pair and the token 'pair'. Remove config.pair and tokens.pair." -}}
   {{- end -}}
 {{- end -}}
-{{- $tokens := include "opsync.tokens" . | fromJson -}}
 {{- $names := dict -}}
-{{- range $name, $token := $tokens -}}
-  {{- $source := print $token.secretName "/" $token.key -}}
+{{- range $name, $token := include "opsync.tokens" . | fromJson -}}
+  {{- if and $token.hash $token.secretName -}}
+    {{- fail (printf "tokens.%s has both hash and secretName. Remove one of them." $name) -}}
+  {{- end -}}
+  {{- $source := default (print $token.secretName "/" $token.key) $token.hash -}}
   {{- if hasKey $names $source -}}
     {{- fail (printf "The tokens '%s' and '%s' both use %s. Give each its own token." (get $names $source) $name $source) -}}
   {{- end -}}
   {{- $_ := set $names $source $name -}}
-{{- end -}}
-{{- range .Values.config.http.tokens -}}
-  {{- if hasKey $tokens (toString .name) -}}
-    {{- fail (printf "The token '%s' is in both tokens and config.http.tokens. Rename one." .name) -}}
-  {{- end -}}
 {{- end -}}
 {{- end -}}
 

@@ -27,7 +27,7 @@ spec:
       path: /metrics
       interval: {{ .interval }}
       relabelings: {{ toJson $job }}
-      {{- with (include "opsync.tokens" $ | fromJson).reader }}
+      {{- with and ($.Values.tokens.reader).secretName (include "opsync.tokens" $ | fromJson).reader }}
       authorization:
         credentials: { name: {{ quote .secretName }}, key: {{ quote .key }} }
       {{- end }}

@@ -217,7 +217,9 @@ public sealed class ChartClusterTests
     [Theory]
     [InlineData("pair", "cluster=null")]
     [InlineData(
-        "cluster", "cluster.autoscaler=null cluster.previousSecret=null cluster.identities=null cluster.postgres.ca=null")]
+        "cluster",
+        "cluster.autoscaler=null cluster.previousSecret=null cluster.identities=null cluster.postgres.ca=null "
+            + "cluster.postgres.passwordKey=null")]
     public void Values_that_are_reused_from_a_chart_without_the_newer_sections_render_the_same(string values, string missing)
     {
         const string others = "service=null ingress=null peering=null serviceAccount=null networkPolicy.httpFrom=null task=null";

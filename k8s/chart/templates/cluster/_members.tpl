@@ -23,6 +23,16 @@ cluster-tls:
   mountPath: /etc/opsync-tls
   secret: { secretName: {{ quote . }}, defaultMode: 0440 }
 {{- end }}
+{{- with $cluster.postgres }}
+{{- $key := ternary (default "database-password" .passwordKey) .trial.passwordKey (empty .trial.enabled) }}
+cluster-postgres-password:
+  mountPath: /etc/opsync-postgres-password
+  secret:
+    secretName: {{ default $cluster.secretName .secretName | quote }}
+    items: [{ key: {{ quote $key }}, path: password }]
+    defaultMode: 0440
+    optional: true
+{{- end }}
 {{- with ($cluster.postgres.ca).secretName }}
 cluster-postgres-ca:
   mountPath: /etc/opsync-postgres-ca
@@ -45,8 +55,11 @@ cluster-identities:
 {{- with $cluster.postgres }}
 {{- if .trial.enabled }}
 - { name: OPSYNC_POSTGRES, value: "Host={{ $name }}-postgres;Database=opsync;Username=opsync;SSL Mode=Disable" }
+{{- /* This task runs the image of 0.7.0, which cannot read a Passfile that has only a password. */}}
+{{- if eq (default "" (first $).Values.task) "member-key" }}
 - name: PGPASSWORD
   valueFrom: { secretKeyRef: { name: {{ quote $cluster.secretName }}, key: {{ quote .trial.passwordKey }} } }
+{{- end }}
 {{- else }}
 - name: OPSYNC_POSTGRES
   valueFrom: { secretKeyRef: { name: {{ default $cluster.secretName .secretName | quote }}, key: {{ quote .key }} } }
@@ -54,6 +67,13 @@ cluster-identities:
 {{- if (.ca).secretName }}
 - { name: PGSSLROOTCERT, value: /etc/opsync-postgres-ca/ca.crt }
 {{- end }}
+{{- end }}
+{{- $hasOwnPassfile := false }}
+{{- range (first .).Values.extraEnv }}
+{{- $hasOwnPassfile = or $hasOwnPassfile (eq .name "PGPASSFILE") }}
+{{- end }}
+{{- if not $hasOwnPassfile }}
+- { name: PGPASSFILE, value: /etc/opsync-postgres-password/password }
 {{- end }}
 {{- $hasCertificate := or $cluster.tls.secretName (((first .).Values.config.cluster).tls).certificate }}
 {{- if or (eq (last .) "silo") (not $hasCertificate) }}

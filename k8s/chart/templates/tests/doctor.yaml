@@ -1,5 +1,5 @@
 {{- $tokens := include "opsync.tokens" . | fromJson -}}
-{{- $token := default $tokens.operator $tokens.reader -}}
+{{- $token := ternary $tokens.operator $tokens.reader (empty ($tokens.reader).secretName) -}}
 # Fails if the Service or the token does not work, a source or replica is unreachable, a warning is open, or a sole driver has
 # no data source for a missed block.
 apiVersion: v1
