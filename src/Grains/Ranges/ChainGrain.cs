@@ -45,6 +45,9 @@ internal sealed class ChainGrain(
 
     private ChainTime Now => time.GetChainTime();
 
+    /// <summary>False also during a write, because that of an interleaved call may follow a failure, and may fail too.</summary>
+    private bool IsSaved => _latestWrite.IsCompletedSuccessfully;
+
     protected override (string Name, bool IsNeeded)? Reminder => ("unfinished-ranges", Document.Ranges.Count > 0);
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
@@ -69,7 +72,7 @@ internal sealed class ChainGrain(
         RangePostResult result = refusal ?? _opener.Open(request!, decision);
 
         // The owner may be known only in memory, from an attempt whose write failed.
-        if (result.Existing && HasFailedWrite) decision.WriteAndNotify();
+        if (result.Existing && post.Kind == RangeKind.Posted && !IsSaved) decision.WriteAndNotify();
         await CommitAsync(decision);
         return result;
     }
@@ -101,7 +104,7 @@ internal sealed class ChainGrain(
 
     public async Task<ulong> ReservePruning(BlockRange due)
     {
-        ChainDecision decision = new() { MustWrite = HasFailedWrite };
+        ChainDecision decision = new() { MustWrite = !IsSaved };
         ulong end = _core.Holds.Reserve(due, Now, decision);
         await CommitAsync(decision);
         return end;
@@ -274,7 +277,9 @@ internal sealed class ChainGrain(
 
         try
         {
+            foreach (OpenRange range in decision.Opened) range.IsOpening = true;
             if (decision.MustWrite) await SaveAsync();
+            foreach (OpenRange range in decision.Opened) range.IsOpening = false;
         }
         catch
         {

@@ -109,7 +109,7 @@ internal sealed class ChainCore
     {
         range.Priority = priority;
         Order.Prioritize(range);
-        decision.Commands.Add(new ChainCommand.Start(range));
+        if (!range.IsOpening) decision.Commands.Add(new ChainCommand.Start(range));
         decision.MustNotify |= AffectsOthers(range);
     }
 
@@ -156,7 +156,7 @@ internal sealed class ChainCore
     /// <summary>Polls a range, or cancels it if nobody needs it anymore.</summary>
     public void Poll(OpenRange range, ChainTime now, ChainDecision decision)
     {
-        if (!State.Ranges.Contains(range)) return;
+        if (range.IsOpening || !State.Ranges.Contains(range)) return;
         range.Progress = null;
         range.RenewedAt ??= now.Steady;
         bool hasExpired = range.Rules.Lease switch
@@ -211,7 +211,6 @@ internal sealed class ChainCore
         {
             State.Ranges.Remove(range);
             State.Chunks.RemoveAll(c => c.RangeId == range.Id);
-            Discard(range);   // a concurrent poll may have started it
         }
     }
 

@@ -42,6 +42,9 @@ internal sealed class OpenRange(string id, string? purpose, RangeTarget target)
     /// <summary>The response to the latest poll; null if there is none. This and the following members are not stored.</summary>
     public RangeProgress? Progress { get; set; }
 
+    /// <summary>True during its first write. If it started before that ends, a crash would orphan its stored state.</summary>
+    public bool IsOpening { get; set; }
+
     /// <summary>When it was first polled, or a poll last showed another position than the one before.</summary>
     public TimeSpan? ProgressAt { get; set; }
 

@@ -15,6 +15,9 @@ internal sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
     /// <summary>Grain types whose state writes currently fail.</summary>
     public HashSet<string> Unwritable { get; } = [];
 
+    /// <summary>Additional duration of state writes, by the type of the grain.</summary>
+    public Dictionary<string, TimeSpan> Delays { get; } = [];
+
     /// <summary>Share of state writes that fail, half of them after they were stored.</summary>
     public double FailureShare { get; set; }
 
@@ -37,7 +40,7 @@ internal sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
 
     /// <summary>Sets a grain's reminder. This is a separate write, so a crash can occur between it and the state write.</summary>
     /// <param name="name">Null to delete the reminder.</param>
-    internal Task RemindAsync(GrainId grain, string? name) => ChangeAsync(chance.OfWrite(), () =>
+    internal Task RemindAsync(GrainId grain, string? name) => ChangeAsync(chance.OfWrite(), TimeSpan.Zero, () =>
     {
         if (name is null) Reminders.Remove(grain);
         else Reminders[grain] = name;
@@ -49,7 +52,7 @@ internal sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
     private Task WriteAsync(GrainId grain, Row? expected, Row? next)
     {
         string type = $"{grain.Type}";
-        return ChangeAsync(DrawFate(type), () =>
+        return ChangeAsync(DrawFate(type), Delays.GetValueOrDefault(type), () =>
         {
             if (_rows.GetValueOrDefault(grain)?.Tag != expected?.Tag) return false;
             if (next is null) _rows.Remove(grain);
@@ -68,10 +71,10 @@ internal sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
     }
 
     /// <param name="change">Returns false on a write conflict.</param>
-    private Task ChangeAsync(Fate fate, Func<bool> change)
+    private Task ChangeAsync(Fate fate, TimeSpan delay, Func<bool> change)
     {
         TaskCompletionSource done = new();
-        scheduler.After(fate == Fate.Late ? chance.LateTime() : chance.CallTime(), () =>
+        scheduler.After(delay + (fate == Fate.Late ? chance.LateTime() : chance.CallTime()), () =>
         {
             bool isDone = fate is not (Fate.Refused or Fate.Lost) && change();
             if (fate is not (Fate.Usual or Fate.Late)) done.SetException(new OrleansException("The state cannot be written."));

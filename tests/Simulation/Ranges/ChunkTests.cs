@@ -120,6 +120,47 @@ public sealed class ChunkTests
         Assert.DoesNotContain(world.Disk.Reminders.Keys, static g => g.Type == GrainType.Create("chain"));
     }
 
+    [Fact]
+    public void Crash_during_the_slow_first_write_of_a_chunk_leaves_no_stored_state()
+    {
+        GrainWorld world = Start();
+        world.Anchor(10_000, TrustRank.Configured);
+        world.Pass(10);   // the review writes once more for the anchor, and would block the report below
+        world.Disk.Delays["chain"] = TimeSpan.FromSeconds(12);
+        world.ChainGrain.RequestChunks(Demand(0)).Ignore();
+        world.Pass(5);
+        Assert.Single(world.ChainReport.Ranges);
+
+        world.Disk.Delays.Clear();
+        world.Restart();
+        world.Pass(60);
+
+        Assert.DoesNotContain(world.Disk.StoredGrains, static g => g.Type == GrainType.Create("syncrange"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Repeat_of_a_failed_call_does_not_succeed_while_the_write_of_a_chunk_is_failing(bool isReservation)
+    {
+        GrainWorld world = Start();
+        RangePost post = NewRangePost(9_001, 9_010) with { Caller = "a" };
+        world.Post(post);
+        world.Disk.Unwritable.Add("chain");
+        Assert.ThrowsAny<OrleansException>(Call);
+        world.Disk.Delays["chain"] = TimeSpan.FromSeconds(1);
+        world.ChainGrain.RequestChunks(Demand(10)).Ignore();
+        world.Pass(0.2);
+
+        Assert.ThrowsAny<OrleansException>(Call);
+
+        void Call()
+        {
+            if (isReservation) world.Wait(world.ChainGrain.ReservePruning(new BlockRange(1, 100)));
+            else world.Post(post with { Caller = "b" });
+        }
+    }
+
     private static ChunkDemand Demand(ulong stream)
     {
         BlockRange heights = new((256 * stream) + 1, 256 * (stream + 1));
