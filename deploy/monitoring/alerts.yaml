@@ -50,13 +50,16 @@ groups:
           summary: "{{ or $labels.pod $labels.instance }} uses more than 90% of its memory budget."
           description: "If the store is also slow, fix that first. Otherwise raise memoryBudgetMib together with the memory limit, or open fewer ranges at a time."
           runbook_url: docs/runbooks/overloaded.md
+      # A caller at its own limit gets 429. A 503 for ranges, states and downloads may only tell a caller to wait for its own work.
       - alert: OpSyncCallersRefused
         expr: |
           sum by (job, namespace) (
             rate(http_server_request_duration_seconds_count{
-              job=~"opsync.*", http_response_status_code=~"429|503", http_route!~".*/(health|healthz|readyz|readyz/reads)"
+              job=~"opsync.*", http_response_status_code="503",
+              http_route!~".*/(health|healthz|readyz|readyz/reads|ranges|states|blocks)/?"
             }[5m])
           ) > 1
+          or sum by (job, namespace) (rate(opsync_gateway_limit_refusals_total{limit=~"StreamsMax|BlockLoadsMax"}[5m])) > 1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -380,7 +383,7 @@ groups:
           description: "Run 'opsync ranges' to see what each range is waiting for."
           runbook_url: docs/runbooks/backfill-stalled.md
       - alert: OpSyncRangeFailed
-        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="rangeFailed"}[1m]))
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="rangeFailed",severity!="notice"}[1m]))
         labels: { code: rangeFailed }
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A requested range failed."

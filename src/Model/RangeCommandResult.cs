@@ -17,4 +17,7 @@ public enum RangeCommandResult : byte
 
     /// <summary>The caller has withdrawn from the range, which stays open for its other owners.</summary>
     Withdrawn = 4,
+
+    /// <summary>Rejected, because the command would end an administrator's pause.</summary>
+    PausedByAdministrator = 5,
 }

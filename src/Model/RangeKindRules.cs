@@ -9,7 +9,10 @@ namespace OpSync.Model;
 public sealed record RangeKindRules(RangeOwnership Owner, int? OpenMax, RangeLease Lease, HoldKind Hold, RangeListing Listing)
 {
     private static readonly RangeKindRules Posted =
-        new(RangeOwnership.Callers, OpenMax: 256, RangeLease.None, HoldKind.PostedRange, RangeListing.Default);
+        new(RangeOwnership.Callers, OpenMax: 512, RangeLease.None, HoldKind.PostedRange, RangeListing.Default)
+        {
+            PerCaller = new CallerRangeLimit(OpenMax: 64, WaivedBelow: 256),
+        };
 
     private static readonly RangeKindRules Chunk =
         new(RangeOwnership.Streams, OpenMax: 512, RangeLease.Streams, HoldKind.Chunk, RangeListing.Streams);
@@ -22,6 +25,9 @@ public sealed record RangeKindRules(RangeOwnership Owner, int? OpenMax, RangeLea
 
     private static readonly RangeKindRules OnDemand =
         new(RangeOwnership.Service, OpenMax: 512, RangeLease.None, HoldKind.OwnRange, RangeListing.Own);
+
+    /// <summary>The limit of each caller's open ranges on a chain; null if the kind has none.</summary>
+    public CallerRangeLimit? PerCaller { get; init; }
 
     /// <summary>True if callers cause the work. Such a range records its owners, and waits while disk space is low.</summary>
     public bool IsForCaller => Owner != RangeOwnership.Service;
@@ -39,6 +45,11 @@ public sealed record RangeKindRules(RangeOwnership Owner, int? OpenMax, RangeLea
         RangeKind.OnDemand => OnDemand,
     };
 }
+
+/// <summary>Keeps one caller from taking all the ranges of a chain.</summary>
+/// <param name="OpenMax">A caller's new range is refused once it owns this many open ones.</param>
+/// <param name="WaivedBelow">The limit does not apply while the chain has fewer open ranges, because nobody lacks one.</param>
+public sealed record CallerRangeLimit(int OpenMax, int WaivedBelow);
 
 /// <summary>The owner of a range.</summary>
 public enum RangeOwnership

@@ -24,7 +24,7 @@ public enum StallReason
     /// <summary>Another range fetches the heights in question.</summary>
     WaitingForOtherRange,
 
-    /// <summary>Paused by its owner.</summary>
+    /// <summary>Paused by an owner or an administrator.</summary>
     Paused,
 
     /// <summary>The store writes blocks more slowly than they arrive, and the backlog is at its limit.</summary>

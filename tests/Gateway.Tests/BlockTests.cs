@@ -39,7 +39,7 @@ public sealed class BlockTests
         Assert.Equal(0, (int)(await gateway.GetAsync("/v1/chains/samples/blocks?from=0&format=header"))["number"]!);
     }
 
-    /// <summary>A failed operator range would be reported as an incident for an hour.</summary>
+    /// <summary>A failed operator range would be reported as an incident.</summary>
     [Fact]
     public async Task Failed_genesis_fetch_is_not_listed_as_an_operator_range()
     {

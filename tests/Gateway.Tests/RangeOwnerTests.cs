@@ -48,9 +48,10 @@ public sealed class RangeOwnerTests
         await PostAsync(syncer, 50);
 
         await DeleteAsync(syncer, $"{path}?force=true", HttpStatusCode.Forbidden);
-        Assert.Equal("paused", (string)(await gateway.PostAsync($"{path}/pause?force=true", "", HttpStatusCode.OK))["state"]!);
-        JsonNode resumed = await TestGateway.ReadAsync(await syncer.PostAsync($"{path}/resume", null, Token), HttpStatusCode.OK);
-        Assert.Equal("running", (string)resumed["state"]!);
+        JsonNode paused = await gateway.PostAsync($"{path}/pause?force=true", "", HttpStatusCode.OK);
+        Assert.Equal("""{"name":"admin","isAdministrator":true}""", paused["pausedBy"]?.ToJsonString());
+        await TestGateway.ReadAsync(await syncer.PostAsync($"{path}/resume", null, Token), HttpStatusCode.Forbidden);
+        Assert.Equal("running", (string)(await gateway.PostAsync($"{path}/resume", "", HttpStatusCode.OK))["state"]!);
         Assert.Equal(("cancelled", "ended"), await CancelAsync(gateway.Client, $"{path}?force=true"));
         Assert.Equal("range-ended", (string)(await DeleteAsync(syncer, path, HttpStatusCode.Conflict))["code"]!);
     }

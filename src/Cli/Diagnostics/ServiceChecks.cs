@@ -51,7 +51,10 @@ internal static class ServiceChecks
         foreach (ChainDetailJson detail in chains)
         {
             ChainJson chain = detail.Chain;
-            bool hasProblem = problems.Any(t => t.ChainId == chain.ChainId && t.Node is null);
+
+            // A notice about a caller's range says nothing about the chain.
+            bool hasProblem = problems.Any(
+                t => t.ChainId == chain.ChainId && t.Node is null && t is not { Level: Severity.Notice, Range: not null });
             CheckResult[] sources =
                 [.. detail.Sources.Select(s => EvaluateSource(s, chain)).Where(s => !checks.Exists(s.SharesSubjectWith))];
             checks.AddRange(sources);

@@ -278,7 +278,12 @@ public static class Conditions
 
     public static readonly Condition RangeFailed = Add(new(
         "rangeFailed", Warning, "A requested range failed.",
-        "Run 'opsync ranges' for the reason, then request the range again."));
+        "Run 'opsync ranges' for the reason, then request the range again.")
+    { NoticeWhen = "the caller's own anchor, lower link or deadline ended it" });
+
+    public static readonly Condition RangeUnverified = Add(new(
+        "rangeUnverified", Notice, "A requested range is stalled, because its caller's anchor is wrong or does not exist yet.",
+        "The owner should check the anchor's height and hash, and cancel the range if they are wrong."));
 
     public static readonly Condition StreamStalled = Add(new(
         "streamStalled", Warning, "Streams are waiting for a block that cannot be fetched.",

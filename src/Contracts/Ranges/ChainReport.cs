@@ -47,6 +47,9 @@ public sealed record ChainReport(
     /// <summary>Blocks that chunks have recently stored per second, including the chunks that have ended.</summary>
     [Id(23)] public double StreamBlocksPerSecond { get; init; }
 
+    /// <summary>The recent failures of posted ranges that still matter to their owners, oldest first.</summary>
+    [Id(40)] public FailedRangeReport[] FailedRanges { get; init; } = [];
+
     /// <summary>Open internal ranges, except the chunks of streams.</summary>
     public string[] InternalRangeIds =>
         [.. Ranges.Where(static r => r.Kind.Rules.Listing == RangeListing.Own).Select(static r => r.Id)];
@@ -73,12 +76,28 @@ public sealed record OpenRangeReport(
     [property: Id(2)] BlockRange Heights,
     [property: Id(3)] string[] Owners)
 {
+    /// <summary>Height of the anchor, if it rests only on the caller that supplied it; otherwise null.</summary>
+    [Id(40)] public ulong? CallersAnchor { get; init; }
+
     /// <summary>Its rate at the chain's latest poll; 0 before the first one.</summary>
     [Id(4)] public double BlocksPerSecond { get; init; }
 
     /// <summary>True if it was not progressing at that poll.</summary>
     [Id(5)] public bool IsStalled { get; init; }
 }
+
+/// <summary>A failed range in a <see cref="ChainReport"/>.</summary>
+/// <param name="Text">Human-readable reason.</param>
+/// <param name="Owners">Names of the tokens that posted it and have not withdrawn.</param>
+/// <param name="IsMistake">True if the caller's own anchor, lower link or deadline ended it.</param>
+[GenerateSerializer, Immutable, Alias("opsync.failed-range")]
+public sealed record FailedRangeReport(
+    [property: Id(0)] string Id,
+    [property: Id(1)] BlockRange Heights,
+    [property: Id(2)] DateTimeOffset Ended,
+    [property: Id(3)] string Text,
+    [property: Id(4)] string[] Owners,
+    [property: Id(5)] bool IsMistake);
 
 /// <summary>A chunk that streams need next and cannot read yet.</summary>
 /// <param name="Text">Human-readable description of what they wait for.</param>

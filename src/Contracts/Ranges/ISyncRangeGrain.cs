@@ -51,8 +51,9 @@ public interface ISyncRangeGrain : IGrainWithStringKey
     Task OthersStored(bool ended);
 
     /// <summary>Pauses or resumes.</summary>
+    /// <param name="by">The caller that pauses the range, for its reports.</param>
     [Alias("pause")]
-    Task Pause(bool on);
+    Task Pause(bool on, RangePause? by = null);
 
     /// <summary>Cancels the range, and fails if the cancellation cannot be persisted. Stored blocks remain.</summary>
     [Alias("cancel")]

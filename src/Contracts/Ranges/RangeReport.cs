@@ -70,6 +70,9 @@ public sealed record RangeReport
     /// </summary>
     [Id(52), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string[]? PostedBy { get; init; }
 
+    /// <summary>The caller that has paused the range. Absent unless it is paused, and if that was not recorded.</summary>
+    [Id(60), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public RangePause? PausedBy { get; init; }
+
     /// <summary>The silo that runs an open range. Absent outside a cluster.</summary>
     [Id(53), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
 
@@ -216,6 +219,12 @@ public sealed record RangeReport
     /// </summary>
     [Id(33), JsonIgnore] public BlockId? LastBlock { get; init; }
 
+    /// <summary>True if a peer has sent another block than the one that the anchor requires next.</summary>
+    [Id(61), JsonIgnore] public bool IsDisputed { get; init; }
+
+    /// <summary>True while a request is in flight for a next block that no peer served in the previous round.</summary>
+    [Id(62), JsonIgnore] public bool IsRetrying { get; init; }
+
     /// <summary>True if the range is running but not progressing.</summary>
     [JsonIgnore] public bool IsStalled => State == RangeState.Running && StallText.Length > 0;
 
@@ -265,6 +274,17 @@ public static class CancelOutcomes
     public const string Withdrawn = "withdrawn";
 }
 
+/// <summary>The caller that has paused a range.</summary>
+[GenerateSerializer, Immutable, Alias("opsync.range-pause")]
+public sealed record RangePause
+{
+    /// <summary>Name of its token; empty without one.</summary>
+    [Id(0)] public required string Name { get; init; }
+
+    /// <summary>True if it acted as an administrator, so that only an administrator can resume or cancel the range.</summary>
+    [Id(1)] public required bool IsAdministrator { get; init; }
+}
+
 /// <summary>Reason for a stall.</summary>
 public sealed record StallReport
 {
@@ -284,7 +304,7 @@ public enum RangeState : byte
     /// <summary>The sync is running.</summary>
     Running = 1,
 
-    /// <summary>Paused by its owner.</summary>
+    /// <summary>Paused by an owner or an administrator.</summary>
     Paused = 2,
 
     /// <summary>Every height is durable and linked to the anchor.</summary>

@@ -53,7 +53,9 @@ internal static class RangeEndpoints
                 "The owners are the token names that posted the range. One of several owners only withdraws, and the range "
                     + "continues: 'outcome' is then withdrawn, and otherwise ended. "
                     + "With force=true, an administrator ends it for all owners. "
-                    + "403: the caller is neither an owner nor an administrator, or used force without being an administrator. "
+                    + "Canceling a range that has failed ends its incident. "
+                    + "403: the caller is neither an owner nor an administrator, used force without being an administrator, "
+                    + "or is the last owner of a range that an administrator has paused. "
                     + "409 range-shared: an administrator who is no owner needs force=true, because there are several. "
                     + "409 range-ended: it has already ended, possibly by an earlier attempt that returned 503.");
         group.MapPost("/{id}/pause", PauseAsync).RequireAuthorization(Policies.Sync)
@@ -65,7 +67,9 @@ internal static class RangeEndpoints
         group.MapPost("/{id}/resume", ResumeAsync).RequireAuthorization(Policies.Sync)
             .Produces<RangeReport>().WithProblems(403, 404, 409, 503)
             .WithName("resumeRange").WithSummary("Resumes a paused range.")
-            .WithDescription("Only an owner or an administrator can resume a range; other callers get 403.");
+            .WithDescription(
+                "Only an owner or an administrator can resume a range, and only an administrator can lift an administrator's "
+                    + "pause. Other callers get 403.");
     }
 
     private static async Task<IResult> PostAsync(
@@ -103,6 +107,7 @@ internal static class RangeEndpoints
             body.Deadline, AnyPriority: body.Priority is null)
         {
             Caller = Caller.NameOf(context),
+            IsAdministrator = rank == TrustRank.Configured,
             IsConfirmed = rank == TrustRank.Caller && anchor is { } own && await ConfirmAsync(chain.ChainId, own, grains, time),
         };
         return await OpenAsync(chain.ChainId, post, grains);
@@ -200,6 +205,10 @@ internal static class RangeEndpoints
         return result switch
         {
             RangeCommandResult.Forbidden => Problem.Of(StatusCodes.Status403Forbidden, "forbidden", ExplainForbidden(command)),
+            RangeCommandResult.PausedByAdministrator => Problem.Of(
+                StatusCodes.Status403Forbidden, "forbidden",
+                $"Cannot {VerbOf(command)} the range, because an administrator has paused it. "
+                    + $"Ask an administrator to {VerbOf(command)} it."),
             RangeCommandResult.Shared => Problem.Conflict("range-shared", ExplainShared(command)),
             RangeCommandResult.Ended =>
                 Problem.Conflict("range-ended", $"The range has ended: {EnumText<RangeState>.Of(after.State)}."),

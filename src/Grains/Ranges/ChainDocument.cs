@@ -39,6 +39,10 @@ internal sealed class ChainDocument : IDocument
     /// <summary>Ended internal ranges whose own documents may still be stored; null if there are none.</summary>
     public List<string>? Discarded { get; set; }
 
+    /// <summary>The failures of posted ranges that are still reported; null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public List<RangeFailure>? Failures { get; set; }
+
     /// <summary>Holds of completed ranges; null if there are none, as in a document of 0.5.0.</summary>
     public List<ReadHold>? ReadHolds { get; set; }
 
@@ -57,6 +61,7 @@ internal sealed class ChainDocument : IDocument
     {
         Ranges = Ranges.ConvertAll(static r => r.ToRange()),
         Ended = [.. Ended],
+        Failures = [.. Failures ?? []],
         Discarded = [.. Discarded ?? []],
         ReadHolds = [.. ReadHolds ?? []],
         ReadDelay = DelayedPruning,
@@ -69,6 +74,7 @@ internal sealed class ChainDocument : IDocument
     {
         Ranges = state.Ranges.ConvertAll(RangeEntry.From);
         Ended = [.. state.Ended];
+        Failures = state.Failures.Count > 0 ? [.. state.Failures] : null;
         Discarded = state.Discarded.Count > 0 ? [.. state.Discarded] : null;
         ReadHolds = state.ReadHolds.Count > 0 ? [.. state.ReadHolds] : null;
         DelayedPruning = state.ReadDelay;

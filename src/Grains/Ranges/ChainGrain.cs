@@ -208,6 +208,7 @@ internal sealed class ChainGrain(
         AvailablePeers = _peers.Available,
         PeerProblems = [.. _peers.Problems],
         Ranges = [.. _core.State.Ranges.Select(ChainMessages.ToReport)],
+        FailedRanges = [.. _core.State.Failures.Select(ChainMessages.ToFailedReport)],
         GossipOnlyPeerIds = [.. _peers.GossipOnly],
         NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
         OpenStreams = _core.Streams.All.Count,
@@ -235,6 +236,7 @@ internal sealed class ChainGrain(
     {
         await ConfirmEpochAsync();
         ChainDecision decision = new();
+        await LogFailureAsync("store", _opener.CheckFailureAsync(decision));
         _core.Review(Now, decision);
         await PollAsync(_core.State.Ranges.FindAll(static r => r.Kind != RangeKind.Chunk), decision);
 

@@ -16,13 +16,14 @@ internal static class ChainMessages
         {
             Deadline = post.Deadline,
             KeepsPriority = post.AnyPriority,
-            IsConfirmed = post.IsConfirmed,
+            IsConfirmed = post.IsConfirmed || post.Anchor is null,
+            IsAdministrator = post.IsAdministrator,
         };
     }
 
     public static RangeProgress ToProgress(this RangeReport report) => new()
     {
-        HasEnded = report.State.HasEnded(),
+        Result = report.State.ToResult(),
         IsPaused = report.State == RangeState.Paused,
         HasConflict = report is { State: RangeState.AnchorMismatch } or { State: RangeState.Complete, IsProven: false },
         Stored = report.Stored,
@@ -38,9 +39,13 @@ internal static class ChainMessages
     public static OpenRangeReport ToReport(this OpenRange range) =>
         new(range.Id, range.Kind, range.Heights, RangeOwners.ListCallers(range) ?? [])
         {
+            CallersAnchor = range.HasCallersAnchor ? range.Target.Anchor.Number : null,
             BlocksPerSecond = range.Progress?.BlocksPerSecond ?? 0,
             IsStalled = range.Progress?.Stall is not (null or StallReason.None or StallReason.WaitingForOtherRange),
         };
+
+    public static FailedRangeReport ToFailedReport(this RangeFailure failure) => new(
+        failure.Id, new BlockRange(failure.First, failure.Last), failure.Ended, failure.Text, failure.Owners, failure.IsMistake);
 
     public static StartRangeRequest ToStartRequest(this OpenRange range, RangeContext context) => new(
         range.Heights.First,

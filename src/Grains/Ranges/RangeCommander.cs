@@ -23,7 +23,9 @@ internal sealed class RangeCommander(
     {
         ChainCommand.Start start => StartAsync(start.Range),
         ChainCommand.Poll poll => PollAsync(poll.Range, next),
-        ChainCommand.Pause pause => PauseAsync(pause.Range, pause.IsOn),
+        ChainCommand.Pause pause => SetPauseAsync(
+            pause.Range, new RangePause { Name = pause.Caller, IsAdministrator = pause.Range.IsPausedByAdministrator }),
+        ChainCommand.Resume resume => SetPauseAsync(resume.Range, pause: null),
         ChainCommand.Cancel cancel => CancelAsync(cancel.RangeId, next),
         ChainCommand.CheckStore check => grains.GetRange(chainId, check.RangeId).OthersStored(check.HasOtherEnded),
     };
@@ -65,11 +67,11 @@ internal sealed class RangeCommander(
         core.OnPolled(range.Id, report.ToProgress(), Now, next);
     }
 
-    private async Task PauseAsync(OpenRange range, bool isOn)
+    private async Task SetPauseAsync(OpenRange range, RangePause? pause)
     {
         ISyncRangeGrain grain = grains.GetRange(chainId, range.Id);
         if ((await grain.GetReport()).State == RangeState.Unknown) await StartAsync(range);   // its post failed halfway
-        await grain.Pause(isOn);
+        await grain.Pause(pause is not null, pause);
     }
 
     private async Task CancelAsync(string rangeId, ChainDecision next)

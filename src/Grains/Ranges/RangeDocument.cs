@@ -50,6 +50,10 @@ internal sealed class RangeDocument : IDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string[]? PostedBy { get; set; }
 
+    /// <summary>See <see cref="RangeReport.PausedBy"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RangePause? PausedBy { get; set; }
+
     /// <summary>End of the hold on a completed range's blocks; null for an internal range.</summary>
     public DateTimeOffset? ReadableUntil { get; set; }
 

@@ -23,6 +23,16 @@ internal static class RangeMessages
         _ => RangeState.Running,
     };
 
+    public static RangeResult ToResult(this RangeState state) => state switch
+    {
+        RangeState.Complete => RangeResult.Complete,
+        RangeState.AnchorMismatch => RangeResult.AnchorMismatch,
+        RangeState.DoesNotAttach => RangeResult.DoesNotAttach,
+        RangeState.DeadlinePassed => RangeResult.DeadlinePassed,
+        RangeState.Cancelled => RangeResult.Cancelled,
+        RangeState.Unknown or RangeState.Running or RangeState.Paused => RangeResult.None,
+    };
+
     public static PromoteOutcome ToOutcome(this PromoteVerdict verdict) => verdict switch
     {
         PromoteVerdict.Queued => PromoteOutcome.Queued,

@@ -6,7 +6,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Reads from the store what a chain's core needs to open a range and to keep it open: anchors and disk space.</summary>
+/// <summary>Reads from the store what a chain's core needs for its ranges: anchors, disk space and stored blocks.</summary>
 /// <param name="commit">Executes a decision.</param>
 internal sealed class RangeOpener(
     ulong chainId, ChainCore core, ChainAnchors anchors, IBlockStores stores, NextRangeId nextId,
@@ -43,7 +43,8 @@ internal sealed class RangeOpener(
             return new RangePostResult(same.Id, true, null);
         }
 
-        return core.CheckCapacity(request.Kind) is { } full
+        if (core.CheckPauses(request) is { } paused) return new RangePostResult(null, false, paused);
+        return core.CheckCapacity(request.Kind, request.Caller) is { } full
             ? new RangePostResult(null, false, full) { IsTemporary = true }
             : new RangePostResult(core.Open(nextId(), request, time.GetChainTime(), decision).Id, false, null);
     }
@@ -61,6 +62,15 @@ internal sealed class RangeOpener(
         {
             SharedLog.CallFailed(log, "store", e);
         }
+    }
+
+    /// <summary>Checks whether the blocks of a failed range have been stored since.</summary>
+    public async Task CheckFailureAsync(ChainDecision decision)
+    {
+        if (core.Failures.TakeNextToCheck() is not { } failure || stores.Find(chainId) is not { } store) return;
+        BlockRange heights = new(failure.First, failure.Last);
+        if (await store.GetRunsAsync(heights, TrustRank.Caller, CancellationToken.None) is [var run] && run.Range == heights)
+            core.Failures.OnStored(failure.Id, decision);
     }
 
     /// <summary>Checks whether a range's anchor was reorged out.</summary>

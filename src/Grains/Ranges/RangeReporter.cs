@@ -64,7 +64,9 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
     public RangeReport AddProgress(RangeReport persisted, bool awaitsPruning, RangeRunner? runner, HeaderDownloader? headers)
     {
         bool isOpen = persisted.State is RangeState.Running or RangeState.Paused;
+        bool isPaused = persisted.State == RangeState.Paused;
         if (isOpen) persisted = persisted with { Silo = silo };
+        if (isPaused) persisted = persisted with { Stall = StallReason.Paused, StallText = Describe(persisted.PausedBy) };
         if (awaitsPruning && persisted.State == RangeState.Running)
             return persisted with { Stall = StallReason.WaitingForPruning, StallText = AwaitsPruningText };
         if ((runner is null ? _final : Progress.Of(runner, headers)) is not { Status: var status } progress) return persisted;
@@ -79,7 +81,9 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
             InFlight = status.InFlight,
             Quarantined = status.Quarantined,
             Stall = status.Stall,
-            StallText = persisted.State.HasEnded() ? persisted.StallText : status.StallText,
+            StallText = isPaused || persisted.State.HasEnded() ? persisted.StallText : status.StallText,
+            IsDisputed = status.IsDisputed,
+            IsRetrying = status.IsRetrying,
             Missing = [.. status.Missing],
             Contradictions = [.. _conflicts],
             RecentBlocksPerSecond = status.BlocksPerSecond,
@@ -114,6 +118,7 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
             Contradictions = [.. document.Contradictions],
             Shares = [.. document.Shares.Select(static s => s.ToShare())],
             PostedBy = document.PostedBy is [] ? null : document.PostedBy,
+            PausedBy = written == RangeState.Paused ? document.PausedBy : null,
             Deadline = document.Deadline,
             Began = document.Began,
             Ended = document.Ended,
@@ -125,6 +130,15 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
             LastBlock = !document.HasChainRank() && lastHash is { } hash ? new BlockId(document.Last, hash) : null,
         };
     }
+
+    private static string Describe(RangePause? pause) => pause switch
+    {
+        null => "Paused.",
+        { IsAdministrator: true, Name: "" } => "Paused by an administrator. Only an administrator can resume it.",
+        { IsAdministrator: true } => $"Paused by the administrator '{pause.Name}'. Only an administrator can resume it.",
+        { Name: "" } => "Paused by its owner.",
+        _ => $"Paused by its owner '{pause.Name}'.",
+    };
 
     private static string ExplainReading(ulong chainId, string rangeId, RangeDocument document) =>
         "The anchor has a caller's rank, so these blocks are readable only through this range: "

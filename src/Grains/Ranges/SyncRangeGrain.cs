@@ -220,10 +220,11 @@ internal sealed class SyncRangeGrain(
         }
     }
 
-    public async Task Pause(bool on)
+    public async Task Pause(bool on, RangePause? by = null)
     {
         if (!IsOpen) return;
         Document.State = on ? RangeState.Paused : RangeState.Running;
+        Document.PausedBy = by;
         _trace.AddEvent(on ? "paused" : "resumed");
         Step(new RangeEvent.Pause(on));
         await WriteAsync();

@@ -25,6 +25,7 @@ internal sealed class ChainCore
         Holds = new HoldList(state, now.Steady);
         Chunks = new ChunkTable(state, Streams, Holds);
         Chunks.Restore(now);
+        Failures = new RangeFailureList(state);
     }
 
     public ChainState State { get; }
@@ -36,6 +37,8 @@ internal sealed class ChainCore
     public StreamLeases Streams { get; } = new();
 
     public ChunkTable Chunks { get; }
+
+    public RangeFailureList Failures { get; }
 
     /// <summary>Returns the open range that satisfies a request, or null.</summary>
     public OpenRange? FindSame(RangeRequest request) =>
@@ -56,14 +59,31 @@ internal sealed class ChainCore
     public OpenRange? FindReplaced(RangeRequest request) =>
         request.Purpose is null ? null : State.Ranges.Find(r => r.Purpose == request.Purpose);
 
-    /// <summary>Returns the human-readable reason why no further range of a kind can be opened, or null.</summary>
-    public string? CheckCapacity(RangeKind kind)
+    /// <summary>Returns the human-readable reason why a caller can open no further range of a kind, or null.</summary>
+    /// <param name="caller">See <see cref="RangeRequest.Caller"/>.</param>
+    public string? CheckCapacity(RangeKind kind, string? caller)
     {
         RangeKindRules rules = kind.Rules;
-        return State.Ranges.Count(r => r.Rules.IsInternal == rules.IsInternal) >= rules.OpenMax
-            ? $"{rules.OpenMax} ranges of this chain are already open; cancel one or wait."
+        List<OpenRange> open = State.Ranges.FindAll(r => r.Rules.IsInternal == rules.IsInternal);
+        int owned = RangeOwners.CountOwned(open, caller);
+        if (rules.PerCaller is { } limit && owned >= limit.OpenMax && open.Count >= limit.WaivedBelow)
+        {
+            return $"{RangeOwners.Describe(caller)} has reached its limit, with {owned} open ranges on this chain. A caller may "
+                + $"have {limit.OpenMax}, or more while the chain has fewer than {limit.WaivedBelow}. "
+                + "Cancel some of these ranges, or wait until they end.";
+        }
+
+        return open.Count >= rules.OpenMax
+            ? $"The chain has reached its limit of {rules.OpenMax} open ranges, which all callers share. Wait until one ends."
             : null;
     }
+
+    /// <summary>Returns the human-readable reason why a new range would circumvent an administrator's pause, or null.</summary>
+    public string? CheckPauses(RangeRequest request) =>
+        State.Ranges.Find(r => RangeOwners.Circumvents(request, r)) is { } paused
+            ? $"An administrator has paused this caller's range of blocks {paused.Heights.First} to {paused.Heights.Last}. "
+                + "To fetch any of these blocks, ask an administrator to resume or cancel that range."
+            : null;
 
     public OpenRange Open(string id, RangeRequest request, ChainTime now, ChainDecision decision)
     {
@@ -101,7 +121,7 @@ internal sealed class ChainCore
         if (range.Rules.IsInternal && !request.KeepsPriority) range.Priority = request.Priority;
         if (range.Priority != before.Priority) Order.Prioritize(range);
         if (hasNewOwners || before != (range.Priority, range.Target, range.IsConfirmed)) decision.WriteAndNotify();
-        if (RangeOwners.MustResume(range)) Pause(range, isOn: false, decision);
+        if (RangeOwners.MustResume(range)) Resume(range, decision);
     }
 
     /// <summary>Changes the priority of a chunk. That needs no write, because its streams request it again.</summary>
@@ -115,7 +135,7 @@ internal sealed class ChainCore
 
     public RangeCommandResult Execute(string rangeId, CallerCommand command, ChainDecision decision)
     {
-        if (State.Find(rangeId) is not { } range) return RangeCommandResult.Ended;
+        if (State.Find(rangeId) is not { } range) return Failures.Execute(rangeId, command, decision);
         RangeCommandResult result = RangeOwners.Authorize(range, command);
         if (result == RangeCommandResult.Withdrawn)
         {
@@ -125,12 +145,10 @@ internal sealed class ChainCore
         }
 
         if (result != RangeCommandResult.Done) return result;
-        if (command.Action == RangeAction.Pause)
-            range.PausedBy = !command.IsForced && RangeOwners.IsOwner(range, command.Caller) ? command.Caller : null;
         Action apply = command.Action switch
         {
-            RangeAction.Pause => () => Pause(range, isOn: true, decision),
-            RangeAction.Resume => () => Pause(range, isOn: false, decision),
+            RangeAction.Pause => () => Pause(range, command, decision),
+            RangeAction.Resume => () => Resume(range, decision),
             RangeAction.Cancel => () => Abandon(range, decision),
         };
         apply();
@@ -141,6 +159,7 @@ internal sealed class ChainCore
     public void Review(ChainTime now, ChainDecision decision)
     {
         Holds.ExpirePruning(now, decision);
+        Failures.Expire(now, decision);
         foreach (OpenRange range in State.Ranges.Where(r => r.AwaitsPruning && !Holds.MustWait(r, now)))
         {
             range.AwaitsPruning = false;
@@ -180,7 +199,7 @@ internal sealed class ChainCore
             Yield(range, now, decision);
         if (progress.HasEnded) Close(rangeId, progress, now, decision);   // its own notification was lost
         else if (progress.IsPaused != range.IsPaused) SetPaused(range, progress.IsPaused, decision);   // a command was lost
-        else if (RangeOwners.MustResume(range)) Pause(range, isOn: false, decision);
+        else if (RangeOwners.MustResume(range)) Resume(range, decision);
         else if (Order.Overlaps.Before(rangeId).Any()) decision.Commands.Add(new ChainCommand.CheckStore(rangeId, false));
     }
 
@@ -194,6 +213,7 @@ internal sealed class ChainCore
         // One write replaces the open range with its hold, so pruning always sees one of them.
         if (last.ReadableUntil is { } until) Holds.Completed.Add(range, until, now.Wall);
         Chunks.OnClosed(rangeId, last, now);
+        Failures.OnClosed(range, last, now);
         State.Ranges.Remove(range);
         if (range.Rules.Listing == RangeListing.Default) State.Ended.Add(rangeId);
         if (State.Ended.Count > EndedMax) State.Ended.RemoveAt(0);
@@ -262,10 +282,21 @@ internal sealed class ChainCore
     private bool IsChunkEnding(OpenRange range) =>
         range.Rules.Lease == RangeLease.Streams && !State.Chunks.Exists(c => c.RangeId == range.Id);
 
-    private void Pause(OpenRange range, bool isOn, ChainDecision decision)
+    /// <summary>An administrator's pause stays one, even if an owner pauses the range too.</summary>
+    private void Pause(OpenRange range, CallerCommand command, ChainDecision decision)
     {
-        SetPaused(range, isOn, decision);
-        decision.Commands.Add(new ChainCommand.Pause(range, isOn));
+        if (range.IsPausedByAdministrator && !command.IsAdministrator) return;
+        bool isAsOwner = !range.IsPausedByAdministrator && !command.IsForced && RangeOwners.IsOwner(range, command.Caller);
+        range.PausedBy = isAsOwner ? command.Caller : null;
+        SetPaused(range, isOn: true, decision);
+        decision.Commands.Add(new ChainCommand.Pause(range, command.Caller));
+        decision.MustNotify = true;
+    }
+
+    private void Resume(OpenRange range, ChainDecision decision)
+    {
+        SetPaused(range, isOn: false, decision);
+        decision.Commands.Add(new ChainCommand.Resume(range));
         decision.MustNotify = true;
     }
 

@@ -34,7 +34,9 @@ internal closed record ChainCommand
     /// <summary>Starts the range if necessary, and passes its report to <see cref="ChainCore.OnPolled"/>.</summary>
     public sealed record Poll(OpenRange Range) : ChainCommand;
 
-    public sealed record Pause(OpenRange Range, bool IsOn) : ChainCommand;
+    public sealed record Pause(OpenRange Range, string Caller) : ChainCommand;
+
+    public sealed record Resume(OpenRange Range) : ChainCommand;
 
     /// <summary>Cancels the range, and passes its last report to <see cref="ChainCore.Close"/>.</summary>
     public sealed record Cancel(string RangeId) : ChainCommand;

@@ -16,6 +16,8 @@ internal sealed record RangeRequest(RangeTarget Target, int Priority = 0, string
 
     /// <inheritdoc cref="OpenRange.IsConfirmed"/>
     public bool IsConfirmed { get; init; }
+
+    public bool IsAdministrator { get; init; }
 }
 
 /// <summary>A caller's command for a range.</summary>
@@ -25,7 +27,9 @@ internal sealed record CallerCommand(RangeAction Action, string Caller, bool IsA
 /// <summary>The part of a range's report that its chain needs.</summary>
 internal sealed record RangeProgress
 {
-    public bool HasEnded { get; init; }
+    public RangeResult Result { get; init; }
+
+    public bool HasEnded => Result != RangeResult.None;
 
     public bool IsPaused { get; init; }
 

@@ -14,6 +14,9 @@ internal sealed class ChainState
     /// <summary>Ids of the internal ranges that have ended, until their stored state is deleted.</summary>
     public List<string> Discarded { get; init; } = [];
 
+    /// <summary>The failures of posted ranges that are still reported, oldest first.</summary>
+    public List<RangeFailure> Failures { get; init; } = [];
+
     public List<ReadHold> ReadHolds { get; set; } = [];
 
     /// <summary>Null unless completed ranges are delaying automatic pruning.</summary>

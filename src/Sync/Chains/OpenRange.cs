@@ -30,14 +30,20 @@ internal sealed class OpenRange(string id, string? purpose, RangeTarget target)
     /// <summary>The owner that last paused the range; null if an administrator did, or none.</summary>
     public string? PausedBy { get; set; }
 
+    public bool IsPausedByAdministrator => IsPaused && PausedBy is null;
+
     /// <summary>The callers for which it runs. Null for OpSync's own, and if they were not recorded.</summary>
     public List<RangeOwner>? Owners { get; set; }
 
     /// <summary>True while the range neither fetches nor holds blocks.</summary>
     public bool AwaitsPruning { get; set; }
 
-    /// <summary>True if a trusted source has confirmed the anchor.</summary>
+    /// <summary>True if the chain has selected the anchor, or a trusted source has confirmed it.</summary>
     public bool IsConfirmed { get; set; }
+
+    /// <summary>True if the anchor rests only on the caller that supplied it, and so may be that caller's mistake.</summary>
+    public bool HasCallersAnchor =>
+        Kind == RangeKind.Posted && !IsConfirmed && Target.Anchor.Rank is TrustRank.Caller or TrustRank.Configured;
 
     /// <summary>The response to the latest poll; null if there is none. This and the following members are not stored.</summary>
     public RangeProgress? Progress { get; set; }

@@ -16,15 +16,36 @@ internal static class RangeOwners
         if (command.IsForced) return command.IsAdministrator ? RangeCommandResult.Done : RangeCommandResult.Forbidden;
 
         // A withdrawn owner may repeat its cancellation, which must not end the range even if it is an administrator.
-        if (command.Action == RangeAction.Cancel && Includes(range, command.Caller))
-            return IsNeededByOthers(range, command.Caller) ? RangeCommandResult.Withdrawn : RangeCommandResult.Done;
-        if (!command.IsAdministrator && !IsOwner(range, command.Caller)) return RangeCommandResult.Forbidden;
+        bool isWithdrawal = command.Action == RangeAction.Cancel && Includes(range, command.Caller);
+        if (isWithdrawal && IsNeededByOthers(range, command.Caller)) return RangeCommandResult.Withdrawn;
+        if (!isWithdrawal && !command.IsAdministrator && !IsOwner(range, command.Caller)) return RangeCommandResult.Forbidden;
+
+        // A cancellation would end the pause too, because the owner could then post the range again.
+        if (range.IsPausedByAdministrator && !command.IsAdministrator && command.Action != RangeAction.Pause)
+            return RangeCommandResult.PausedByAdministrator;
         bool isShared = range.Owners?.Count(static o => !o.HasWithdrawn) > 1;
         return isShared && command.Action != RangeAction.Resume ? RangeCommandResult.Shared : RangeCommandResult.Done;
     }
 
     /// <summary>Returns true if the caller has posted the range, and has not withdrawn.</summary>
     public static bool IsOwner(OpenRange range, string caller) => Find(range, caller) is { HasWithdrawn: false };
+
+    /// <summary>Counts the ranges that a caller owns. A shared range counts for each of its owners.</summary>
+    public static int CountOwned(IEnumerable<OpenRange> ranges, string? caller) =>
+        ranges.Count(r => IsOwner(r, caller ?? Service));
+
+    /// <summary>Returns a caller as the subject of a sentence.</summary>
+    public static string Describe(string? caller) => caller switch
+    {
+        null => "OpSync",
+        "" => "The caller without a token",
+        _ => $"The token '{caller}'",
+    };
+
+    /// <summary>Returns true if a post would fetch heights that an administrator has paused for its caller.</summary>
+    public static bool Circumvents(RangeRequest post, OpenRange range) =>
+        post is { Kind: RangeKind.Posted, IsAdministrator: false, Caller: { } caller } && range.IsPausedByAdministrator
+        && !IsAbandoned(range) && Includes(range, caller) && range.Heights.Overlaps(post.Target.Range);
 
     /// <summary>Returns the owner with the highest priority, whose share of each peer the range uses.</summary>
     public static string FindMostUrgent(OpenRange range) =>

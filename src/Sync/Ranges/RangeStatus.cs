@@ -54,6 +54,12 @@ public sealed record RangeStatus
     /// <summary>The highest block that is stored at such a height.</summary>
     public BlockId? HighestOther { get; init; }
 
+    /// <summary>True if a peer has sent another block than the one that the anchor requires next.</summary>
+    public bool IsDisputed { get; init; }
+
+    /// <summary>True while a request is in flight for a next block that no peer served in the previous round.</summary>
+    public bool IsRetrying { get; init; }
+
     /// <summary>Blocks that became durable per second, over the last 3 s.</summary>
     public required double BlocksPerSecond { get; init; }
 

@@ -56,6 +56,8 @@ internal sealed class RangeStatusBuilder(
             Missing = result == RangeResult.Complete ? [] : Missing(),
             NotCanonical = promotions.NotCanonical,
             HighestOther = promotions.HighestOther,
+            IsDisputed = faults.Mismatch is not null || faults.Anchor.IsOpen,
+            IsRetrying = result == RangeResult.None && IsRetrying(),
             BlocksPerSecond = rate.Recent.Blocks,
             SmoothedBlocksPerSecond = rate.Blocks,
             BytesPerSecond = rate.Recent.Bytes,
@@ -107,7 +109,7 @@ internal sealed class RangeStatusBuilder(
 
     private (StallReason Reason, string Text) Explain(TimeSpan now)
     {
-        if (_requests.IsPaused) return (StallReason.Paused, "Paused by its owner.");
+        if (_requests.IsPaused) return (StallReason.Paused, "Paused.");
         if ((promotions.StoreStall ?? _requests.DiskWait) is { } stall) return (StallReason.StoreStalled, stall);
         long depth = blocks.NextMissing(_window.Base);
         bool isCursor = depth == range.Cursor;
@@ -135,6 +137,9 @@ internal sealed class RangeStatusBuilder(
 
         return _requests.Stalls.ExplainWait(depth, now);
     }
+
+    private bool IsRetrying() =>
+        blocks.NextMissing(_window.Base) is >= 0 and var depth && _window[depth] is { Open: > 0, Rounds: > 0 };
 
     private TimeLeft EstimateTimeLeft(RangeResult result, in RateMeter rate, string stall)
     {

@@ -20,4 +20,5 @@ test('Only an owner or an administrator is offered commands for a range, and one
   assert.deepEqual(rangeCommandsOf(caller(null, 'sync'), { postedBy: [''] }), all);
   assert.deepEqual(rangeCommandsOf(caller('a', 'sync', 'admin'), { postedBy: ['b', 'c'] }), all);
   assert.deepEqual(rangeCommandsOf(caller('a', 'sync'), {}), []);
+  assert.deepEqual(rangeCommandsOf(caller('a', 'sync'), { postedBy: ['a'], pausedBy: { name: 'b', isAdministrator: true } }), []);
 });

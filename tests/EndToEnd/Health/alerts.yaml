@@ -50,12 +50,18 @@ tests:
       - { expr: 'count(ALERTS)', eval_time: 8m, exp_samples: [] }
       - { expr: 'count(ALERTS{alertname="OpSyncHealthUnknown", alertstate="firing"})', eval_time: 18m, exp_samples: [{ labels: '{}', value: 1 }] }
 
-  - name: Load balancer health checks do not count as rejected requests.
+  - name: Health checks and a caller's own limits do not count as rejected requests.
     interval: 1m
     input_series:
       - series: 'http_server_request_duration_seconds_count{job="opsync", http_response_status_code="503", http_route="/v1/nodes/{node}/health"}'
         values: '0+600x60'
-      - series: 'http_server_request_duration_seconds_count{job="opsync-2", http_response_status_code="429", http_route="/v1/status"}'
+      - series: 'http_server_request_duration_seconds_count{job="opsync", http_response_status_code="429", http_route="/v1/status"}'
+        values: '0+600x60'
+      - series: 'http_server_request_duration_seconds_count{job="opsync", http_response_status_code="503", http_route="/v1/ranges/"}'
+        values: '0+600x60'
+      - series: 'opsync_gateway_limit_refusals_total{job="opsync", limit="CallerStreamsMax"}'
+        values: '0+600x60'
+      - series: 'http_server_request_duration_seconds_count{job="opsync-2", http_response_status_code="503", http_route="/v1/status"}'
         values: '0+600x60'
     alert_rule_test:
       - eval_time: 30m
@@ -66,6 +72,15 @@ tests:
               summary: "Gateways are rejecting requests."
               description: "opsync_gateway_limit_refusals_total shows the limit. Raise it in http.limits, or run more gateways."
               runbook_url: docs/runbooks/overloaded.md
+
+  - name: A caller's mistake does not alert.
+    interval: 1m
+    input_series:
+      - { series: 'up{job="opsync"}', values: '1x60' }
+      - { series: 'opsync_incidents{job="opsync", code="rangeFailed", severity="notice", chain="op"}', values: '1x60' }
+      - { series: 'opsync_incidents{job="opsync", code="rangeUnverified", severity="notice", chain="op"}', values: '1x60' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS)', eval_time: 30m, exp_samples: [] }
 
   - name: The summary identifies a process by pod or, failing that, by address.
     interval: 1m

@@ -89,6 +89,7 @@ internal sealed class CallerRun
             case 2 or 3: ShareAndLeave(caller, Callers[_random.Next(Callers.Length)]); break;
             case 4: Intrude(Post(caller, DrawRange())); break;
             case 5: StopAsAdministrator(); break;
+            case 6: PauseAsAdministrator(caller); break;
             default: Post(caller, DrawRange()); break;
         }
     }
@@ -145,6 +146,20 @@ internal sealed class CallerRun
         Send(command with { IsForced = true });
         RangeState state = Retry(() => _world.Grains.GetRange(Scenario.ChainId, id).GetReport()).State;
         Require(state >= RangeState.Complete, $"{id} is still {state} after a forced cancellation");
+    }
+
+    /// <summary>An administrator pauses a range, and its owner tries to continue it after the chain's grain was lost.</summary>
+    private void PauseAsAdministrator(string caller)
+    {
+        RangePost range = DrawRange();
+        RangeCommand pause = new(Post(caller, range), RangeAction.Pause, "operator", IsAdministrator: true, IsForced: true);
+        if (Send(pause) == RangeCommandResult.Ended) return;
+        LoseGrains(GrainType.Create("chain"));
+
+        // The range may have received its last block before the pause.
+        RangeCommandResult result = Send(new RangeCommand(pause.RangeId, RangeAction.Resume, caller));
+        Require(result is RangeCommandResult.PausedByAdministrator or RangeCommandResult.Ended, $"resuming returned {result}");
+        Send(pause with { Action = RangeAction.Resume });
     }
 
     private RangeCommandResult Send(RangeCommand command) =>

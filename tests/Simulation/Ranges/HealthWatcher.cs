@@ -13,6 +13,8 @@ internal sealed class HealthWatcher
 
     private HealthSummary _latest = new();
 
+    public HealthSummary Latest => _latest;
+
     public WorldPlan AddTo(WorldPlan plan) => plan with { Starting = plan.Starting + Start };
 
     /// <summary>Returns the open incidents of a condition.</summary>

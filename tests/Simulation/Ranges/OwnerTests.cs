@@ -108,6 +108,38 @@ public sealed class OwnerTests
         Assert.Equal(RangeState.Running, _world.Range(id).State);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Only_an_administrator_lifts_an_administrators_pause_also_after_a_restart(bool wasPausedByOwner)
+    {
+        string id = Post("a");
+        RangeCommand own = new(id, RangeAction.Pause, "a");
+        RangeCommand administrators = own with { Caller = "operator", IsAdministrator = true };
+        if (wasPausedByOwner) Send(own);
+        Assert.Equal(wasPausedByOwner, Text() == "Paused by its owner 'a'.");
+        Send(administrators);
+        _world.Restart();
+
+        Assert.Equal(RangeCommandResult.Done, Send(own));
+        Assert.Equal(RangeCommandResult.PausedByAdministrator, Send(own with { Action = RangeAction.Resume }));
+        Assert.Equal(RangeCommandResult.PausedByAdministrator, Send(own with { Action = RangeAction.Cancel }));
+        Assert.Equal(id, Post("a"));
+        RangePost overlapping = NewRangePost(40, 60) with { Caller = "a" };
+        Assert.StartsWith("An administrator has paused", _world.Offer(overlapping).Refusal, StringComparison.Ordinal);
+        _world.Post(overlapping with { First = 51 });
+        _world.Post(overlapping with { Caller = "b" });
+        _world.Pass(10);
+        Assert.Equal(new RangePause { Name = "operator", IsAdministrator = true }, _world.Range(id).PausedBy);
+        Assert.StartsWith("Paused by the administrator 'operator'.", Text(), StringComparison.Ordinal);
+
+        Assert.Equal(RangeCommandResult.Done, Send(administrators with { Action = RangeAction.Resume }));
+        Assert.Null(_world.Range(id).PausedBy);
+        Assert.Equal(RangeState.Cancelled, Cancel(id, "a"));
+
+        string Text() => _world.Range(id).StallText;
+    }
+
     [Fact]
     public void Caller_does_not_join_a_range_whose_cancellation_failed_halfway()
     {

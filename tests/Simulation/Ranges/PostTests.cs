@@ -173,7 +173,9 @@ public sealed class PostTests
         string[] open = [.. Enumerable.Range(1, 256).Select(n => world.Post(NewRangePost((ulong)n, (ulong)n)))];
 
         RangePostResult full = world.Offer(NewRangePost(300, 300));
-        Assert.Equal(("256 ranges of this chain are already open; cancel one or wait.", true), (full.Refusal, full.IsTemporary));
+        Assert.True(full.IsTemporary);
+        Assert.Contains("has reached its limit, with 256 open ranges", full.Refusal, StringComparison.Ordinal);
+        world.Wait(world.ChainGrain.CancelRange(world.Post(NewRangePost(300, 300) with { Caller = "other" })));
         world.Post(NewRangePost(300, 300, Signed) with { Purpose = "head/Chain" });   // internal ranges have a separate limit
         world.Wait(world.ChainGrain.CancelRange(open[^1]));
         world.Post(NewRangePost(300, 300));

@@ -4,6 +4,9 @@ namespace OpSync.Sync.Tests.Chains;
 
 public sealed class ChainCoreTests
 {
+    private const string ChainIsFull =
+        "The chain has reached its limit of 512 open ranges, which all callers share. Wait until one ends.";
+
     private readonly ChainRig _rig = new();
     private readonly ChainDecision _decision = new();
 
@@ -19,11 +22,11 @@ public sealed class ChainCoreTests
     public void Purpose_determines_the_kind(string? purpose, RangeKind kind) => Assert.Equal(kind, RangePurpose.KindOf(purpose));
 
     [Theory]
-    [InlineData(255, 512, null, null)]
-    [InlineData(256, 0, null, "256 ranges of this chain are already open; cancel one or wait.")]
-    [InlineData(256, 511, "head", null)]
-    [InlineData(0, 512, "head", "512 ranges of this chain are already open; cancel one or wait.")]
-    [InlineData(0, 512, "node/another", "512 ranges of this chain are already open; cancel one or wait.")]
+    [InlineData(511, 512, null, null)]
+    [InlineData(512, 0, null, ChainIsFull)]
+    [InlineData(512, 511, "head", null)]
+    [InlineData(0, 512, "head", ChainIsFull)]
+    [InlineData(0, 512, "node/another", ChainIsFull)]
     [InlineData(0, 512, "head/Chain", null)]
     public void Posted_and_internal_ranges_have_separate_limits_and_the_head_has_none(
         int posted, int own, string? purpose, string? refusal)
@@ -31,7 +34,36 @@ public sealed class ChainCoreTests
         for (int i = 0; i < posted; i++) _rig.Open(1, 9);
         for (int i = 0; i < own; i++) _rig.Open(1, 9, $"node/{i}");
 
-        Assert.Equal(refusal, Core.CheckCapacity(RangePurpose.KindOf(purpose)));
+        Assert.Equal(refusal, Core.CheckCapacity(RangePurpose.KindOf(purpose), "a"));
+    }
+
+    [Theory]
+    [InlineData("a", "The token 'a' has reached its limit, with 256 open ranges")]
+    [InlineData("", "The caller without a token has reached its limit, with 256 open ranges")]
+    public void Caller_that_takes_every_range_it_can_leaves_others_their_share(string caller, string refusal)
+    {
+        Assert.Equal((256, 64, 64), (Fill(caller), Fill("b"), Fill("c")));
+        Assert.StartsWith(refusal, Core.CheckCapacity(RangeKind.Posted, caller), StringComparison.Ordinal);
+
+        int Fill(string name)
+        {
+            int count = 0;
+            for (; Core.CheckCapacity(RangeKind.Posted, name) is null; count++) _rig.Post(name);
+            return count;
+        }
+    }
+
+    [Fact]
+    public void Shared_range_counts_for_each_owner_until_it_withdraws()
+    {
+        OpenRange[] ranges = [.. Enumerable.Range(0, 256).Select(_ => _rig.Post("a"))];
+        foreach (OpenRange range in ranges.Take(64))
+            Core.Join(range, ChainRig.Request(1, 9) with { Caller = "b" }, _rig.Now, _decision);
+        Assert.NotNull(Core.CheckCapacity(RangeKind.Posted, "b"));
+
+        Core.Execute(ranges[0].Id, new CallerCommand(RangeAction.Cancel, "b"), _decision);
+
+        Assert.Null(Core.CheckCapacity(RangeKind.Posted, "b"));
     }
 
     [Fact]

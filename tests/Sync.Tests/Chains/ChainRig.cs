@@ -25,6 +25,10 @@ internal sealed class ChainRig
     public OpenRange Open(ulong first, ulong last, string? purpose = null) =>
         Core.Open($"r{++_ranges}", Request(first, last, purpose), Now, new ChainDecision());
 
+    /// <summary>Opens another range of the blocks 1 to 9 for a caller.</summary>
+    public OpenRange Post(string caller) =>
+        Core.Open($"r{++_ranges}", Request(1, 9) with { Caller = caller }, Now, new ChainDecision());
+
     /// <summary>Opens a chunk for a stream of its own.</summary>
     public OpenRange OpenChunk(ulong first, string caller = "a")
     {

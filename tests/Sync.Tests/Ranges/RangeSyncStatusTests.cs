@@ -44,7 +44,7 @@ public sealed class RangeSyncStatusTests
         Assert.Null(script.Status.TimeLeft.High);
         Assert.NotEqual("", script.Status.TimeLeft.Unknown);
         script.Step(new RangeEvent.Pause(true));
-        Assert.Equal("Paused by its owner.", script.Status.TimeLeft.Unknown);
+        Assert.Equal("Paused.", script.Status.TimeLeft.Unknown);
     }
 
     [Fact]

@@ -14,9 +14,10 @@ export function missingScopes(status) {
 }
 
 /** Returns the commands for an open range that its owners leave to the caller. Only an administrator needs no ownership. */
-export function rangeCommandsOf(status, { postedBy }) {
+export function rangeCommandsOf(status, { postedBy, pausedBy }) {
   if (!status?.access || isAllowed(status, 'admin')) return ['pause', 'resume', 'cancel'];
   if (!postedBy?.includes(status.access.name ?? '')) return [];
+  if (pausedBy?.isAdministrator) return postedBy.length > 1 ? ['cancel'] : [];
   return postedBy.length > 1 ? ['resume', 'cancel'] : ['pause', 'resume', 'cancel'];
 }
 

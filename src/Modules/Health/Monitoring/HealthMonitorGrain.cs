@@ -28,9 +28,6 @@ internal sealed class HealthMonitorGrain(
     WriteFailureTracker? writeFailures = null)
     : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain
 {
-    /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
-    private const int EndedShown = 4;
-
     /// <summary>Writes per evaluation that test the store after a failure. Regular ones can be too rare for that.</summary>
     private const int ProbeWrites = 4;
 
@@ -49,7 +46,6 @@ internal sealed class HealthMonitorGrain(
     /// <summary>Orleans logs each failed write, so an unchanged document is not retried on every evaluation.</summary>
     private static readonly TimeSpan WriteRetryInterval = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<(ulong Chain, string Range), RangeReport> _ended = [];
     private readonly Dictionary<ulong, (BlockId Stored, long At)> _stored = [];
     private readonly HealthEventLog _events = new(log, time.GetUtcNow());
     private readonly HeartbeatSchedule _heartbeat = new();
@@ -248,23 +244,8 @@ internal sealed class HealthMonitorGrain(
             IsComplete = chain is not null && await heads is not null && await store is not null && await states is not null
                 && open.All(static r => r is not null),
             AwaitedChunks = [.. (await chunks).OfType<RangeReport>()],
-            Ranges = [.. open.OfType<RangeReport>(), .. await GetEndedRangesAsync(id, chain?.EndedRangeIds ?? [])],
+            Ranges = [.. open.OfType<RangeReport>()],
         };
-    }
-
-    /// <summary>
-    /// Caches the reports of ended ranges, which never change, so that each grain is queried once and can then deactivate.
-    /// </summary>
-    private async Task<IEnumerable<RangeReport>> GetEndedRangesAsync(ulong chain, string[] all)
-    {
-        string[] latest = [.. all.TakeLast(EndedShown)];
-        foreach (var old in _ended.Keys.Where(k => k.Chain == chain && !latest.Contains(k.Range)).ToArray()) _ended.Remove(old);
-        foreach (string id in latest.Where(id => !_ended.ContainsKey((chain, id))))
-        {
-            if (await TryGetRangeAsync(chain, id) is { } report) _ended.Add((chain, id), report);
-        }
-
-        return _ended.Where(e => e.Key.Chain == chain).Select(static e => e.Value);
     }
 
     private Task<RangeReport?> TryGetRangeAsync(ulong chain, string id) =>

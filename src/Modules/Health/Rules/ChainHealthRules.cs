@@ -12,7 +12,7 @@ namespace OpSync.Modules.Health.Rules;
 /// <summary>Health rules for a chain. Problems with the same cause are reported once.</summary>
 internal static class ChainHealthRules
 {
-    /// <summary>How long a failed range is reported.</summary>
+    /// <summary>How long a failed state sync is reported.</summary>
     private static readonly TimeSpan FailureShown = TimeSpan.FromHours(1);
 
     /// <summary>Grace period for a stall: a new or busy peer serves blocks within this time.</summary>
@@ -47,14 +47,12 @@ internal static class ChainHealthRules
         // Clock skew makes new blocks appear late, and an unresponsive trusted source hides them.
         bool hasClockSkew = heads.ClockProblem is not null;
         HealthFinding? tip = hasClockSkew ? null : CheckTip(snapshot, chain, heads, now);
-        bool needsPeers = snapshot.Ranges.Any(r => NeedsPeers(r, chain));
+        bool needsPeers = snapshot.Ranges.Any(r => NeedsPeers(r, chain) && !RangeHealthRules.IsMistake(r, snapshot));
         HealthFinding? peers = needsPeers && LacksUsablePeers(chain) && tip?.Condition != Conditions.ChainSilent
             ? new HealthFinding(
                 Conditions.NoPeers, $"Blocks are needed, but no peer is usable. {ExplainNoPeers(chain)}")
             : null;
 
-        // Skip internal ranges: their problems are reported by the tip check.
-        RangeReport[] userRanges = [.. snapshot.Ranges.Where(r => !chain.InternalRangeIds.Contains(r.RangeId))];
         HealthFinding?[] all =
         [
             CheckStore(snapshot.Store),
@@ -69,8 +67,7 @@ internal static class ChainHealthRules
             UnlessCausedByStore(tip, snapshot.Store),
             UnlessCausedByStore(GossipHealthRules.Check(snapshot.Spec, chain, heads), snapshot.Store),
             peers,
-            CheckStalledRanges(userRanges, isExplained: peers is not null),
-            .. userRanges.Select(r => CheckFailedRange(r, now)),
+            .. RangeHealthRules.Evaluate(snapshot, chain, lacksPeers: peers is not null),
             .. snapshot.States.Select(s => CheckStateSync(s, now)),
             .. tip?.Condition == Conditions.ChainSilent ? [] : CheckPeers(chain, isReported: peers is not null),
         ];
@@ -205,43 +202,6 @@ internal static class ChainHealthRules
         },
         _ => null,
     };
-
-    /// <summary>True if a range is stalled, other than by a wait that OpSync or its owner has chosen.</summary>
-    public static bool IsStuck(RangeReport range) => range.IsStalled
-        && range.Stall is not (StallReason.WaitingForOtherRange or StallReason.WaitingForPruning or StallReason.Paused);
-
-    /// <summary>Ranges usually stall for the same reason, so they are reported once, with one range as the example.</summary>
-    private static HealthFinding? CheckStalledRanges(IReadOnlyList<RangeReport> ranges, bool isExplained)
-    {
-        RangeReport[] stalled = [.. ranges.Where(r => IsStuck(r) && !(isExplained && r.Stall == StallReason.NoPeers))];
-        if (stalled.Length == 0) return null;
-        RangeReport one = stalled.GroupBy(static r => r.Stall).MaxBy(static g => g.Count())!.First();
-        string what = stalled.Length == 1
-            ? $"The range of {FormatBlocks(one)} is stalled." : $"{stalled.Length} ranges are stalled.";
-        return new HealthFinding(Conditions.RangeStalled, $"{what} {one.StallText}")
-        {
-            Range = one.Id,
-            GracePeriod = StallGracePeriod,
-            IsDelay = true,
-        };
-    }
-
-    private static HealthFinding? CheckFailedRange(RangeReport range, DateTimeOffset now)
-    {
-        bool hasFailed = range.State is RangeState.AnchorMismatch or RangeState.DoesNotAttach or RangeState.DeadlinePassed;
-        return hasFailed && range.Ended > now - FailureShown
-            ? new HealthFinding(
-                Conditions.RangeFailed, $"The range of {FormatBlocks(range)} failed. {range.StallText}")
-            {
-                Range = range.Id,
-                Since = range.Ended,
-                GracePeriod = TimeSpan.Zero,
-            }
-            : null;
-    }
-
-    private static string FormatBlocks(RangeReport range) =>
-        string.Create(CultureInfo.InvariantCulture, $"blocks {range.First:N0} to {range.Last:N0}");
 
     private static HealthFinding? CheckStateSync(StateReport state, DateTimeOffset now)
     {

@@ -22,7 +22,7 @@ internal sealed record ChainSnapshot(ChainSpec Spec)
     /// <summary>True if the request for <see cref="Store"/> failed or timed out.</summary>
     public bool IsStoreUnreadable { get; init; }
 
-    /// <summary>The open ranges of every kind but chunks, and the recently ended ranges.</summary>
+    /// <summary>The open ranges of every kind but chunks.</summary>
     public IReadOnlyList<RangeReport> Ranges { get; init; } = [];
 
     /// <summary>The chunks for which streams are waiting.</summary>

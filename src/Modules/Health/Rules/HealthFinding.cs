@@ -81,7 +81,10 @@ internal sealed record HealthFinding(Condition Condition, string Text)
 internal readonly record struct IncidentKey
 {
     public IncidentKey(string code, ulong? chainId, string? node, string? range, string? peer) =>
-        Parts = (code, chainId, node, code == Conditions.RangeStalled.Code ? null : range, peer);
+        Parts = (code, chainId, node, IsPerChain(code) ? null : range, peer);
 
     private (string Code, ulong? ChainId, string? Node, string? Range, string? Peer) Parts { get; }
+
+    private static bool IsPerChain(string code) =>
+        code == Conditions.RangeStalled.Code || code == Conditions.RangeUnverified.Code;
 }

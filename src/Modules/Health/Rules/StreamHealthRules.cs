@@ -47,15 +47,16 @@ internal sealed class StreamHealthRules
     private static Stall? FindStall(StreamWait wait, Stall? known, ChainSnapshot snapshot, TimeSpan clock) => wait.Cause switch
     {
         StreamWaitCause.Fetching =>
-            FindChunkStall(snapshot.AwaitedChunks.FirstOrDefault(r => r.RangeId == wait.RangeId), known, clock),
+            FindChunkStall(snapshot.AwaitedChunks.FirstOrDefault(r => r.RangeId == wait.RangeId), known, snapshot, clock),
         StreamWaitCause.Anchor => IsLinking(snapshot) ? null : new Stall(wait.Heights.First, "No anchor verifies it.", clock),
         StreamWaitCause.Limit or StreamWaitCause.Pruning => known,
     };
 
-    private static Stall? FindChunkStall(RangeReport? chunk, Stall? known, TimeSpan clock)
+    private static Stall? FindChunkStall(RangeReport? chunk, Stall? known, ChainSnapshot snapshot, TimeSpan clock)
     {
         if (chunk is not { State: RangeState.Running }) return known;
-        if (ChainHealthRules.IsStuck(chunk))
+        if (RangeHealthRules.IsQueued(chunk, snapshot)) return null;
+        if (RangeHealthRules.IsStuck(chunk))
             return new Stall(chunk.Missing is [var next, ..] ? next : chunk.First, chunk.StallText, clock);
 
         // A range fetches downward. Until it has started, it has neither a cursor nor stages.
