@@ -19,7 +19,7 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
 
     private readonly List<HashConflict> _conflicts = [];
     private readonly Dictionary<PeerKey, string?> _peerSilos = [];
-    private Progress? _final;
+    private RunnerFigures? _final;
 
     public long BytesReceived { get; set; }
 
@@ -56,7 +56,7 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
     /// <summary>Keeps the figures of an ended range for this activation's reports, so that its runner can be released.</summary>
     public void KeepFinalProgress(RangeRunner runner, HeaderDownloader? headers)
     {
-        Progress last = Progress.Of(runner, headers);
+        RunnerFigures last = RunnerFigures.Of(runner, headers);
         _final = last with { Status = last.Status with { BlocksPerSecond = 0, SmoothedBlocksPerSecond = 0, BytesPerSecond = 0 } };
     }
 
@@ -69,7 +69,8 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
         if (isPaused) persisted = persisted with { Stall = StallReason.Paused, StallText = Describe(persisted.PausedBy) };
         if (awaitsPruning && persisted.State == RangeState.Running)
             return persisted with { Stall = StallReason.WaitingForPruning, StallText = AwaitsPruningText };
-        if ((runner is null ? _final : Progress.Of(runner, headers)) is not { Status: var status } progress) return persisted;
+        RunnerFigures? progress = runner is null ? _final : RunnerFigures.Of(runner, headers);
+        if (progress is not { Status: var status }) return persisted;
         (ulong quarantined, ulong requested) = progress.Pending;
         return persisted with
         {
@@ -146,9 +147,9 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
         + "To make them visible to all, post the range with an admin token and an anchor that you trust: "
         + $"--anchor {document.Last}:HASH.";
 
-    private sealed record Progress(RangeStatus Status, (ulong, ulong) Pending, int Priority, long HeadersLinked)
+    private sealed record RunnerFigures(RangeStatus Status, (ulong, ulong) Pending, int Priority, long HeadersLinked)
     {
-        public static Progress Of(RangeRunner runner, HeaderDownloader? headers) =>
+        public static RunnerFigures Of(RangeRunner runner, HeaderDownloader? headers) =>
             new(runner.Status, runner.CountPending(), runner.Priority, headers?.Linked ?? 0);
     }
 }
