@@ -38,6 +38,7 @@ public static class Program
             DoctorCommand.Create(),
             DemoCommand.Create(),
             StreamCommand.Create(),
+            StreamsCommand.Create(),
             SyncCommand.Create(),
             ServeCommand.Create(),
             StatusCommand.Create(),

@@ -1,7 +1,7 @@
 namespace OpSync.Gateway;
 
 /// <summary>
-/// The gateway's limits for callers. A caller is identified by token, or else by IP address (/64 network for IPv6).
+/// The gateway's limits for callers. A caller is identified by token name, or else by IP address (/64 network for IPv6).
 /// </summary>
 public sealed record GatewayLimits
 {
@@ -42,13 +42,13 @@ public sealed record GatewayLimits
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Memory budget for blocks held by streams and single reads, at least 16 MiB. When it is exhausted, streams wait, and single
-    /// reads wait up to <see cref="RequestTimeout"/>.
+    /// Memory budget for blocks held by streams and single reads, at least 16 MiB. When it is exhausted, slow streams release
+    /// their part, and others wait up to <see cref="RequestTimeout"/>. The blocks that stalled callers have not read may take the
+    /// same amount again.
     /// </summary>
     public long BlockBytesMax { get; init; } = 64L << 20;
 
-    /// <summary>The part of <see cref="BlockBytesMax"/> that one caller can hold: a caller that reads slowly delays its own
-    /// streams only.</summary>
+    /// <summary>The part of <see cref="BlockBytesMax"/> that one caller can hold.</summary>
     public long CallerBlockBytesMax { get; init; } = 16L << 20;
 
     /// <summary>

@@ -41,6 +41,17 @@ internal static partial class Log
     [LoggerMessage(6012, LogLevel.Warning, "Reached the limit of {Connections} HTTP connections; rejecting new ones")]
     public static partial void ConnectionsFull(ILogger logger, int connections);
 
+    [LoggerMessage(6040, LogLevel.Information, "Stream {StreamId} of token {Name} opened on chain {ChainId} at block {From}")]
+    public static partial void StreamOpened(ILogger logger, string streamId, string name, ulong chainId, ulong from);
+
+    [LoggerMessage(6041, LogLevel.Information,
+        "Stream {StreamId} of token {Name} closed on chain {ChainId} after {Blocks} blocks and {Bytes} bytes")]
+    public static partial void StreamClosed(ILogger logger, string streamId, string name, ulong chainId, long blocks, long bytes);
+
+    [LoggerMessage(6042, LogLevel.Information,
+        "Stream {StreamId} of token {Name} ended by an administrator on chain {ChainId} after {Blocks} blocks")]
+    public static partial void StreamEnded(ILogger logger, string streamId, string name, ulong chainId, long blocks);
+
 #pragma warning disable SYSLIB1015 // The identifiers appear only as JSON fields; {Subject} has them in the text.
     [LoggerMessage(6005, LogLevel.Warning, "Failed to read live updates of {Subject}")]
     public static partial void FeedFailed(ILogger logger, string subject, ulong? ChainId, string? RangeId, Exception exception);

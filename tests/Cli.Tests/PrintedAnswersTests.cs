@@ -47,6 +47,7 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
     [InlineData($"GET /v1/ranges/{Range}7", "ranges", "watch", $"{Range}7")]
     [InlineData($"POST /v1/ranges/{Range}6/pause", "ranges", "pause", $"{Range}6")]
     [InlineData($"DELETE /v1/ranges/{Range}6", "ranges", "cancel", $"{Range}6")]
+    [InlineData("GET /v1/streams", "streams")]
     [InlineData("GET /v1/peers", "peers", "list")]
     [InlineData("GET /v1/peers", "peers")]
     [InlineData($"GET /v1/peers/{Peer}", "peers", "show", "16Uiu2HAm26wE")]
@@ -121,6 +122,20 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
         Opsync.Result result = await Opsync.RunAsync("ranges", "watch", $"{Range}7", "--gateway", _gateway.Urls.Single());
 
         Assert.Contains("Pass range=ID.", result.ExpectExit(0).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Streams_lists_the_fastest_first_marks_a_stale_one_and_ends_one()
+    {
+        const string id = "0192f0a1b2c37d4e8f90a1b2c3d4e5f6";
+        string url = _gateway.Urls.Single();
+
+        string[] lines = (await Opsync.RunAsync("streams", "--gateway", url)).ExpectExit(0).Output.Split('\n');
+
+        Assert.Matches($@"^{id} +indexer +samples +gateway-1 +301 +900 +12\.5 +1\.6 +The caller has not read", lines[1]);
+        Assert.Matches(@"\(none\) .* - +- +Unknown: its gateway has not reported for 12 s", lines[2]);
+        Opsync.Result ended = await Opsync.RunAsync("streams", "end", id, "--gateway", url);
+        Assert.Equal($"Ended: {id}", ended.ExpectExit(0).Output.TrimEnd());
     }
 
     [Fact]

@@ -36,6 +36,8 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
     [InlineData("stale", "No silo has responded since", ".range.old .as-of", "as of 42 s ago")]
     [InlineData("stale", "No silo has responded since", ".chain.old .whole", "last known stored blocks")]
     [InlineData("outage", "No silo has responded since", "#peers-unknown:visible", "unavailable")]
+    [InlineData("teams", "Healthy.", "#streams tbody:nth-of-type(1)", "1,412 blocks/s")]
+    [InlineData("teams", "Healthy.", "#streams .old .as-of", "as of 12 s ago")]
     [InlineData("wide", "Catching up: 16Ui…", "[data-node=x]", "refusing")]
     [InlineData("lost", "The connection is lost.", "#link-text", "no connection")]
     public async Task Each_mocked_service_status_is_displayed_fits_the_viewport_and_has_enough_contrast(

@@ -10,6 +10,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Listing;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
 using OpSync.TestKit;
@@ -267,7 +268,7 @@ public sealed class BlockTests
         foreach (HttpResponseMessage response in open) response.Dispose();
 
         // Closing a stream releases its slot.
-        StreamSlots slots = ((BlockPages)gateway.Services.GetService(typeof(BlockPages))!).Slots;
+        StreamSlots slots = ((LocalStreamDirectory)gateway.Services.GetService(typeof(LocalStreamDirectory))!).Slots;
         await SiloWorld.UntilAsync(() => Task.FromResult(slots.Used == 0), () => $"{slots.Used} streams stay open.");
     }
 

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Contracts;
 using OpSync.Gateway.Telemetry;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.TestKit;
@@ -46,6 +47,34 @@ public sealed class MetricsTests
     }
 
     [Fact]
+    public async Task Work_is_counted_by_token_name_until_the_name_is_removed()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { CallerStreamsMax = 1 });
+        await gateway.FillAsync(281, 290);
+        using HttpClient streamer = gateway.NewClient(TestGateway.Streamer);
+        const string route = "/v1/chains/samples/stream?format=header&from=271";
+        using StreamReader lines = new(await streamer.GetStreamAsync(route, Token));
+        await TestGateway.ReadAsync(await streamer.GetAsync(route, Token), HttpStatusCode.TooManyRequests);
+        string chain = TestGateway.ChainLabels[..^1];
+        string[] expected =
+        [
+            "opsync_token_sent_blocks_total{token=\"streamer\"} 20\n", "opsync_token_sent_bytes_total{token=\"streamer\"} ",
+            "opsync_token_refusals_total{token=\"streamer\"} 1\n", "opsync_token_streams{token=\"streamer\"} 1\n",
+            $"opsync_token_fetched_blocks_total{chain},token=\"streamer\"}} 10\n",
+        ];
+
+        // The chain counts a chunk's blocks once the chunk has ended, which may be after they were sent.
+        string text = await TestTime.UntilAsync(
+            () => gateway.Client.GetStringAsync("/metrics", Token),
+            t => t.Contains(expected[0], StringComparison.Ordinal) && Regex.IsMatch(t, "fetched_blocks.*streamer.. 1[0-9]"));
+        Assert.All(expected, line => Assert.Contains(line, text, StringComparison.Ordinal));
+
+        ReloadableOptions<GatewaySettings> settings = gateway.Services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
+        settings.Publish(settings.CurrentValue with { Tokens = [settings.CurrentValue.Tokens[0]] });
+        Assert.DoesNotContain("streamer", await gateway.Client.GetStringAsync("/metrics", Token), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Stalled_range_is_counted_with_its_reason()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync(collectsMetrics: true);
@@ -58,6 +87,8 @@ public sealed class MetricsTests
                     $"opsync_chain_ranges_stalled{TestGateway.ChainLabels[..^1]},reason=\"noPeers\"}} 1\n",
                     StringComparison.Ordinal),
             () => text);
+        Assert.Contains(
+            $"opsync_token_ranges{TestGateway.ChainLabels[..^1]},token=\"admin\"}} 1\n", text, StringComparison.Ordinal);
     }
 
     [Fact]

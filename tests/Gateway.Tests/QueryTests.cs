@@ -111,7 +111,8 @@ public sealed class QueryTests
     public async Task Invalid_cursor_is_an_error_instead_of_returning_the_first_page()
     {
         TestGateway gateway = await SharedTestGateway.GetFilledAsync();
-        foreach (string path in (string[])["/v1/ranges", "/v1/peers", "/v1/blocked", "/v1/chains/samples/anchors"])
+        string[] lists = ["/v1/ranges", "/v1/streams", "/v1/peers", "/v1/blocked", "/v1/chains/samples/anchors"];
+        foreach (string path in lists)
         {
             foreach (string cursor in (string[])["", "zzz", "2", "99999999999999999999999", "%20"])
                 Assert.Equal(

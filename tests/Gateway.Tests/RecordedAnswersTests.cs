@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using OpSync.Gateway.Streaming.Listing;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
 using OpSync.TestKit;
@@ -42,6 +43,7 @@ public sealed partial class RecordedAnswersTests
         "POST /v1/fleet/turn/step {\"command\":\"c\",\"scripts\":{\"a\":null,\"b\":0}}",
         "POST /v1/nodes/node-2/drain", "POST /v1/nodes/node-2/undrain", "POST /v1/nodes/missing/drain",
         "GET /v1/nodes/engine-1/health?format=json", "GET /v1/nodes/node-2/health?format=json",
+        "GET /v1/streams", $"DELETE /v1/streams/{StubGrains.Full}", "DELETE /v1/streams/0192",
         "GET /v1/incidents", $"GET {Chain}/history",
         "GET /healthz", "GET /readyz", "GET /readyz/reads", $"GET {Chain}x",
     ];
@@ -52,7 +54,8 @@ public sealed partial class RecordedAnswersTests
     public async Task Responses_and_events_match_the_snapshot()
     {
         string path = RepositoryRoot.Combine("tests", "Vectors", "rest", "answers.txt");
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: StubGrains.Over);
+        await using TestGateway gateway =
+            await TestGateway.OpenAsync(grains: StubGrains.Over, services: ClusterStreamDirectory.AddTo);
         List<string> lines = [];
         foreach (string[] request in Requests.Select(static r => r.Split(' ', 3)))
         {

@@ -49,6 +49,7 @@ internal static class Examples
             "opsync stream --from finalized --format header",
             "opsync stream --gateway http://127.0.0.1:8645 --chain op-mainnet --from 109279674 --to 109279679 > blocks.jsonl",
         ],
+        ["streams"] = ["opsync streams", "opsync streams end 01a2e5be41c07"],
         ["sync"] =
         [
             $"opsync sync --gateway http://127.0.0.1:8645 --first 109279674 --anchor {Block}",

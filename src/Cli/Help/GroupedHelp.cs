@@ -16,7 +16,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
         ("Get started", ["demo", "init", "up", "status", "doctor"]),
         ("Operate the fleet", ["nodes", "incidents", "alerts", "health", "peers", "sidecar"]),
         ("Configure and maintain", ["config", "token", "key", "chains", "backup", "restore", "upgrade-check"]),
-        ("Backfill and inspect blocks", ["stream", "sync", "ranges", "blocks", "serve"]),
+        ("Backfill and inspect blocks", ["stream", "streams", "sync", "ranges", "blocks", "serve"]),
         ("Help", ["help", "version", "completion"]),
         ("Advanced: state sync, export and import", ["state", "export", "import"]),
         ("Advanced: PostgreSQL cluster", ["silo", "gateway", "migrate"]),

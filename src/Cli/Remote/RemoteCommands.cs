@@ -53,11 +53,14 @@ internal sealed class RemoteCommands<T>(
 
     /// <c>remove</c>: removes the specified items in sequence.
     /// <param name="first">Tried first for each item; returns true if it removed the item.</param>
-    public Command Remove(string description, Func<GatewayClient, string, CancellationToken, Task<bool>>? first = null)
+    /// <param name="done">The verb for the confirmation.</param>
+    public Command Remove(
+        string description, Func<GatewayClient, string, CancellationToken, Task<bool>>? first = null, string name = "remove",
+        string done = "Removed")
     {
         Argument<string[]> ids = Names();
         ids.Arity = ArgumentArity.OneOrMore;
-        return new Command("remove", description) { ids }
+        return new Command(name, description) { ids }
             .WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
             {
                 Queue<string> pending = new(parsed.GetValue(ids)!.Distinct());
@@ -75,13 +78,13 @@ internal sealed class RemoteCommands<T>(
         {
             if (first is not null && await first(client, id, cancellationToken))
             {
-                await PrintRemovedAsync(id, "Removed", isJson);
+                await PrintRemovedAsync(id, done, isJson);
                 return;
             }
 
             await FindAsync(client, id, async found =>
             {
-                await DeleteAsync(client, "/" + Uri.EscapeDataString(found), found, "Removed", isJson, cancellationToken);
+                await DeleteAsync(client, "/" + Uri.EscapeDataString(found), found, done, isJson, cancellationToken);
                 return true;
             }, cancellationToken);
         }

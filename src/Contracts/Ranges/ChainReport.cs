@@ -35,6 +35,9 @@ public sealed record ChainReport(
     /// <summary>The fleet's nodes that are data sources.</summary>
     [Id(12)] public string[] NodeSourceIds { get; init; } = [];
 
+    /// <summary>Blocks fetched for ranges and streams since the chain's activation, by token name.</summary>
+    [Id(30)] public Dictionary<string, long> FetchedBlocks { get; init; } = [];
+
     /// <summary>Number of open streams on all gateways.</summary>
     [Id(20)] public int OpenStreams { get; init; }
 

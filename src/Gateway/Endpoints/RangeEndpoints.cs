@@ -9,6 +9,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Telemetry;
 using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
@@ -73,7 +74,8 @@ internal static class RangeEndpoints
     }
 
     private static async Task<IResult> PostAsync(
-        RangePostJson body, HttpContext context, GatewayChains chains, IGrainFactory grains, TimeProvider time)
+        RangePostJson body, HttpContext context, GatewayChains chains, IGrainFactory grains, CallerMetrics metrics,
+        TimeProvider time)
     {
         if (chains.Find(body.Chain) is not { } chain) return ChainEndpoints.NoChain(body.Chain);
         if (body.First > body.Last) return Problem.Bad("bad-range", $"first {body.First} is above last {body.Last}.");
@@ -110,7 +112,7 @@ internal static class RangeEndpoints
             IsAdministrator = rank == TrustRank.Configured,
             IsConfirmed = rank == TrustRank.Caller && anchor is { } own && await ConfirmAsync(chain.ChainId, own, grains, time),
         };
-        return await OpenAsync(chain.ChainId, post, grains);
+        return await OpenAsync(chain.ChainId, post, grains, metrics);
     }
 
     /// <summary>Returns true if a trusted source has finalized a caller's anchor.</summary>
@@ -129,7 +131,7 @@ internal static class RangeEndpoints
 
     /// <summary>Posts a range, with an anchor from a trusted source if it has no other.</summary>
     /// <remarks>The chain grain cannot request that anchor, because the head grain, which has the sources, awaits it.</remarks>
-    private static async Task<IResult> OpenAsync(ulong chainId, RangePost post, IGrainFactory grains)
+    private static async Task<IResult> OpenAsync(ulong chainId, RangePost post, IGrainFactory grains, CallerMetrics metrics)
     {
         RangePostResult posted = await grains.GetChain(chainId).PostRange(post);
         if (posted.LacksAnchor)
@@ -144,6 +146,7 @@ internal static class RangeEndpoints
 
         if (posted.RangeId is not { } id)
         {
+            if (posted.IsTemporary) metrics.Tokens.Of(post.Caller ?? "").CountRefusal();
             bool lacksHead = post.Last == RangePost.ToHead && (await grains.GetHeads(chainId).GetReport()).AwaitsUnsafeHead;
             return Problem.Refused("range-refused", posted.Refusal ?? "The range was refused.", posted.IsTemporary || lacksHead);
         }

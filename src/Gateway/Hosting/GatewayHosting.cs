@@ -24,6 +24,7 @@ using OpSync.Gateway.Problems;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Listing;
 using OpSync.Gateway.Telemetry;
 using OpSync.Gateway.Views;
 
@@ -69,6 +70,7 @@ public static class GatewayHosting
             services.AddHostedService<OutageMonitor>();
             services.AddSingleton<LocalGateway>();
             services.AddHostedService<GatewayReporter>();
+            ClusterStreamDirectory.AddTo(services);
         }
 
         services.TryAddSingleton(TimeProvider.System);
@@ -85,6 +87,8 @@ public static class GatewayHosting
         services.AddSingleton<IdempotencyCache>();
         services.AddSingleton<LiveSource>();
         services.AddSingleton<LiveFeeds>();
+        services.AddSingleton<LocalStreamDirectory>();
+        services.TryAddSingleton<IStreamDirectory>(static s => s.GetRequiredService<LocalStreamDirectory>());
         services.AddSingleton<BlockPages>();
         services.AddSingleton<BlockDownload>();
         services.AddSingleton<ChainStream>();
@@ -92,6 +96,7 @@ public static class GatewayHosting
         services.AddSingleton(new CallerBudget(() => current.CurrentValue.Limits.BlockBytes));
         services.AddSingleton<PrometheusScrape>();
         services.AddSingleton<FleetMetrics>();
+        services.AddSingleton<TokenMetrics>();
         services.AddSingleton<GatewayMetrics>();
         OtlpExport.AddTo(services, settings.OtlpEndpoint, settings.Version);
         if (settings.OtlpEndpoint is not null) services.AddHostedService<ChainMetricsCollector>();
@@ -182,6 +187,7 @@ public static class GatewayHosting
         StateEndpoints.Map(v1);
         BlockEndpoints.Map(v1);
         StreamEndpoints.Map(v1);
+        OpenStreamEndpoints.Map(v1);
         PeerEndpoints.Map(v1);
         SiloEndpoints.Map(v1);
         BlockedEndpoints.Map(v1);

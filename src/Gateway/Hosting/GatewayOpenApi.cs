@@ -16,6 +16,7 @@ using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Serving;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 using OpSync.Gateway.Json;
@@ -35,6 +36,8 @@ internal static class GatewayOpenApi
     {
         [typeof(RangeReport)] = "RangeJson",
         [typeof(PageJson<RangeReport>)] = "PageJsonOfRangeJson",
+        [typeof(StreamReport)] = "StreamJson",
+        [typeof(PageJson<StreamReport>)] = "PageJsonOfStreamJson",
         [typeof(PeerReport)] = "PeerJson",
         [typeof(PageJson<PeerReport>)] = "PageJsonOfPeerJson",
         [typeof(NodeReport)] = "NodeJson",

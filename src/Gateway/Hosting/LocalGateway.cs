@@ -1,12 +1,12 @@
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using OpSync.Contracts.Monitoring;
-using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Listing;
 
 namespace OpSync.Gateway.Hosting;
 
 /// <summary>Describes this gateway as a member of its cluster. Absent outside a cluster.</summary>
-internal sealed class LocalGateway(GatewaySettings settings, IServer server, BlockPages pages)
+internal sealed class LocalGateway(GatewaySettings settings, IServer server, LocalStreamDirectory streams)
 {
     /// <summary>Returns null until the server listens, because its port is not known before.</summary>
     public GatewayReport? Describe()
@@ -17,7 +17,7 @@ internal sealed class LocalGateway(GatewaySettings settings, IServer server, Blo
             Name = Environment.MachineName,
             Address = new Uri(url).Authority,
             Version = settings.Version,
-            OpenStreams = pages.Slots.Used,
+            OpenStreams = streams.Slots.Used,
         };
     }
 }

@@ -3,6 +3,7 @@ using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Serving;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 
@@ -22,6 +23,7 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(PageJson<ChainJson>), TypeInfoPropertyName = "ChainPage")]
 [JsonSerializable(typeof(PageJson<AnchorJson>), TypeInfoPropertyName = "AnchorPage")]
 [JsonSerializable(typeof(PageJson<RangeReport>), TypeInfoPropertyName = "RangePage")]
+[JsonSerializable(typeof(PageJson<StreamReport>), TypeInfoPropertyName = "StreamPage")]
 [JsonSerializable(typeof(PageJson<TargetJson>), TypeInfoPropertyName = "TargetPage")]
 [JsonSerializable(typeof(PageJson<StateReport>), TypeInfoPropertyName = "StatePage")]
 [JsonSerializable(typeof(PageJson<PeerReport>), TypeInfoPropertyName = "PeerPage")]

@@ -12,8 +12,8 @@ internal static class RedactedJson
 {
     private static readonly string[] TextFields =
     [
-        "Advice", "ClockProblem", "Detail", "Dispute", "Note", "PostedBy", "Problem", "Problems", "ProofProblem", "Refusal",
-        "StallText", "Text", "Unknown",
+        "Advice", "ClockProblem", "Detail", "Dispute", "Note", "Owner", "PostedBy", "Problem", "Problems", "ProofProblem",
+        "Refusal", "StallText", "Text", "Unknown", "WaitsFor",
     ];
 
     public static IJsonTypeInfoResolver Resolver { get; } = GatewayJson.Default.WithAddedModifier(static type =>

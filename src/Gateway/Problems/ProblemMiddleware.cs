@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
+using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Problems;
@@ -47,7 +48,8 @@ internal sealed class ProblemMiddleware(
         }
 
         HttpResponse response = context.Response;
-        if (response.StatusCode == StatusCodes.Status504GatewayTimeout) metrics.Refused(nameof(GatewayLimits.RequestTimeout));
+        if (response.StatusCode == StatusCodes.Status504GatewayTimeout)
+            metrics.Refused(nameof(GatewayLimits.RequestTimeout), Caller.Of(context));
         if (response.StatusCode >= 400 && !response.HasStarted && response.ContentType is null && response.ContentLength is null)
         {
             await Problem.WriteAsync(

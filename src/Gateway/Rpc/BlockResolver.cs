@@ -214,7 +214,7 @@ internal sealed class BlockResolver(
     {
         IDisposable? slot = await _slots.TakeAsync(
             call.Caller.Id, 1, settings.CurrentValue.RpcLimits.QueueTimeout, time, call.Caller.Aborted);
-        if (slot is null) metrics.Refused(nameof(RpcLimits.BlocksMax));
+        if (slot is null) metrics.Refused(nameof(RpcLimits.BlocksMax), call.Caller.Id);
         return slot ?? throw new RpcException(RpcError.Busy(what));
     }
 

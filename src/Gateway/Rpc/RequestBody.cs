@@ -26,6 +26,8 @@ internal sealed class RequestBody(CallerBudget budget, Caller caller, int bytesM
         TooSlow,
     }
 
+    public Caller Caller { get; } = caller;
+
     public ReadOnlyMemory<byte> Content => _bytes.Bytes.AsMemory(0, _length);
 
     /// <summary>Reads the body until it ends or the timeout expires.</summary>
@@ -53,14 +55,14 @@ internal sealed class RequestBody(CallerBudget budget, Caller caller, int bytesM
         switch (outcome)
         {
             case Outcome.TooLong:
-                metrics.Refused(prefix + nameof(RpcLimits.BodyBytesMax));
+                metrics.Refused(prefix + nameof(RpcLimits.BodyBytesMax), Caller.Of(context));
                 return (StatusCodes.Status413PayloadTooLarge, $"The body is larger than {bytesMax} bytes.");
             case Outcome.NoRoom:
-                metrics.Refused(nameof(RpcLimits.BodiesBytesMax));
+                metrics.Refused(nameof(RpcLimits.BodiesBytesMax), Caller.Of(context));
                 context.Response.Headers.RetryAfter = "1";
                 return (StatusCodes.Status503ServiceUnavailable, "Too many request bodies are being received; try again.");
             default:
-                metrics.Refused(prefix + nameof(RpcLimits.BodyTimeout));
+                metrics.Refused(prefix + nameof(RpcLimits.BodyTimeout), Caller.Of(context));
                 context.Response.Headers.Connection = "close";   // otherwise the server waits for the rest of the body
                 return (StatusCodes.Status408RequestTimeout, "Timed out receiving the request body.");
         }

@@ -91,7 +91,7 @@ internal sealed class RpcEndpoint(
         {
             // The request timed out or the caller disconnected. Abort, so that the partial response does not appear complete.
             if (context.Features.Get<IHttpRequestTimeoutFeature>()?.RequestTimeoutToken.IsCancellationRequested == true)
-                metrics.Refused(nameof(GatewayLimits.RequestTimeout));
+                metrics.Refused(nameof(GatewayLimits.RequestTimeout), caller.Id);
             context.Abort();
         }
     }

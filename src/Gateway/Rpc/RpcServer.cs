@@ -36,13 +36,13 @@ internal sealed class RpcServer(
         RpcError? fault = RpcText.FindFault(body.Content.Span, settings.RpcLimits.DepthMax, out int tokens);
         if (fault is null && tokens > settings.RpcLimits.TokensMax)
         {
-            metrics.Refused(nameof(RpcLimits.TokensMax));
+            metrics.Refused(nameof(RpcLimits.TokensMax), caller.Id);
             fault = RpcError.InvalidRequest($"the request has more than {settings.RpcLimits.TokensMax} JSON tokens");
         }
 
         if (fault is null && !body.TryReserve(Math.Max(0, ((long)tokens * TokenBytes) - BudgetedBuffer.UnbudgetedBytes)))
         {
-            metrics.Refused(nameof(RpcLimits.BodiesBytesMax));
+            metrics.Refused(nameof(RpcLimits.BodiesBytesMax), caller.Id);
             fault = RpcError.Busy("requests being parsed");
         }
 
@@ -65,7 +65,7 @@ internal sealed class RpcServer(
         int count = batch.GetArrayLength();
         if (count == 0 || count > settings.RpcLimits.BatchMax)
         {
-            if (count > 0) metrics.Refused(nameof(RpcLimits.BatchMax));
+            if (count > 0) metrics.Refused(nameof(RpcLimits.BatchMax), caller.Id);
             WriteError(response, default, RpcError.InvalidRequest(
                 count == 0 ? "empty batch" : $"the batch has {count} calls; the limit is {settings.RpcLimits.BatchMax}"));
             return;
@@ -123,12 +123,12 @@ internal sealed class RpcServer(
             {
                 response.Truncate(start);
                 bool isReserved = await response.ReserveAsync(size, settings.RpcLimits.QueueTimeout, time, caller.Aborted);
-                if (!isReserved) metrics.Refused(nameof(RpcLimits.AnswersBytesMax));
+                if (!isReserved) metrics.Refused(nameof(RpcLimits.AnswersBytesMax), caller.Id);
                 else error = await WriteResultAsync(chain, request, id, response, caller);
                 if (!isReserved || response.RequiredBytes > 0) error = RpcError.Busy(ResponsesBusyText);
             }
 
-            if (error == RpcError.TooLarge) metrics.Refused(nameof(RpcLimits.ResponseBytesMax));
+            if (error == RpcError.TooLarge) metrics.Refused(nameof(RpcLimits.ResponseBytesMax), caller.Id);
 
             // A call without an ID is a notification and gets no response.
             if (error is not null || id.ValueKind == JsonValueKind.Undefined) response.Truncate(start);

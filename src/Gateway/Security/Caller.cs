@@ -6,23 +6,28 @@ using Microsoft.AspNetCore.Http;
 namespace OpSync.Gateway.Security;
 
 /// <summary>
-/// Identifies a caller for limits, by token or else by IP address. Callers are hashed into a fixed number of buckets, so that an
-/// address flood cannot grow any table. Callers that collide share their limits.
+/// Identifies a caller for limits, by its token's name or else by IP address. Addresses are hashed into a fixed number of
+/// buckets, so that an address flood cannot grow any table. Addresses that collide share their limits.
 /// </summary>
-/// <param name="Bucket">The bucket: below <see cref="BucketsMax"/> without a token, at or above it with one.</param>
+/// <param name="Bucket">The bucket: below <see cref="BucketsMax"/> without a token, and equal to it with one.</param>
 internal readonly record struct Caller(int Bucket)
 {
-    /// <summary>Number of buckets for anonymous callers, and also for callers with a token.</summary>
+    /// <summary>Number of buckets for anonymous callers.</summary>
     public const int BucketsMax = 4_096;
 
     /// <summary>True if the caller presented a valid token.</summary>
     public bool HasToken => Bucket >= BucketsMax;
 
+    /// <summary>Name of the caller's token; empty without one.</summary>
+    public string Name { get => field ?? ""; private init; }
+
+    /// <summary>The caller that all tokens with this name are.</summary>
+    public static Caller OfToken(string name) => new(BucketsMax) { Name = name };
+
     /// <summary>The caller of a request, once authentication has run.</summary>
     public static Caller Of(HttpContext context)
     {
-        if (context.User.FindFirst(BearerHandler.NameClaim) is { } name)
-            return new Caller(BucketsMax + (name.Value.GetHashCode(StringComparison.Ordinal) & (BucketsMax - 1)));
+        if (context.User.FindFirst(BearerHandler.NameClaim) is { } name) return OfToken(name.Value);
         return new Caller(Hash(context.Connection.RemoteIpAddress) & (BucketsMax - 1));
     }
 

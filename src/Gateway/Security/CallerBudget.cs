@@ -42,6 +42,13 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
         return Math.Min(perCaller - HeldBy(caller), (total / 2) - Used);
     }
 
+    /// <summary>Returns true if a release by this caller could help a waiter: its own, or one that is within its limit.</summary>
+    public bool IsAwaited(Caller caller)
+    {
+        long perCaller = limits().PerCaller;
+        lock (_lock) return _waiters.Exists(w => w.Share.Caller == caller || w.Share.Held + w.Amount <= perCaller);
+    }
+
     /// <summary>Reserves an amount if it is available immediately.</summary>
     /// <returns>True on success. The caller must then call <see cref="Return"/>.</returns>
     public bool TryTake(Caller caller, long amount)

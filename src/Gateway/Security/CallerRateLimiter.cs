@@ -105,7 +105,8 @@ internal sealed class CallerRateLimiter : IDisposable
 
     private void Refused(HttpContext context)
     {
-        if (HasTokenRate(Caller.Of(context), _settings.CurrentValue)) _metrics.Refused(nameof(GatewayLimits.TokenRate));
-        else _metrics.Refused(nameof(GatewayLimits.AnonymousRate));
+        Caller caller = Caller.Of(context);
+        if (HasTokenRate(caller, _settings.CurrentValue)) _metrics.Refused(nameof(GatewayLimits.TokenRate), caller);
+        else _metrics.Refused(nameof(GatewayLimits.AnonymousRate), caller);
     }
 }

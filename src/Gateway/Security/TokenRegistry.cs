@@ -18,7 +18,10 @@ internal sealed class TokenRegistry(IReadOnlyList<GatewayToken> tokens, JwtSecre
     /// <summary>Prefix of tokens from <see cref="Create"/>, so that secret scanners can recognize them.</summary>
     public const string Prefix = "opsync_";
 
-    private static readonly GatewayToken JwtHolder = new("jwt", [], GatewayScopes.All);
+    /// <summary>The token name of every caller with a JWT.</summary>
+    public const string JwtName = "jwt";
+
+    private static readonly GatewayToken JwtHolder = new(JwtName, [], GatewayScopes.All);
 
     /// <summary>Generates a token and the hash to store in the configuration.</summary>
     public static (string Token, byte[] Hash) Create()

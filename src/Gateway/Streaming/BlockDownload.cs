@@ -8,6 +8,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming.Listing;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Views;
 
@@ -16,21 +17,23 @@ namespace OpSync.Gateway.Streaming;
 /// <summary>
 /// Sends stored blocks of one branch in ascending order. Only <see cref="ChainStream"/> fetches blocks and follows the chain.
 /// </summary>
-internal sealed class BlockDownload(BlockPages pages, PayloadSource payloads, IHostApplicationLifetime lifetime)
+internal sealed class BlockDownload(
+    BlockPages pages, LocalStreamDirectory streams, PayloadSource payloads, IHostApplicationLifetime lifetime)
 {
     /// <summary>Sends blocks until the last height, the first gap, or the caller disconnects.</summary>
     /// <remarks>The status is sent before the first block, so every failure aborts the connection.</remarks>
     public async Task<IResult> RunAsync(HttpContext context, BlockDownloadQuery query)
     {
         Caller caller = Caller.Of(context);
-        if (pages.Slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-streams", refusal.Text);
+        if (streams.Slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-streams", refusal.Text);
+        using OpenStream stream = streams.Add(caller, query.Chain, query.First, query.To, isDownload: true, context.Abort);
         try
         {
             using ResetOnCrash reset = new(context);
             using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
-                context.RequestAborted, lifetime.ApplicationStopping);
+                context.RequestAborted, lifetime.ApplicationStopping, stream.Ended);
             PipeWriter target = await BeginAsync(context, query, stop.Token);
-            if (!await TrySendAsync(target, caller, query, stop.Token)) context.Abort();
+            if (!await TrySendAsync(target, stream, query, stop.Token)) context.Abort();
         }
         catch (BlockPages.BudgetTimeoutException)
         {
@@ -38,11 +41,8 @@ internal sealed class BlockDownload(BlockPages pages, PayloadSource payloads, IH
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
-            context.Abort();   // the process is stopping, and the caller would mistake a clean end for a gap or the last block
-        }
-        finally
-        {
-            pages.Slots.Leave(caller);
+            // The process is stopping, or the download was ended. The caller would mistake a clean end for the last block.
+            context.Abort();
         }
 
         return TypedResults.Empty;
@@ -69,7 +69,7 @@ internal sealed class BlockDownload(BlockPages pages, PayloadSource payloads, IH
 
     /// <returns>False if a requested block is missing, or a reorg has replaced blocks that were sent.</returns>
     private async Task<bool> TrySendAsync(
-        PipeWriter target, Caller caller, BlockDownloadQuery query, CancellationToken cancellationToken)
+        PipeWriter target, OpenStream stream, BlockDownloadQuery query, CancellationToken cancellationToken)
     {
         ulong next = query.First;
         Hash32? parent = null;
@@ -78,7 +78,7 @@ internal sealed class BlockDownload(BlockPages pages, PayloadSource payloads, IH
         while (next <= query.Last)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            (bool hasBlocks, size) = await pages.SendAsync(caller, target, size, ReadAsync, Write, cancellationToken);
+            (bool hasBlocks, size) = await pages.SendAsync(stream, target, size, ReadAsync, Write, cancellationToken);
             if (!isLinked) return false;
             if (!hasBlocks) return query.To is null;
         }

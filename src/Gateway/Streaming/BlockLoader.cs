@@ -34,7 +34,7 @@ internal sealed class BlockLoader(GatewaySettings settings, CallerBudget budget,
                 {
                     if (slot is null)
                     {
-                        metrics.Refused(nameof(GatewayLimits.BlockLoadsMax));
+                        metrics.Refused(nameof(GatewayLimits.BlockLoadsMax), caller);
                         return null;
                     }
 

@@ -1,7 +1,9 @@
 using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Options;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming.Listing;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Telemetry;
 
@@ -9,49 +11,35 @@ namespace OpSync.Gateway.Streaming;
 
 /// <summary>
 /// Sends the blocks of streams and downloads, page by page. The next page is read only after the previous one is consumed, so a
-/// slow caller holds one page of its own budget and no database connection, and delays no other caller.
+/// slow caller holds one page and no database connection.
 /// </summary>
+/// <remarks>
+/// A stream whose read or whose caller is slow releases its reservation when another stream waits for memory, so it delays only
+/// itself. It then sends only a part of its page, and must read the rest again.
+/// </remarks>
 internal sealed class BlockPages(
     IOptionsMonitor<GatewaySettings> settings, CallerBudget budget, CallerMetrics metrics, TimeProvider time)
 {
-    /// <summary>The limit on open streams, which also counts downloads.</summary>
-    public StreamSlots Slots { get; } = new(
-        "streams", nameof(GatewayLimits.StreamsMax), () => settings.CurrentValue.Limits.Streams, metrics);
+    /// <summary>How long a stream may keep memory that another one waits for, and the interval for checking that.</summary>
+    public static readonly TimeSpan HoldTime = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Reserves memory for a page, reads it, and releases the memory once the caller has consumed it.</summary>
+    private readonly StalledReaders _stalled = new(() => settings.CurrentValue.Limits.BlockBytesMax, time);
+
+    /// <summary>Reserves memory for a page, reads it, and sends at least its first block.</summary>
     /// <param name="wanted">The size that the previous page has returned.</param>
     /// <param name="write">Writes one block to <paramref name="target"/>, or returns false to omit the rest of the page.</param>
     /// <param name="whileReserving">Awaits a reservation that is not granted immediately, and may send records meanwhile.</param>
     /// <returns>Whether any block was available, and the size for the next page.</returns>
     /// <exception cref="BudgetTimeoutException">No memory became available within the request timeout.</exception>
     public async Task<(bool HasBlocks, PageSize Next)> SendAsync(
-        Caller caller, PipeWriter target, PageSize wanted, Func<PageSize, Task<ServedPage>> read, Func<ServedBlock, bool> write,
-        CancellationToken cancellationToken, Func<Task, Task>? whileReserving = null)
+        OpenStream stream, PipeWriter target, PageSize wanted, Func<PageSize, Task<ServedPage>> read,
+        Func<ServedBlock, bool> write, CancellationToken cancellationToken, Func<Task, Task>? whileReserving = null)
     {
-        PageSize size = wanted.Within(budget.SpareOf(caller));
-        CallerBudget.Lease lease = await AwaitAsync(ReserveAsync(caller, size.Bytes, cancellationToken), whileReserving);
-        try
-        {
-            using ServedPage page = await read(size);
-            if (page.Blocks is [var large] && large.Wire.Length > size.Bytes)
-            {
-                lease.Dispose();
-                lease = await AwaitAsync(ReserveAsync(caller, large.Wire.Length, cancellationToken), whileReserving);
-            }
-
-            long started = time.GetTimestamp();
-            foreach (ServedBlock block in page.Blocks)
-            {
-                if (!write(block)) break;
-                await FlushAsync(target, cancellationToken);
-            }
-
-            return (page.Blocks.Length > 0, size.After(page.Blocks.Length, page.Bytes, time.GetElapsedTime(started)));
-        }
-        finally
-        {
-            lease.Dispose();
-        }
+        Transfer transfer = new(stream, target, write, whileReserving, cancellationToken);
+        (bool hasBlocks, PageSize next, StalledReaders.Reader? stalled) =
+            await SendPageAsync(transfer, wanted.Within(budget.SpareOf(stream.Caller)), read);
+        if (stalled is not null) await AwaitReaderAsync(stream, stalled);
+        return (hasBlocks, next);
     }
 
     /// <exception cref="OperationCanceledException">The caller has disconnected.</exception>
@@ -61,14 +49,113 @@ internal sealed class BlockPages(
         if (flushed.IsCompleted || flushed.IsCanceled) throw new OperationCanceledException(cancellationToken);
     }
 
-    private static async ValueTask<CallerBudget.Lease> AwaitAsync(
-        ValueTask<CallerBudget.Lease> reserving, Func<Task, Task>? whileReserving)
+    /// <summary>Holds the page and its reservation, and returns without them if the caller has stalled.</summary>
+    private async Task<(bool HasBlocks, PageSize Next, StalledReaders.Reader? Stalled)> SendPageAsync(
+        Transfer transfer, PageSize size, Func<PageSize, Task<ServedPage>> read)
     {
-        if (whileReserving is null || reserving.IsCompleted) return await reserving;
-        Task<CallerBudget.Lease> pending = reserving.AsTask();
+        Caller caller = transfer.Stream.Caller;
+        CallerBudget.Lease? lease = await ReserveAsync(transfer, size.Bytes);
         try
         {
-            await whileReserving(pending);
+            transfer.Stream.BeginDelay(StreamDelays.Response);
+            Task<ServedPage> reading = read(size);
+            while (lease is not null && !await CompletesSoonAsync(reading, transfer))
+            {
+                // A read takes its memory only when the blocks arrive.
+                if (!budget.IsAwaited(caller)) continue;
+                lease.Dispose();
+                lease = null;
+            }
+
+            using ServedPage page = await reading;
+            transfer.Stream.EndDelay();
+            if (page.Blocks is [var large] && large.Wire.Length > size.Bytes)
+            {
+                lease?.Dispose();
+                lease = await ReserveAsync(transfer, large.Wire.Length);
+            }
+            else if (lease is null && page.Blocks is not [])
+            {
+                lease = await budget.TakeAsync(caller, size.Bytes, 2 * HoldTime, time, transfer.Aborted);
+            }
+
+            long started = time.GetTimestamp();
+            StalledReaders.Reader? stalled = await WriteAsync(transfer, page.Blocks, isReserved: lease is not null);
+            return (page.Blocks.Length > 0, size.After(page.Blocks.Length, page.Bytes, time.GetElapsedTime(started)), stalled);
+        }
+        finally
+        {
+            lease?.Dispose();
+        }
+    }
+
+    /// <param name="isReserved">False if the page is not within the budget, so that only its first block may be sent.</param>
+    /// <returns>The wait for a caller that has not read the last written block; null if it has.</returns>
+    private async Task<StalledReaders.Reader?> WriteAsync(Transfer transfer, ServedBlock[] blocks, bool isReserved)
+    {
+        OpenStream stream = transfer.Stream;
+        long started = time.GetTimestamp();
+        foreach (ServedBlock block in blocks)
+        {
+            if (!transfer.Write(block)) break;
+            long bytes = transfer.Target.UnflushedBytes;
+            stream.OnSent(block.Block.Number, bytes);
+            Task flush = FlushAsync(transfer.Target, transfer.Aborted).AsTask();
+            if (!flush.IsCompleted)
+            {
+                stream.BeginDelay(StreamDelays.Reader);
+                while (!await CompletesSoonAsync(flush, transfer))
+                {
+                    if (MustYield() && _stalled.TryAdd(flush, bytes) is { } stalled) return stalled;
+                }
+
+                stream.EndDelay();
+            }
+
+            await flush;
+            if (MustYield()) break;
+        }
+
+        return null;
+
+        bool MustYield() =>
+            !isReserved || stream.IsEnded || (time.GetElapsedTime(started) >= HoldTime && budget.IsAwaited(stream.Caller));
+    }
+
+    private async Task AwaitReaderAsync(OpenStream stream, StalledReaders.Reader stalled)
+    {
+        using (stalled) await Task.WhenAny(stalled.Flush, stalled.Evicted);
+        if (stalled.Flush.IsCompleted)
+        {
+            stream.EndDelay();
+            await stalled.Flush;
+            return;
+        }
+
+        metrics.Refused(nameof(StalledReaders), stream.Caller);
+        stream.Abort();
+        await stalled.Flush.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        throw new OperationCanceledException("The caller has stopped reading.", new ConnectionAbortedException());
+    }
+
+    /// <summary>Waits for a task until the next check is due. The waits of a page share their timer.</summary>
+    private async ValueTask<bool> CompletesSoonAsync(Task task, Transfer transfer)
+    {
+        if (task.IsCompleted) return true;
+        if (transfer.Check.IsCompleted) transfer.Check = Task.Delay(HoldTime, time, CancellationToken.None);
+        await Task.WhenAny(task, transfer.Check);
+        return task.IsCompleted;
+    }
+
+    private async ValueTask<CallerBudget.Lease> ReserveAsync(Transfer transfer, int bytes)
+    {
+        ValueTask<CallerBudget.Lease> reserving = TakeAsync(transfer.Stream.Caller, bytes, transfer.Aborted);
+        if (reserving.IsCompleted) return await reserving;
+        Task<CallerBudget.Lease> pending = reserving.AsTask();
+        transfer.Stream.BeginDelay(StreamDelays.Memory);
+        try
+        {
+            await (transfer.WhileReserving?.Invoke(pending) ?? pending);
         }
         catch
         {
@@ -76,12 +163,13 @@ internal sealed class BlockPages(
             throw;
         }
 
+        transfer.Stream.EndDelay();
         return await pending;
 
         async Task ReleaseAsync() => (await pending).Dispose();
     }
 
-    private async ValueTask<CallerBudget.Lease> ReserveAsync(Caller caller, int bytes, CancellationToken cancellationToken)
+    private async ValueTask<CallerBudget.Lease> TakeAsync(Caller caller, int bytes, CancellationToken cancellationToken)
     {
         if (await budget.TakeAsync(
             caller, bytes, settings.CurrentValue.Limits.RequestTimeout, time, cancellationToken) is { } lease)
@@ -89,7 +177,7 @@ internal sealed class BlockPages(
             return lease;
         }
 
-        metrics.Refused(nameof(GatewayLimits.BlockBytesMax));
+        metrics.Refused(nameof(GatewayLimits.BlockBytesMax), caller);
         throw new BudgetTimeoutException();
     }
 
@@ -97,4 +185,13 @@ internal sealed class BlockPages(
     /// Other streams hold the entire memory budget. This is caused by callers, so it is counted but not logged.
     /// </summary>
     internal sealed class BudgetTimeoutException : Exception;
+
+    /// <summary>The destination of one page.</summary>
+    private sealed record Transfer(
+        OpenStream Stream, PipeWriter Target, Func<ServedBlock, bool> Write, Func<Task, Task>? WhileReserving,
+        CancellationToken Aborted)
+    {
+        /// <summary>Completes when the stream must check whether another one waits for memory.</summary>
+        public Task Check { get; set; } = Task.CompletedTask;
+    }
 }

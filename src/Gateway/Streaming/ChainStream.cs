@@ -1,11 +1,13 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming.Listing;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Views;
 
@@ -13,8 +15,8 @@ namespace OpSync.Gateway.Streaming;
 
 /// <summary>Sends the steps of a <see cref="StreamCursor"/> as an HTTP response of records.</summary>
 internal sealed class ChainStream(
-    BlockPages pages, PayloadSource payloads, ChainFollowers followers, IGrainFactory grains, Outages outages,
-    IHostApplicationLifetime lifetime, TimeProvider time, ILogger<ChainStream> log)
+    BlockPages pages, LocalStreamDirectory streams, PayloadSource payloads, ChainFollowers followers, IGrainFactory grains,
+    Outages outages, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<ChainStream> log)
 {
     /// <summary>Interval for checking whether a progress record is due.</summary>
     private static readonly TimeSpan TickPeriod = TimeSpan.FromSeconds(2);
@@ -25,16 +27,20 @@ internal sealed class ChainStream(
     /// <summary>A step or a wait normally ends within a second. After this time, the last wait's reason is outdated.</summary>
     private static readonly TimeSpan ReasonLifetime = TimeSpan.FromSeconds(3);
 
+    /// <summary>Time that a caller may need for one block before its stream releases its chunks.</summary>
+    private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(4);
+
     /// <param name="hasTags">True to begin with a progress record, which has the heights of the tags.</param>
     public async Task<IResult> RunAsync(
         HttpContext context, GatewayChain chain, ChainStreamQuery query, BlockFormat format, bool hasTags)
     {
         Caller caller = Caller.Of(context);
-        if (pages.Slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-streams", refusal.Text);
+        if (streams.Slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-streams", refusal.Text);
+        using OpenStream stream = streams.Add(caller, chain, query.From, query.To, isDownload: false, context.Abort);
         using CancellationTokenSource stop =
-            CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping);
+            CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping, stream.Ended);
         ChainFollower follower = followers.Of(query.ChainId);
-        ChunkFetcher fetcher = new(query, Guid.NewGuid().ToString("N"), follower, grains, time);
+        ChunkFetcher fetcher = new(query, stream.Id, follower, grains, time);
         StreamCursor cursor = new(query, fetcher, follower, payloads, grains, time);
         RecordWriter records = new(context, chain, format, time);
 
@@ -43,7 +49,12 @@ internal sealed class ChainStream(
         try
         {
             if (hasTags) await records.SendProgressAsync(query.From, query.To, waitsFor: null);
-            await new Session(context, pages, cursor, records, query.To, time, stop.Token).RunAsync();
+            await new Session(context, stream, pages, cursor, records, query.To, time, stop.Token).RunAsync();
+        }
+        catch (Exception e) when (stream.IsEnded && !context.RequestAborted.IsCancellationRequested && IsInterruption(e))
+        {
+            // This precedes the other errors, after which the caller would resume.
+            await records.SendErrorAsync(StreamProblems.Ended);
         }
         catch (BlockPages.BudgetTimeoutException)
         {
@@ -61,12 +72,14 @@ internal sealed class ChainStream(
         }
         finally
         {
-            pages.Slots.Leave(caller);
             await stop.CancelAsync();
         }
 
         return TypedResults.Empty;
     }
+
+    private static bool IsInterruption(Exception e) =>
+        e is OperationCanceledException or BlockPages.BudgetTimeoutException || TransientErrors.IsTransient(e);
 
     /// <summary>Runs beside the response, so that a slow caller keeps its chunks.</summary>
     private async Task KeepLeaseAsync(ChunkFetcher fetcher, CancellationToken stop)
@@ -82,34 +95,38 @@ internal sealed class ChainStream(
 
     /// <param name="stop">Ends waits, but no write, so that the error record follows a complete one.</param>
     private sealed class Session(
-        HttpContext context, BlockPages pages, StreamCursor cursor, RecordWriter records, ulong? to, TimeProvider time,
-        CancellationToken stop)
+        HttpContext context, OpenStream stream, BlockPages pages, StreamCursor cursor, RecordWriter records, ulong? to,
+        TimeProvider time, CancellationToken stop)
     {
-        private const string AwaitsResponse = "A silo or the database has not responded yet.";
-        private const string AwaitsMemory = "Other streams hold the gateway's memory for blocks.";
-
         private PageSize _size = PageSize.Smallest;
         private StreamStep? _step;
         private ulong _next;
+        private BlockId? _lastWritten;   // of the current page
         private Task _tick = Task.CompletedTask;
+        private Task _stallCheck = Task.CompletedTask;
 
         public async Task RunAsync()
         {
             while (true)
             {
                 _next = cursor.Next;
-                _size = (await pages.SendAsync(
-                    Caller.Of(context), context.Response.BodyWriter, _size, StepAsync, Write, context.RequestAborted,
-                    reserving => AwaitWithProgressAsync(reserving, AwaitsMemory))).Next;
+                _lastWritten = null;
+                Task<(bool HasBlocks, PageSize Next)> sending = pages.SendAsync(
+                    stream, context.Response.BodyWriter, _size, StepAsync, Write, context.RequestAborted,
+                    reserving => AwaitWithProgressAsync(reserving, StreamDelays.Memory));
+                await ReleaseChunksIfStalledAsync(sending);
+                _size = (await sending).Next;
+                if (_lastWritten is { } last && last.Number + 1 < cursor.Next) cursor.ContinueAfter(last);
                 switch (_step)
                 {
                     case StreamStep.Reorg reorg:
+                        stream.OnReorg(reorg.Ancestor.Number);
                         await records.SendReorgAsync(reorg.Ancestor);
                         break;
                     case StreamStep.Wait:
                         // The first record also shows the caller that its request was accepted.
                         if (!records.HasStarted) await SendProgressAsync(null);
-                        await AwaitWithProgressAsync(cursor.WaitAsync(), AwaitsResponse);
+                        await AwaitWithProgressAsync(cursor.WaitAsync(), StreamDelays.Response);
                         break;
                     case StreamStep.End end:
                         await records.SendEndAsync(end.Last);
@@ -121,12 +138,30 @@ internal sealed class ChainStream(
             }
         }
 
+        /// <summary>Chunks count against the caller's limit, so a stalled stream would keep its others from fetching.</summary>
+        private async Task ReleaseChunksIfStalledAsync(Task sending)
+        {
+            while (!sending.IsCompleted && !stop.IsCancellationRequested)
+            {
+                // The step is over by then, so nothing else uses the cursor.
+                if (stream.HasStalledFor(StallTime))
+                {
+                    await cursor.ReleaseChunksAsync();
+                    return;
+                }
+
+                if (_stallCheck.IsCompleted) _stallCheck = Task.Delay(TickPeriod, time, stop);
+                await Task.WhenAny(sending, _stallCheck);
+            }
+        }
+
         private async Task<ServedPage> StepAsync(PageSize size)
         {
             stop.ThrowIfCancellationRequested();
             Task<StreamStep> stepping = cursor.StepAsync(size, stop);
-            await AwaitWithProgressAsync(stepping, AwaitsResponse);
+            await AwaitWithProgressAsync(stepping, StreamDelays.Response);
             StreamStep step = await stepping;
+            stream.OnStep((step as StreamStep.Wait)?.Reason);
             _step = step is StreamStep.Send ? null : step;   // the blocks must not outlive their reservation
             return step is StreamStep.Send send ? new ServedPage(send.Blocks, send.Buffers) : ServedPage.Empty;
         }
@@ -134,6 +169,7 @@ internal sealed class ChainStream(
         private bool Write(ServedBlock block)
         {
             records.WriteBlock(block);
+            _lastWritten = block.Block;
             return true;
         }
 

@@ -77,6 +77,12 @@ internal sealed class StreamCursor(
         return step;
     }
 
+    /// <summary>Takes back the blocks of the last step above one of them, because they were not sent.</summary>
+    public void ContinueAfter(BlockId sent) => _position.Rewind(sent);
+
+    /// <summary>Releases the stream's chunks between two steps. The next step requests them again.</summary>
+    public Task ReleaseChunksAsync() => fetcher.ReleaseAsync();
+
     /// <summary>Waits until the next step may differ, for about a second at most.</summary>
     public async Task WaitAsync()
     {

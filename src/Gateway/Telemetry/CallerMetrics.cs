@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Telemetry;
 
@@ -22,6 +23,16 @@ internal sealed class CallerMetrics : IDisposable
             "Configured maximum, by limit.");
     }
 
+    public TokenUsage Tokens { get; } = new();
+
+    /// <summary>Counts a refusal for its limit and for the caller's token name.</summary>
+    public void Refused(string limit, Caller caller)
+    {
+        Refused(limit);
+        Tokens.Of(caller.Name).CountRefusal();
+    }
+
+    /// <summary>Counts a refusal that happens before the caller is known.</summary>
     public void Refused(string limit) => _refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));
 
     /// <summary>Registers a limit for the usage gauges.</summary>

@@ -21,7 +21,7 @@ internal static class ExportedMeters
     /// </summary>
     public const int NodeSeriesMax = 2 * INodeRegistryGrain.NodesMax;
 
-    /// <summary>Cardinality limit for metrics with several series per chain, such as one for each of up to 16 sources.</summary>
+    /// <summary>Cardinality limit for metrics with several series per chain, such as one for each source or token name.</summary>
     public const int ChainSeriesMax = 16 * SeriesMax;
 
     private const string Orleans = "Microsoft.Orleans";
@@ -50,6 +50,7 @@ internal static class ExportedMeters
             "opsync.source.counts" or "opsync.chain.nodes" or "opsync.chain.ranges.stalled" or "opsync.chain.new.blocks" =>
                 ChainSeriesMax,
             string name when name.StartsWith(FleetMetrics.NodePrefix, StringComparison.Ordinal) => NodeSeriesMax,
+            string name when name.StartsWith(TokenMetrics.Prefix, StringComparison.Ordinal) => ChainSeriesMax,
             _ => SeriesMax,
         },
         ExcludedTagKeys = instrument.Meter.Name == Orleans ? SiloLabels : null,

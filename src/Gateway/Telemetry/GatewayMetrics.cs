@@ -5,7 +5,7 @@ using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Live;
 using OpSync.Gateway.Security;
-using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Listing;
 using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Telemetry;
@@ -16,6 +16,7 @@ internal sealed class GatewayMetrics : IDisposable
     private readonly Meter _meter = new("OpSync.Gateway");
     private readonly GrainReportReader _reports;
     private readonly FleetMetrics _fleet;
+    private readonly TokenMetrics _tokens;
     private volatile ChainJson[] _chains = [];
     private volatile Measurement<int>[] _open = [];
     private volatile Measurement<int>[] _stalled = [];
@@ -23,13 +24,14 @@ internal sealed class GatewayMetrics : IDisposable
     private volatile Dictionary<ulong, HeadsReport> _heads = [];
 
     public GatewayMetrics(
-        BlockPages pages, CallerBudget budget, LiveFeeds feeds,
-        GatewayClock clock, GrainReportReader reports, FleetMetrics fleet)
+        LocalStreamDirectory streams, CallerBudget budget, LiveFeeds feeds,
+        GatewayClock clock, GrainReportReader reports, FleetMetrics fleet, TokenMetrics tokens)
     {
         _reports = reports;
         _fleet = fleet;
+        _tokens = tokens;
         _meter.CreateObservableGauge(
-            "opsync.gateway.streams", () => pages.Slots.Used, "{stream}", "Open block streams.");
+            "opsync.gateway.streams", () => streams.Slots.Used, "{stream}", "Open block streams.");
         _meter.CreateObservableGauge(
             "opsync.gateway.block.bytes", () => budget.Used, "By", "Bytes of blocks being sent to callers.");
         _meter.CreateObservableGauge(
@@ -91,6 +93,7 @@ internal sealed class GatewayMetrics : IDisposable
         _stalled = [.. stalled];
         _reorgs = [.. reorgs];
         _heads = heads;
+        _tokens.Refresh([.. all.Select(static chain => chain.View)]);
         await _fleet.RefreshAsync();
     }
 

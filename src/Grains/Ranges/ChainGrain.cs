@@ -211,6 +211,7 @@ internal sealed class ChainGrain(
         FailedRanges = [.. _core.State.Failures.Select(ChainMessages.ToFailedReport)],
         GossipOnlyPeerIds = [.. _peers.GossipOnly],
         NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
+        FetchedBlocks = _core.Fetched.ByOwner.ToDictionary(),
         OpenStreams = _core.Streams.All.Count,
         StreamWaits = _chunks.ListWaits(),
         StreamBlocksPerSecond = _core.Chunks.Rate.Measure(Now.Steady),

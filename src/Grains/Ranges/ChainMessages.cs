@@ -27,6 +27,7 @@ internal static class ChainMessages
         IsPaused = report.State == RangeState.Paused,
         HasConflict = report is { State: RangeState.AnchorMismatch } or { State: RangeState.Complete, IsProven: false },
         Stored = report.Stored,
+        Fetched = report.Shares.Sum(static s => (long)s.Blocks),
         BlocksPerSecond = report.BlocksPerSecond,
         Cursor = report.Cursor,
         Stall = report.Stall,

@@ -26,6 +26,7 @@ internal sealed class ChainCore
         Chunks = new ChunkTable(state, Streams, Holds);
         Chunks.Restore(now);
         Failures = new RangeFailureList(state);
+        Fetched = new FetchedBlockCounter(now.Wall);
     }
 
     public ChainState State { get; }
@@ -39,6 +40,8 @@ internal sealed class ChainCore
     public ChunkTable Chunks { get; }
 
     public RangeFailureList Failures { get; }
+
+    public FetchedBlockCounter Fetched { get; }
 
     /// <summary>Returns the open range that satisfies a request, or null.</summary>
     public OpenRange? FindSame(RangeRequest request) =>
@@ -195,6 +198,7 @@ internal sealed class ChainCore
         if (range.ProgressAt is null || range.Position != (progress.Stored, progress.Cursor)) range.ProgressAt = now.Steady;
         range.Position = (progress.Stored, progress.Cursor);
         Chunks.OnProgress(rangeId, progress, now);
+        Fetched.Count(range, progress);
         if (range.IsYielding && (progress.IsPaused || progress.Stall == StallReason.WaitingForPruning))
             Yield(range, now, decision);
         if (progress.HasEnded) Close(rangeId, progress, now, decision);   // its own notification was lost
@@ -214,6 +218,7 @@ internal sealed class ChainCore
         if (last.ReadableUntil is { } until) Holds.Completed.Add(range, until, now.Wall);
         Chunks.OnClosed(rangeId, last, now);
         Failures.OnClosed(range, last, now);
+        Fetched.Count(range, last);
         State.Ranges.Remove(range);
         if (range.Rules.Listing == RangeListing.Default) State.Ended.Add(rangeId);
         if (State.Ended.Count > EndedMax) State.Ended.RemoveAt(0);

@@ -38,6 +38,9 @@ internal sealed record RangeProgress
 
     public ulong Stored { get; init; }
 
+    /// <summary>Blocks that data sources have supplied. Unlike <see cref="Stored"/>, it omits those found in the store.</summary>
+    public long Fetched { get; init; }
+
     public double BlocksPerSecond { get; init; }
 
     /// <summary>Highest height that is not linked to the anchor yet, or null.</summary>

@@ -56,6 +56,9 @@ internal sealed class OpenRange(string id, string? purpose, RangeTarget target)
 
     public (ulong Stored, ulong? Cursor) Position { get; set; }
 
+    /// <summary>The fetched blocks that were counted for its owners; null until the first poll.</summary>
+    public long? CountedBlocks { get; set; }
+
     /// <summary>True while it is told to stop. It keeps its hold until then, or it might complete with gaps.</summary>
     public bool IsYielding { get; set; }
 

@@ -32,6 +32,7 @@ internal static class CallTable
         ["PairReaderGrain"] = ([], []),
         ["NodeReaderGrain"] = (["IHeadGrain"], []),
         ["DoctorGrain"] = ([], []),
+        ["StreamRegistryGrain"] = ([], []),
         ["HistoryGrain"] = ([], []),
         ["NodeRegistryGrain"] = ([], []),
         ["ServeRateLimitGrain"] = ([], []),

@@ -398,7 +398,28 @@ function stale(now) {
   };
 }
 
+/** Three teams: a runaway stream, a follower, a download whose caller has stalled, and a stream of a silent gateway. */
+function teams(now) {
+  const stream = (digit, given) => ({
+    id: `01a2e5be41c${digit}7d4e8f90a1b2c3d4e5f${digit}`, chainId: 10, chain: 'op-mainnet', isDownload: false, to: null,
+    gateway: 'opsync-gateway-6d5f7c9b8-x2kqp', next: mainnet + 1, blocksPerSecond: 0, bytesPerSecond: 0, waitsFor: null,
+    staleSeconds: null, ...given,
+  });
+  return {
+    ...healthy(now),
+    streams: [
+      stream(1, { owner: 'wallet', blocksPerSecond: 0.5, bytesPerSecond: 64_000,
+        waitsFor: `The unsafe head has not reached block ${mainnet + 1}.` }),
+      stream(2, { owner: 'indexer', next: 105_311_040, blocksPerSecond: 1_412, bytesPerSecond: 183e6 }),
+      stream(3, { owner: 'analytics', isDownload: true, next: 141_000_310, to: 141_100_000,
+        waitsFor: 'The caller has not read the blocks that were sent.' }),
+      stream(4, { owner: '', staleSeconds: 12, blocksPerSecond: null, bytesPerSecond: null }),
+    ],
+  };
+}
+
 export const scenes = {
+  teams,
   stale,
   outage: now => ({ ...stale(now), unavailable: /^v1\// }),
   mute: now => ({ ...first(now), silent: true }),

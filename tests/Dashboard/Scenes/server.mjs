@@ -42,6 +42,7 @@ function answer(scene, path, query) {
     case 'nodes': return list(scene.nodes);
     case 'fleet': return scene.rollout;
     case 'peers': return list(scene.peers);
+    case 'streams': return list(scene.streams ?? []);
     case 'blocked': return list(scene.blocked);
     case 'ranges': return list(scene.ranges.filter(r => (query.get('state') === 'open') === ['running',
       'paused'].includes(r.state)));

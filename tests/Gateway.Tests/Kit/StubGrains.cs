@@ -52,6 +52,7 @@ internal static class StubGrains
         : grain == typeof(IHealthMonitorGrain) ? Of<IHealthMonitorGrain>(
             new HealthSummary { Count = 1, Troubles = [Open] },
             new[] { Open, Open with { Id = 16, Ended = At.AddMinutes(2) } })
+        : grain == typeof(IStreamRegistryGrain) ? Of<IStreamRegistryGrain>(Streams, StreamEndResult.Ended)
         : grain == typeof(IHistoryGrain) ? Of<IHistoryGrain>(
             new HistoryReport
             {
@@ -292,6 +293,39 @@ internal static class StubGrains
         Reorganisations = [new Reorg(4, 9, Chain.IdAt(12), TestChain.Wrong.IdAt(10), At)],
         LocalSafe = Chain.IdAt(13),
     };
+
+    private static readonly StreamReport StaleStream = new()
+    {
+        Id = Bare,
+        Owner = "",
+        ChainId = TestChain.Id,
+        Chain = TestGateway.ChainName,
+        IsDownload = false,
+        Gateway = "gateway-1",
+        Began = At,
+        From = 1,
+        Next = 1,
+        StaleSeconds = 12,
+    };
+
+    private static readonly StreamReport[] Streams =
+    [
+        StaleStream,
+        StaleStream with
+        {
+            Id = Full,
+            Owner = "indexer",
+            IsDownload = true,
+            To = 900,
+            Next = 301,
+            Blocks = 300,
+            Bytes = 39_000_000,
+            BlocksPerSecond = 12.5,
+            BytesPerSecond = 1_625_000,
+            WaitsFor = "The caller has not read the blocks that were sent.",
+            StaleSeconds = null,
+        },
+    ];
 
     private static readonly Incident Open = new()
     {

@@ -81,7 +81,7 @@ internal sealed class TestGateway : IAsyncDisposable
         GatewayLimits? limits = null, bool tokens = true, bool openRead = false, bool collectsMetrics = false,
         WorldOptions? world = null, RpcLimits? rpc = null, string[]? hosts = null, string[]? cors = null,
         Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null, TimeProvider? time = null,
-        Func<IGrainFactory, IPayloadReader>? payloads = null)
+        Func<IGrainFactory, IPayloadReader>? payloads = null, Action<IServiceCollection>? services = null)
     {
         SiloWorld silo = await SiloWorld.StartAsync(world);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -126,6 +126,7 @@ internal sealed class TestGateway : IAsyncDisposable
         if (time != TimeProvider.System)
             builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Limits.MinRequestBodyDataRate = null);
         if (!collectsMetrics) builder.Services.AddScoped<PrometheusScrape>();
+        services?.Invoke(builder.Services);
         WebApplication app = builder.Build().UseOpSyncGateway();
         if (collectsMetrics) _ = app.Services.GetRequiredService<PrometheusScrape>();
         await app.StartAsync(Token);

@@ -6,6 +6,7 @@ import { ask } from './forms.js';
 import { call, get } from './gateway.js';
 import { describeRangeResult, nodeState, peerName, rangeName } from './labels.js';
 import { perform } from './perform.js';
+import { ownerOf } from './streams.js';
 
 const peerResults = { block: 'is blocked', unblock: 'may be used again', protect: 'is protected from bans',
   unprotect: 'is no longer protected from bans' };
@@ -65,6 +66,16 @@ export function actions({ model, draw, open, reload }) {
       const what = `Stops fetching ${rangeName(range)}, unless it has other owners. Stored blocks are kept.`;
       if (!await ask('Cancel this range?', what, 'Cancel the range')) return undefined;
       return stopRange('Cancel', range, query => call('DELETE', `${path}${query}`));
+    }),
+    stream: stream => run(`stream/${stream.id}`, async () => {
+      const name = `${short(stream.id, 8, 4)} (${ownerOf(stream)})`;
+      const what = stream.isDownload ? 'Its connection is aborted.' : 'Its caller gets an error that tells it not to resume.';
+      const advice = 'To block the caller, revoke its token.';
+      if (!await ask(`End stream ${name}?`, `${what} ${advice}`, 'End the stream')) return undefined;
+      await call('DELETE', `v1/streams/${stream.id}`);
+      const { streams } = model();
+      if (streams) streams.items = streams.items.filter(({ id }) => id !== stream.id);
+      return `Ended stream ${name}.`;
     }),
     peer: (verb, peer) => run(`peer/${peer.peerId}`, async () => {
       const path = `v1/peers/${encodeURIComponent(peer.peerId)}`;

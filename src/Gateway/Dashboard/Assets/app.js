@@ -8,7 +8,7 @@ import { clock, span } from './format.js';
 import { forms, showExpiredLink } from './forms.js';
 import { Live, Refused, token } from './gateway.js';
 import { lists } from './lists.js';
-import { Refresher, loadHistories, loadSnapshot, loadRest, loadRollout } from './loading.js';
+import { Refresher, loadHistories, loadSnapshot, loadRest, loadRollout, loadStreams } from './loading.js';
 import { Model, areMany, peersInEvents } from './model.js';
 import { dropExpiredToken, followLink, hasLinkToken } from './sign-in.js';
 import { ConnectionSlots } from './tab-connections.js';
@@ -16,7 +16,7 @@ import { healthView } from './health.js';
 
 const restPeriod = 15;
 const historyPeriod = 60;   // seconds; the first hour of a service is drawn more often
-const rolloutPeriod = 3;    // seconds; a node drains for 10 by default
+const pollPeriod = 3;       // seconds; a node drains for 10 by default
 const heartbeatPeriod = 5;
 const firstHeartbeatWaitMax = 10;
 const listsWaitMax = 3_000; // ms; in an outage, the events arrive sooner than the lists
@@ -28,7 +28,7 @@ let link = 'connecting';
 let refusal = null;         // the gateway's reason for rejecting the connection
 let retryAt = 0;
 let drawing = false;
-let isPollingRollout = false;
+let isPolling = false;
 let isLoadingView = false;
 let loadedView = '';        // the chains that were on the screen at the last load
 let seconds = 0;
@@ -167,12 +167,14 @@ function take(type, data) {
   draw();
 }
 
-/** Allows one request at a time, so that a slow service does not use up the browser's connections. */
-async function pollRollout() {
-  if (isPollingRollout) return;
-  isPollingRollout = true;
+/** Loads what has no live event. One request at a time keeps a slow service from using up the browser's connections. */
+async function poll() {
+  if (isPolling) return;
+  isPolling = true;
   await loadRollout(model);
-  isPollingRollout = false;
+  draw();
+  await loadStreams(model);
+  isPolling = false;
   draw();
 }
 
@@ -192,6 +194,7 @@ function start() {
     async begin() {
       const { lists } = await loadSnapshot(own);
       const loading = Promise.all([lists, loadRest(own), loadHistories(own), loadRollout(own)]).then(draw);
+      loading.then(() => loadStreams(own)).then(draw);
       await Promise.race([loading, new Promise(resolve => setTimeout(resolve, listsWaitMax))]);
     },
     open() {
@@ -263,7 +266,7 @@ setInterval(() => {
   if (seconds % heartbeatPeriod === 0) slots.sendHeartbeat();
   if (link === 'live' && !document.hidden) {
     if (seconds % restPeriod === 0) reload();
-    if (seconds % rolloutPeriod === 0) pollRollout();
+    if (seconds % pollPeriod === 0) poll();
     if (seconds % (model.hours === 1 ? restPeriod : historyPeriod) === 0) loadHistories(model).then(draw);
   }
 

@@ -13,6 +13,7 @@ import { jobView, rangeView } from './ranges.js';
 import { actionButton, ageLabel, shorten } from './row.js';
 import { siloTable } from './silos.js';
 import { sourceTable } from './sources.js';
+import { streamTable } from './streams.js';
 import { isEnded, isStalled, isUnread, listed, summarizePeers, withReasons } from './labels.js';
 
 const rangesShown = 8;
@@ -43,6 +44,7 @@ function blockedView(act, model) {
 export function lists(act, model, redraw) {
   const showNodes = nodeTable(act.node, model, redraw);
   const showSources = sourceTable(redraw);
+  const showStreams = streamTable(act.stream, redraw);
   const showSilos = siloTable();
   const showGateways = gatewayTable();
   const chains = new Keyed(byId('chains'), () => chainView(act.chain, model));
@@ -120,6 +122,7 @@ export function lists(act, model, redraw) {
     showSilos(known);
     showGateways(known);
     showRanges(known);
+    showStreams(known);
     showPeers(known);
     showHistory(known);
   };

@@ -6,6 +6,7 @@ import { allLists, endedMax, withoutDetails } from './model.js';
 
 const pageMax = 200;              // maximum page size of the API
 const nodesMax = 4_096;           // maximum number of nodes
+const streamsMax = 1_000;
 const incidentsMax = 200;
 const detailDelay = 400;          // ms between a chain's change and its reload; the service polls once per second
 const retryDelay = 3_000;
@@ -87,6 +88,12 @@ export async function loadRest(model) {
 /** Loads the progress of the rolling restart, which has no live event. A failed request keeps the previous data. */
 export async function loadRollout(model) {
   model.rollout = await model.freshness.track('rollout', 'all', get('v1/fleet/turn')).catch(() => model.rollout);
+}
+
+/** Loads the open streams, which have no live event. A failed request keeps the previous data. */
+export async function loadStreams(model) {
+  const items = await model.freshness.track('streams', 'all', all('v1/streams?', streamsMax + 1)).catch(() => null);
+  if (items) model.streams = { items: items.slice(0, streamsMax), isPartial: items.length > streamsMax, loadedAt: model.now() };
 }
 
 /** Loads the rate and lag history: a day, or fewer hours if little is recorded, so that it fills the chart. */

@@ -52,6 +52,7 @@ export class Model {
   blocked = [];
   unavailable = allLists;         // names of the lists that are not loaded
   rollout = null;                 // progress of the latest rolling restart
+  streams = null;                 // { items, isPartial, loadedAt } of the open streams, once they are loaded
   chainsWithPanel = new Set();    // ids of the chains whose panel is rendered
   chainsWithRow = new Set();      // ids of the chains of which a node is rendered
   #isCluster = false;             // according to the heartbeat

@@ -44,7 +44,7 @@ internal sealed class BlockLogs(
     {
         IDisposable? place = await _slots.TakeAsync(
             call.Caller.Id, 1, 2 * settings.RpcLimits.QueueTimeout, time, call.Caller.Aborted);
-        if (place is null) metrics.Refused(nameof(RpcLimits.ReceiptReadsMax));
+        if (place is null) metrics.Refused(nameof(RpcLimits.ReceiptReadsMax), call.Caller.Id);
         return place;
     }
 

@@ -31,7 +31,7 @@ internal sealed class AdminMethods(
             call.Caller.Id, 1, settings.RpcLimits.QueueTimeout, time, call.Caller.Aborted);
         if (slot is null)
         {
-            metrics.Refused(nameof(RpcLimits.PostsMax));
+            metrics.Refused(nameof(RpcLimits.PostsMax), call.Caller.Id);
             throw new RpcException(RpcError.Busy("concurrently posted payloads"));
         }
 

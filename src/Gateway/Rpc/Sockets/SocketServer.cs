@@ -169,7 +169,7 @@ internal sealed class SocketServer(
                 if (outcome != RequestBody.Outcome.Read)
                 {
                     bool isLong = outcome == RequestBody.Outcome.TooLong;
-                    metrics.Refused(isLong ? nameof(RpcLimits.BodyBytesMax) : nameof(RpcLimits.BodiesBytesMax));
+                    metrics.Refused(isLong ? nameof(RpcLimits.BodyBytesMax) : nameof(RpcLimits.BodiesBytesMax), body.Caller);
                     await writer.CloseAsync(
                         isLong ? WebSocketCloseStatus.MessageTooBig : WebSocketCloseStatus.PolicyViolation,
                         isLong

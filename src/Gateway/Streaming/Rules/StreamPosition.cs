@@ -59,7 +59,7 @@ internal sealed class StreamPosition(ChainStreamQuery query)
         query.Head != HeadTag.Finalized && !_isFinalized && Tip is { } tip && tip != head
         && (IsChecked || tip.Number <= head.Number);
 
-    /// <summary>Returns to the common ancestor after a reorg.</summary>
+    /// <summary>Returns to an earlier block: the common ancestor after a reorg, or the last one that was sent.</summary>
     public StreamStep Rewind(BlockId ancestor)
     {
         Tip = ancestor;

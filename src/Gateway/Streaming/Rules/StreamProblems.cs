@@ -10,6 +10,9 @@ internal static class StreamProblems
     public static StreamStep.Fail Busy { get; } =
         new(503, "busy", "Other streams are using all memory for blocks. Resume the stream.");
 
+    public static StreamStep.Fail Ended { get; } =
+        new(409, "stream-ended", "An administrator has ended this stream. Contact the operator before you open it again.");
+
     public static StreamStep.Fail Unavailable(string detail) => new(503, "unavailable", detail);
 
     public static StreamStep.Fail UnknownParent(BlockId parent) => new(

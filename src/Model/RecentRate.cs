@@ -1,13 +1,14 @@
-namespace OpSync.Sync.Chains;
+namespace OpSync.Model;
 
 /// <summary>Measures a rate over a sliding window of whole seconds.</summary>
-internal sealed class RecentRate
+public sealed class RecentRate
 {
-    /// <summary>Several times the interval at which a chain polls its ranges, so that the rate does not jump.</summary>
+    /// <summary>Several times a block time and the interval of a chain's polls, so that the rate does not jump.</summary>
     private const int WindowSeconds = 10;
 
     private readonly (long Second, ulong Count)[] _buckets = new (long, ulong)[WindowSeconds + 1];
 
+    /// <summary>Counts events at a time of a monotonic clock.</summary>
     public void Add(ulong count, TimeSpan now)
     {
         long second = (long)now.TotalSeconds;
