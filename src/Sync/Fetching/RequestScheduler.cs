@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Peers;
 using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Fetching;

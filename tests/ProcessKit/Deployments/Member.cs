@@ -137,7 +137,8 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     public Task FreezeAsync() => SignalAsync(SigStop);
 
     /// <summary>SIGCONT.</summary>
-    public Task ThawAsync() => SignalAsync(PosixSignal.SIGCONT);
+    public Task ThawAsync() =>
+        OperatingSystem.IsWindows() ? throw new PlatformNotSupportedException() : SignalAsync(PosixSignal.SIGCONT);
 
     public async ValueTask DisposeAsync()
     {

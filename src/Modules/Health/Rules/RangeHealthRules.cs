@@ -1,5 +1,4 @@
 using System.Globalization;
-using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Ranges;
 
