@@ -135,7 +135,8 @@ public sealed class RangeSync
 
     private Action SelectHandler(RangeEvent e) => e switch
     {
-        RangeEvent.Tick => static () => { },
+        RangeEvent.Tick => static () => { }
+        ,
         RangeEvent.PeersChanged changed => () => OnPeersChanged(changed),
         RangeEvent.Refused refused => () =>
             _requests.OnRefused(refused.Peer, refused.RequestIds, refused.RetryAfter, refused.Reason, _range.Now),
