@@ -117,7 +117,7 @@ public sealed class RangeSync
             return _range.Out;
         }
 
-        SelectHandler(e).Invoke();
+        SelectHandler(e)?.Invoke();
         if (Result == RangeResult.None && _range.Now >= _deadline) MissDeadline();
         if (Result == RangeResult.None) Advance();
         if (Result == RangeResult.None)
@@ -133,10 +133,9 @@ public sealed class RangeSync
         return _range.Out;
     }
 
-    private Action SelectHandler(RangeEvent e) => e switch
+    private Action? SelectHandler(RangeEvent e) => e switch
     {
-        RangeEvent.Tick => static () => { }
-        ,
+        RangeEvent.Tick => null,
         RangeEvent.PeersChanged changed => () => OnPeersChanged(changed),
         RangeEvent.Refused refused => () =>
             _requests.OnRefused(refused.Peer, refused.RequestIds, refused.RetryAfter, refused.Reason, _range.Now),
