@@ -262,14 +262,15 @@ internal sealed class StoreWriter(
     {
         bool isReleased = IsEvacuating;
         foreach (IGrouping<RangeKey, ulong> range in isReleased ? _queued.ReleaseRanges() : _queued.FindDelayed())
-            _ = SendNoticeAsync(range.Key, new QueueNotice([.. range], isReleased));
+            SendNotice(range.Key, new QueueNotice([.. range], isReleased));
     }
 
-    private async Task SendNoticeAsync(RangeKey range, QueueNotice notice)
+    /// <summary>The call is one-way, and may be lost. An exception must not escape, because this runs on a timer.</summary>
+    private void SendNotice(RangeKey range, QueueNotice notice)
     {
         try
         {
-            await grains.GetRange(range).ReportQueued(notice).ConfigureAwait(false);
+            grains.GetRange(range).ReportQueued(notice).Ignore();
         }
         catch (Exception e)
         {
