@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Contracts.StateSync;
@@ -49,6 +50,39 @@ public sealed class StateTests
 
         async Task<string?> CodeAsync(string block, HttpStatusCode status) =>
             (string?)(await gateway.PostAsync(Path, $"{{\"block\":\"{block}\"}}", status))["code"];
+    }
+
+    [Fact]
+    public async Task State_sync_names_its_owners_and_continues_until_the_last_one_withdraws()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
+
+        await PostAsync(gateway.Client, 2);
+        Assert.Equal("running [\"admin\"]", await DeleteAsync(2, HttpStatusCode.Forbidden));
+        Assert.Equal("[\"admin\",\"syncer\"]", (await PostAsync(syncer, 2))["postedBy"]?.ToJsonString());
+        Assert.Equal("running [\"admin\"]", await DeleteAsync(2, HttpStatusCode.NoContent));
+
+        await PostAsync(syncer, 3);
+        Assert.Equal("cancelled [\"syncer\"]", await DeleteAsync(3, HttpStatusCode.NoContent));
+        Assert.Equal("cancelled [\"syncer\"]", await DeleteAsync(3, HttpStatusCode.NoContent));
+
+        async Task<JsonNode> PostAsync(HttpClient client, ulong number)
+        {
+            using StringContent body = new(
+                $"{{\"block\":\"{number}:{TestChain.Right.HashAt(number)}\"}}", Encoding.UTF8, "application/json");
+            return await TestGateway.ReadAsync(await client.PostAsync(Path, body, token), HttpStatusCode.Accepted);
+        }
+
+        async Task<string> DeleteAsync(ulong number, HttpStatusCode expected)
+        {
+            string path = $"{Path}/{TestChain.Right.HashAt(number)}";
+            await TestGateway.ReadAsync(await syncer.DeleteAsync(path, token), expected);
+            JsonNode state = await gateway.GetAsync(path);
+            return $"{(string?)state["state"]} {state["postedBy"]?.ToJsonString()}";
+        }
     }
 
     [Fact]

@@ -35,6 +35,7 @@ public sealed class TargetTests
             async () => (string?)(target = await gateway.GetAsync($"{Path}/{hash}"))["state"] != "running",
             () => target.ToJsonString());
         Assert.Equal(("complete", 50), ((string?)target["state"], (int)target["number"]!));
+        Assert.Equal("[\"admin\"]", target["postedBy"]?.ToJsonString());
         Assert.Contains("honest", target["asked"]!.AsArray().Select(static a => (string?)a));
         Assert.Equal(hash, (string?)Assert.Single((await gateway.GetAsync(Path))["items"]!.AsArray())!["hash"]);
         await gateway.World.AssertHoldsAsync(20, 50);

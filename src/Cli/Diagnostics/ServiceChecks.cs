@@ -51,10 +51,7 @@ internal static class ServiceChecks
         foreach (ChainDetailJson detail in chains)
         {
             ChainJson chain = detail.Chain;
-
-            // A notice about a caller's range says nothing about the chain.
-            bool hasProblem = problems.Any(
-                t => t.ChainId == chain.ChainId && t.Node is null && t is not { Level: Severity.Notice, Range: not null });
+            bool hasProblem = problems.Any(t => t.ChainId == chain.ChainId && t.Node is null && !IsCallersMistake(t));
             CheckResult[] sources =
                 [.. detail.Sources.Select(s => EvaluateSource(s, chain)).Where(s => !checks.Exists(s.SharesSubjectWith))];
             checks.AddRange(sources);
@@ -66,6 +63,10 @@ internal static class ServiceChecks
         checks.AddRange(FindMissingEngines(nodes, problems));
         return checks;
     }
+
+    /// <summary>A notice about a caller's range or state sync says nothing about the chain.</summary>
+    private static bool IsCallersMistake(Incident incident) =>
+        incident is { Level: Severity.Notice, Range: not null } || incident.Code == Conditions.StateUnavailable.Code;
 
     /// <summary>An op-node with an incident already has a result.</summary>
     private static IEnumerable<CheckResult> FindMissingEngines(IReadOnlyList<NodeReport> nodes, Incident[] problems) =>

@@ -297,6 +297,10 @@ public static class Conditions
         "stateFailed", Warning, "A state sync failed.",
         "Start the state sync again at a more recent block."));
 
+    public static readonly Condition StateUnavailable = Add(new(
+        "stateUnavailable", Notice, "A caller requested a state that no connected peer or execution client has.",
+        "The owner can request another state, and withdraw this request with DELETE /v1/chains/CHAIN/states/HASH."));
+
     // Configuration
     public static readonly Condition ChainNotLoaded = Add(new(
         "chainNotLoaded", Critical, "A chain's settings or rollup file failed to load. The other chains are not affected.",

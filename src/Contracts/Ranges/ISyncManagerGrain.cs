@@ -45,7 +45,14 @@ public sealed record TargetPost(
     [property: Id(2)] TrustRank Rank,
     [property: Id(3)] ulong? First = null,
     [property: Id(4)] string? Source = null,
-    [property: Id(5)] DateTimeOffset? Deadline = null);
+    [property: Id(5)] DateTimeOffset? Deadline = null)
+{
+    /// <summary>
+    /// Name of the caller's token, which becomes an owner of the target's range. Empty for callers without one; null to record no
+    /// owner.
+    /// </summary>
+    [Id(6)] public string? Caller { get; init; }
+}
 
 /// <summary>Result of a <see cref="TargetPost"/>.</summary>
 /// <param name="Report">The target; null if it was rejected.</param>
@@ -87,4 +94,7 @@ public sealed record TargetReport
 
     /// <summary>Human-readable reason for the outcome, if the state alone does not explain it; or null.</summary>
     [Id(8)] public string? Text { get; init; }
+
+    /// <summary>Names of the tokens that posted it; null if they were not recorded.</summary>
+    [Id(9)] public string[]? PostedBy { get; init; }
 }

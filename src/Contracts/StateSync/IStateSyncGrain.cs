@@ -7,7 +7,7 @@ namespace OpSync.Contracts.StateSync;
 /// Fetches and stores the world states of one chain. Keyed by chain id, because a chain's states share one store: only one state
 /// is fetched at a time, and fetching and pruning never overlap.
 /// </summary>
-[Alias("opsync.IStateSyncGrain"), Version(1)]
+[Alias("opsync.IStateSyncGrain"), Version(2)]
 public interface IStateSyncGrain : IGrainWithIntegerKey
 {
     /// <summary>
@@ -15,8 +15,11 @@ public interface IStateSyncGrain : IGrainWithIntegerKey
     /// before it returns.
     /// </summary>
     /// <param name="block">A stored block; null for the latest safe block.</param>
+    /// <param name="caller">
+    /// Name of the caller's token, which becomes an owner of the fetch. Empty for callers without one; null to record no owner.
+    /// </param>
     [Alias("post")]
-    Task<StateSyncPostResult> Post(BlockId? block);
+    Task<StateSyncPostResult> Post(BlockId? block, string? caller = null);
 
     /// <summary>Lists stored, running and abandoned states, newest first.</summary>
     [Alias("list")]
@@ -26,6 +29,13 @@ public interface IStateSyncGrain : IGrainWithIntegerKey
     /// <returns>False if no such state is being fetched.</returns>
     [Alias("cancel")]
     Task<bool> Cancel(Hash32 root);
+
+    /// <summary>Withdraws an owner from a running or failed fetch. The last owner's withdrawal cancels a running one.</summary>
+    /// <param name="block">Hash of the block.</param>
+    /// <param name="caller">Name of the caller's token; empty without one.</param>
+    /// <returns>False if the caller is no owner, or the state is stored.</returns>
+    [Alias("withdraw")]
+    Task<bool> Withdraw(Hash32 block, string caller);
 
     /// <summary>
     /// Removes stored states and deletes the data that no other state needs. Deletion waits until no fetch is running.

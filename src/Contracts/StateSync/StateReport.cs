@@ -82,6 +82,15 @@ public sealed record StateReport
     /// <summary>True if the state was fetched automatically because the chain's latest states are followed.</summary>
     [Id(18), JsonPropertyName("followed")] public bool IsFollowed { get; init; }
 
+    /// <summary>
+    /// The owners: names of the tokens that requested the state and have not withdrawn. An empty name is a caller without a
+    /// token. Absent for a followed or imported state, and if they were not recorded.
+    /// </summary>
+    [Id(19), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string[]? PostedBy { get; init; }
+
+    /// <summary>True if the only obstacle is that none of the connected data sources has the requested state.</summary>
+    [Id(20), JsonIgnore] public bool IsUnserved { get; init; }
+
     /// <see cref="Note"/>, or an empty string.
     [Id(3), JsonIgnore] public string Text { get; init; } = "";
 

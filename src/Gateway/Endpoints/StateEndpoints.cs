@@ -26,13 +26,17 @@ internal static class StateEndpoints
             .WithName("listStates").WithSummary("Lists stored, running and abandoned states, highest first.");
         group.MapGet("/{state}", ShowAsync).RequireAuthorization(Policies.Read).Produces<StateReport>().WithProblems(404)
             .WithName("showState").WithSummary("Returns the status of a state, by block hash.");
-        group.MapDelete("/{state}", RemoveAsync).RequireAuthorization(Policies.Admin).Produces(StatusCodes.Status204NoContent)
-            .WithProblems(404, 409).WithName("removeState")
-            .WithSummary("Cancels a state fetch or removes a stored state. Data that no other state needs is deleted.");
+        group.MapDelete("/{state}", RemoveAsync).RequireAuthorization(Policies.SyncOrAdmin)
+            .Produces(StatusCodes.Status204NoContent).WithProblems(403, 404, 409).WithName("removeState")
+            .WithSummary("Cancels a state fetch or removes a stored state. Data that no other state needs is deleted.")
+            .WithDescription(
+                "Without the scope admin, the caller withdraws from a running or failed fetch that it has posted. "
+                    + "The last owner's withdrawal cancels the fetch, and ends its incident. "
+                    + "An administrator cancels it for all owners. Only an administrator can remove a stored state.");
     }
 
     private static async Task<IResult> PostAsync(
-        string chain, StatePostJson body, GatewayChains chains, StateReportCache views, IGrainFactory grains)
+        string chain, StatePostJson body, HttpContext context, GatewayChains chains, StateReportCache views, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         BlockId? block = null;
@@ -48,7 +52,7 @@ internal static class StateEndpoints
             block = new BlockId(number, hash);
         }
 
-        StateSyncPostResult posted = await grains.GetStateSync(found.ChainId).Post(block);
+        StateSyncPostResult posted = await grains.GetStateSync(found.ChainId).Post(block, Caller.NameOf(context));
         views.Invalidate(found.ChainId);
         if (posted.Report is { } report)
             return TypedResults.Accepted($"/v1/chains/{found.ChainId}/states/{report.Block.Hash}", report);
@@ -71,11 +75,21 @@ internal static class StateEndpoints
     }
 
     private static async Task<IResult> RemoveAsync(
-        string chain, string state, GatewayChains chains, StateReportCache views, IGrainFactory grains)
+        string chain, string state, HttpContext context, GatewayChains chains, StateReportCache views, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (await FindAsync(found.ChainId, state, grains) is not { } report) return NoState(state);
         IStateSyncGrain states = grains.GetStateSync(found.ChainId);
+        if (!Caller.May(context.User, Policies.Admin))
+        {
+            bool hasWithdrawn = await states.Withdraw(report.Hash, Caller.NameOf(context));
+            views.Invalidate(found.ChainId);
+            return hasWithdrawn ? TypedResults.NoContent() : Problem.Of(
+                StatusCodes.Status403Forbidden, "forbidden",
+                "Cannot cancel the state sync, because this caller is not one of its owners, or the state is already stored. "
+                    + "Use a token with the scope admin.");
+        }
+
         bool isDone = report.State == StateSyncState.Running
             ? await states.Cancel(report.Root) : await states.Prune([report.Root]);
         views.Invalidate(found.ChainId);

@@ -70,8 +70,11 @@ internal static class TargetEndpoints
                 "Syncing to a hash makes it trusted, so it requires a token with the scope admin.");
         }
 
-        TargetPostResult posted = await grains.GetSyncManager(found.ChainId).Post(
-            new TargetPost(hash, head?.Id.Number ?? body.Number, rank, body.First, body.Source, body.Deadline));
+        TargetPost post = new(hash, head?.Id.Number ?? body.Number, rank, body.First, body.Source, body.Deadline)
+        {
+            Caller = Caller.NameOf(context),
+        };
+        TargetPostResult posted = await grains.GetSyncManager(found.ChainId).Post(post);
         return posted.Report is { } report
             ? TypedResults.Accepted(
                 $"/v1/chains/{found.ChainId}/targets/{report.Hash}", Json.JsonMapper.Target(found.ChainId, report))

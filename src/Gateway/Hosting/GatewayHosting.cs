@@ -135,6 +135,7 @@ public static class GatewayHosting
             .AddPolicy(Policies.Read, p => p.RequireClaim(BearerHandler.ScopeClaim, Policies.Read))
             .AddPolicy(Policies.Sync, p => p.RequireClaim(BearerHandler.ScopeClaim, Policies.Sync))
             .AddPolicy(Policies.Admin, p => p.RequireClaim(BearerHandler.ScopeClaim, Policies.Admin))
+            .AddPolicy(Policies.SyncOrAdmin, p => p.RequireClaim(BearerHandler.ScopeClaim, Policies.Sync, Policies.Admin))
             .SetFallbackPolicy(new AuthorizationPolicyBuilder().RequireClaim(BearerHandler.ScopeClaim, Policies.Admin).Build());
         services.AddSingleton<IAuthorizationMiddlewareResultHandler, RoutedAuthorization>();
         services.AddSingleton<CallerMetrics>();

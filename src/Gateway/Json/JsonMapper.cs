@@ -34,6 +34,7 @@ internal static class JsonMapper
         Ended = report.Ended,
         Deadline = report.Deadline,
         Note = report.Text,
+        PostedBy = report.PostedBy,
     };
 
     public static BlockedJson Blocked(BlockedEntry entry) => new()

@@ -227,4 +227,7 @@ internal sealed record TargetJson
 
     /// <summary>Additional explanation of the outcome, or null.</summary>
     public string? Note { get; init; }
+
+    /// <summary>Names of the tokens that posted it; an empty one is a caller without a token. Absent if not recorded.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string[]? PostedBy { get; init; }
 }

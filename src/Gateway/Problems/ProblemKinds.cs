@@ -48,7 +48,7 @@ internal static class ProblemKinds
         new(400, "bad-url", Retry: false, "A URL of the node is invalid"),
         new(400, "unknown-parameter", Retry: false, "The route does not have this query parameter"),
         new(401, "unauthorized", Retry: false, "The token is missing, unknown or expired"),
-        new(403, "forbidden", Retry: false, "The token lacks a scope, or may not control the range"),
+        new(403, "forbidden", Retry: false, "The token lacks a scope, or may not control the range or state sync"),
         new(404, "no-such-block", Retry: false, "The block is not stored. The route `/stream` fetches it"),
         new(404, "no-such-chain", Retry: false, "The chain is not configured, or failed to load"),
         new(404, "no-such-file", Retry: false, "The dashboard does not have this file"),

@@ -89,7 +89,8 @@ internal sealed class BearerHandler(
         if (Context.User.FindFirst(NameClaim) is null) return HandleChallengeAsync(properties);
         string needed = Context.GetEndpoint()?.Metadata.GetOrderedMetadata<IAuthorizeData>().LastOrDefault()?.Policy
             ?? Policies.Admin;
-        Response.Headers.WWWAuthenticate = $"Bearer error=\"insufficient_scope\", scope=\"{needed}\"";   // RFC 6750, section 3
+        string scope = needed == Policies.SyncOrAdmin ? Policies.Sync : needed;
+        Response.Headers.WWWAuthenticate = $"Bearer error=\"insufficient_scope\", scope=\"{scope}\"";   // RFC 6750, section 3
         return Problem.WriteAsync(
             Context, StatusCodes.Status403Forbidden, "forbidden",
             $"This needs a token with the scope {needed}, which this one lacks.");

@@ -32,4 +32,7 @@ public static class Policies
     public const string Stream = "stream";
 
     public const string Admin = "admin";
+
+    /// <summary>Only a policy, for a route that owners and administrators share. Neither scope includes the other.</summary>
+    public const string SyncOrAdmin = "sync or admin";
 }

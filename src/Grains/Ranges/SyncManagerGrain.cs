@@ -81,7 +81,7 @@ internal sealed class SyncManagerGrain(
         if (stores.Find(ChainId) is null)
             return new TargetPostResult(null, $"Chain {ChainId} is not served here; add it to the configuration.");
         if (Document.Targets.Find(t => t.Hash == post.Hash && t.State == TargetState.Running) is { } same)
-            return new TargetPostResult(ReportOf(same));
+            return await JoinAsync(same, post.Caller);
         if (Open.Count() >= OpenMax)
         {
             string refusal = $"{OpenMax} targets of this chain are already open: wait until one has ended.";
@@ -96,6 +96,7 @@ internal sealed class SyncManagerGrain(
             First = post.First,
             Source = post.Source,
             Deadline = post.Deadline,
+            PostedBy = post.Caller is { } caller ? [caller] : null,
             Began = time.GetUtcNow(),
         };
         List<TargetsDocument.TargetEntry> targets = [.. Document.Targets.Where(t => t.Hash != post.Hash), target];
@@ -111,6 +112,23 @@ internal sealed class SyncManagerGrain(
     public Task ReceiveReminder(string reminderName, TickStatus status) => OnReminderAsync();
 
     public Task<TargetReport[]> List() => Task.FromResult(Document.Targets.Select(ReportOf).Reverse().ToArray());
+
+    /// <summary>Adds an owner to a target and to its range, so that another owner's cancellation does not end them.</summary>
+    /// <remarks>If no owners were recorded, posting again must not entitle a caller to cancel the range.</remarks>
+    private async Task<TargetPostResult> JoinAsync(TargetsDocument.TargetEntry target, string? caller)
+    {
+        if (caller is null || target.PostedBy is not { } owners) return new TargetPostResult(ReportOf(target));
+        if (!owners.Contains(caller)) owners.Add(caller);
+        if (target.RangeId is { } id)
+        {
+            RangeReport range = await GrainFactory.GetRange(ChainId, id).GetReport();
+            bool isOpen = range.State is RangeState.Running or RangeState.Paused;
+            if (isOpen && range.PostedBy?.Contains(caller) != true) await PostRangeAsync(target, range.First, caller);
+        }
+
+        await WriteAsync();
+        return new TargetPostResult(ReportOf(target));
+    }
 
     /// <summary>Starts the timer if there are open targets.</summary>
     private void EnsureTimer()
@@ -146,6 +164,7 @@ internal sealed class SyncManagerGrain(
         RangeReport report = await GrainFactory.GetRange(ChainId, target.RangeId!).GetReport();
         if (report.State != RangeState.Unknown && !report.State.HasEnded()) return;
         target.Asked = [.. target.Asked.Union(report.Shares.Select(static s => s.Peer.Value))];
+        if (report.State == RangeState.Cancelled) target.Text = "Its range was canceled.";
         await EndAsync(target, report.State switch
         {
             RangeState.Complete => TargetState.Complete,
@@ -219,14 +238,22 @@ internal sealed class SyncManagerGrain(
         return lowest < top.Number ? await BackfillAsync(target, lowest) : await EndAsync(target, TargetState.Complete);
     }
 
-    /// <summary>Backfills the missing blocks with an ordinary range.</summary>
+    /// <summary>Backfills the missing blocks with an ordinary range, which the target's callers own.</summary>
     /// <param name="first">Null to fetch only the target block.</param>
     private async Task<bool> BackfillAsync(TargetsDocument.TargetEntry target, ulong? first)
     {
-        BlockId top = new(target.Number!.Value, target.Hash);
-        ulong lowest = Math.Min(first ?? top.Number, top.Number);
-        RangePostResult posted = await GrainFactory.GetChain(ChainId).PostRange(
-            new RangePost(lowest, top.Number, top, target.Rank, null, 1, target.Source, target.Deadline));
+        ulong last = target.Number!.Value;
+        ulong lowest = Math.Min(first ?? last, last);
+        List<string> owners = target.PostedBy ?? [];
+        RangePostResult posted = await PostRangeAsync(target, lowest, owners.FirstOrDefault());
+
+        // Further callers may join during these calls. One caller's refusal must not end the target for the others.
+        for (int i = 1; i < owners.Count; i++)
+        {
+            RangePostResult joined = await PostRangeAsync(target, lowest, owners[i]);
+            if (posted.RangeId is null) posted = joined;
+        }
+
         target.RangeId = posted.RangeId;
         target.Text = posted.Refusal;
         if (posted.Refusal is not { } refusal)
@@ -235,8 +262,19 @@ internal sealed class SyncManagerGrain(
             return true;
         }
 
-        SharedLog.BackfillRejected(log, ChainId, lowest, top.Number, refusal);
+        SharedLog.BackfillRejected(log, ChainId, lowest, last, refusal);
         return await EndAsync(target, TargetState.SourcesFailed);
+    }
+
+    private Task<RangePostResult> PostRangeAsync(TargetsDocument.TargetEntry target, ulong first, string? caller)
+    {
+        BlockId top = new(target.Number!.Value, target.Hash);
+        RangePost post = new(first, top.Number, top, target.Rank, null, 1, target.Source, target.Deadline)
+        {
+            Caller = caller,
+            IsAdministrator = target.Rank == TrustRank.Configured,   // only an administrator can sync to a hash
+        };
+        return GrainFactory.GetChain(ChainId).PostRange(post);
     }
 
     /// <summary>
@@ -345,5 +383,6 @@ internal sealed class SyncManagerGrain(
         Ended = target.Ended,
         Deadline = target.Deadline,
         Text = target.Text,
+        PostedBy = target.PostedBy?.ToArray(),
     };
 }

@@ -32,6 +32,9 @@ internal sealed class TargetsDocument : IDocument
 
         public List<string> Asked { get; set; } = [];
 
+        /// <summary>The callers that posted it; null if none were recorded.</summary>
+        public List<string>? PostedBy { get; set; }
+
         public string? RangeId { get; set; }
 
         public DateTimeOffset Began { get; set; }

@@ -64,9 +64,10 @@ public sealed class StateSyncGrainTests
             (await States(world).List()).Select(r => (r.Block.Number, r.State)));
 
         // The older state is synced again and retained until it is pruned.
-        await States(world).Post(first);
+        await States(world).Post(first, "team");
         await SiloWorld.UntilAsync(
             async () => (await States(world).List()).All(r => r.State == StateSyncState.Complete), "The first is not here.");
+        Assert.False(await States(world).Withdraw(first.Hash, "team"));
         await AssertHoldsAsync(world);
         Assert.True(await States(world).Prune([old]));
         ITrieStore store = await StoreAsync(world);
@@ -107,7 +108,7 @@ public sealed class StateSyncGrainTests
         await States(world).Post(block);
 
         StateReport waiting = await UntilAsync(world, r => r.Text == reason || r.Stored > 0);
-        Assert.Equal(0, waiting.Stored);
+        Assert.Equal((0L, false), (waiting.Stored, waiting.IsUnserved));
         world.Store.DiskWait = null;
         await UntilAsync(world, r => r.State == StateSyncState.Complete);
         await AssertHoldsAsync(world);
@@ -123,7 +124,26 @@ public sealed class StateSyncGrainTests
         // The status reports that the peers serve only blocks.
         _peers.IsSpoken = false;
         await States(world).Post(await StateBlocks.AddAsync(world.Store, 5, _state.Root));
-        await UntilAsync(world, r => r.Text.Contains("None of the 2 known sources serves state", StringComparison.Ordinal));
+        StateReport report =
+            await UntilAsync(world, r => r.Text.Contains("None of the 2 known sources serves state", StringComparison.Ordinal));
+        Assert.True(report.IsUnserved);
+    }
+
+    [Fact]
+    public async Task State_that_no_peer_has_fails_as_unserved_and_keeps_its_owner_until_the_owner_withdraws()
+    {
+        await using SiloWorld world = await StartAsync();
+        BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
+        _peers.Lacking = _state.Root;
+        _peers.Allow(int.MaxValue);
+
+        await States(world).Post(block, "team");
+
+        StateReport failed = await UntilAsync(world, r => r.State == StateSyncState.Failed);
+        Assert.Equal((true, "team"), (failed.IsUnserved, Assert.Single(failed.PostedBy!)));
+        Assert.False(await States(world).Withdraw(block.Hash, "stranger"));
+        Assert.True(await States(world).Withdraw(block.Hash, "team"));
+        Assert.Empty((await ReportAsync(world)).PostedBy!);
     }
 
     private static IStateSyncGrain States(SiloWorld world) => world.Grains.GetStateSync(TestChain.Id);

@@ -32,7 +32,7 @@ public sealed class OwnerTests
         [
             Post("a"),
             _world.Post(NewRangePost(51, 60) with { Purpose = "head/chain" }),
-            _world.Post(NewRangePost(61, 70)),   // as for a sync target
+            _world.Post(NewRangePost(61, 70)),   // as for a sync target without a recorded caller
         ];
         foreach (string id in ranges)
         {

@@ -122,10 +122,33 @@ public sealed class TargetTests
     }
 
     [Fact]
-    public void Deadline_ends_a_target()
+    public void Deadline_ends_a_target_and_the_failure_of_its_range_names_the_caller()
     {
         Add(Honest() with { Lacks = static _ => true });
-        Assert.Equal(TargetState.DeadlinePassed, Reach(To(700) with { Deadline = _world.Now.AddSeconds(20) }).State);
+        TargetPost post = To(700) with { Deadline = _world.Now.AddSeconds(20), Caller = "team" };
+        Assert.Equal(TargetState.DeadlinePassed, Reach(post).State);
+
+        _world.Until(() => _world.ChainReport.FailedRanges is [{ IsMistake: true, Owners: ["team"] }]);
+    }
+
+    [Fact]
+    public void Target_ends_when_its_last_caller_cancels_the_range()
+    {
+        Add(Honest() with { Lacks = static _ => true });
+        Post(To(700) with { Caller = "a" });
+        string id = _world.Until(Find, static t => t.RangeId is not null).RangeId!;
+        Post(To(700) with { Caller = "b" });
+        Assert.Equal(["a", "b"], Find().PostedBy!);
+
+        Assert.Equal(RangeCommandResult.Forbidden, Cancel("stranger"));
+        Assert.Equal(RangeCommandResult.Withdrawn, Cancel("a"));
+        Assert.Equal(RangeCommandResult.Done, Cancel("b"));
+        Assert.Equal("Its range was canceled.", _world.Until(Find, static t => t.State != TargetState.Running).Text);
+
+        TargetReport Find() => _world.Wait(Manager.List()).Single();
+
+        RangeCommandResult Cancel(string caller) =>
+            _world.Wait(_world.ChainGrain.ExecuteRangeCommand(new RangeCommand(id, RangeAction.Cancel, caller)));
     }
 
     private static PeerPlan Giving(string name) => Honest(name) with { GivesByHash = true };

@@ -3,7 +3,6 @@ using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
-using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 using OpSync.Modules.Heads.ForkChoice;
 
@@ -12,9 +11,6 @@ namespace OpSync.Modules.Health.Rules;
 /// <summary>Health rules for a chain. Problems with the same cause are reported once.</summary>
 internal static class ChainHealthRules
 {
-    /// <summary>How long a failed state sync is reported.</summary>
-    private static readonly TimeSpan FailureShown = TimeSpan.FromHours(1);
-
     /// <summary>Grace period for a stall: a new or busy peer serves blocks within this time.</summary>
     public static readonly TimeSpan StallGracePeriod = TimeSpan.FromMinutes(1);
 
@@ -68,7 +64,7 @@ internal static class ChainHealthRules
             UnlessCausedByStore(GossipHealthRules.Check(snapshot.Spec, chain, heads), snapshot.Store),
             peers,
             .. RangeHealthRules.Evaluate(snapshot, chain, lacksPeers: peers is not null),
-            .. snapshot.States.Select(s => CheckStateSync(s, now)),
+            .. StateHealthRules.Evaluate(snapshot.States, now),
             .. tip?.Condition == Conditions.ChainSilent ? [] : CheckPeers(chain, isReported: peers is not null),
         ];
         return all.OfType<HealthFinding>();
@@ -202,26 +198,6 @@ internal static class ChainHealthRules
         },
         _ => null,
     };
-
-    private static HealthFinding? CheckStateSync(StateReport state, DateTimeOffset now)
-    {
-        string which = $"The state sync at block {state.Number}";
-        if (state is { State: StateSyncState.Running, ItemsPerSecond: 0, Note: { } reason })
-        {
-            return new HealthFinding(Conditions.StateStalled, $"{which} is stalled. {reason}")
-            {
-                GracePeriod = StallGracePeriod,
-            };
-        }
-
-        return state.State == StateSyncState.Failed && state.Ended > now - FailureShown
-            ? new HealthFinding(Conditions.StateFailed, $"{which} failed. {state.Note}")
-            {
-                Since = state.Ended,
-                GracePeriod = TimeSpan.Zero,
-            }
-            : null;
-    }
 
     /// <summary>
     /// Reports unusable peers that the operator configured. Public peers are expected to come and go, and a rate-limited endpoint

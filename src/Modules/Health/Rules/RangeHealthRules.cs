@@ -80,7 +80,8 @@ internal static class RangeHealthRules
         };
     }
 
-    private static string FormatOwners(IEnumerable<string> owners) =>
+    /// <summary>Returns the clause that names the owners in a finding; empty if there are none.</summary>
+    public static string FormatOwners(IEnumerable<string> owners) =>
         Incidents.FormatNames(owners.Distinct().Select(static o => o is "" ? "a caller without a token" : o)) is { } names
             ? $", posted by {names}," : "";
 

@@ -48,6 +48,7 @@ internal sealed class StateFetchRunner
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Task> _work = [];
     private readonly HashSet<PeerKey> _withoutStates = [];
+    private readonly HashSet<PeerKey> _lacking = [];   // data sources that had none of the items of their latest request
     private AvailablePeer[] _sources = [];
     private TimeSpan _sourcesDue;
     private TimeSpan _wakeAt;
@@ -83,6 +84,7 @@ internal sealed class StateFetchRunner
             StateFetchStatus status = _core.Status;
             if (status.Result == StateFetchResult.Complete) return status;
             if (_diskWait is not null && status.Result == StateFetchResult.None) return status with { Text = _diskWait };
+            status = status with { IsUnserved = IsUnserved };
             bool noSourceServes = _sources.Length > 0 && Array.TrueForAll(_sources, s => _withoutStates.Contains(s.Peer));
             if (status.Text.Length > 0 && !noSourceServes) return status;
             return status with
@@ -104,6 +106,9 @@ internal sealed class StateFetchRunner
 
     /// <summary>True after an internal error, which requires a new runner.</summary>
     public bool HasFailed { get; private set; }
+
+    private bool IsUnserved => _storeError.Length == 0 && _sources.Length > 0
+        && Array.TrueForAll(_sources, s => _withoutStates.Contains(s.Peer) || _lacking.Contains(s.Peer));
 
     private TimeSpan Now => _time.GetElapsedTime(_start);
 
@@ -187,6 +192,8 @@ internal sealed class StateFetchRunner
         StateItemsResponse found = response.Value as StateItemsResponse
             ?? new StateItemsResponse([], [], response.Outcome == FetchOutcome.NotFound ? fetch.Items.Count : 0);
         if (found.Values.Length > 0) _receivedAt = Now;
+        if (found is { Values: [], Covered: > 0 }) _lacking.Add(fetch.Peer);
+        else _lacking.Remove(fetch.Peer);
         StateItem[] items = [.. found.Hashes.Zip(found.Values, static (hash, bytes) => new StateItem(hash, bytes))];
         Step(new StateFetchEvent.Replied(new StateReply(
             fetch.RequestId, fetch.Peer, response.Outcome, items, found.Covered, response.Elapsed, response.RetryAfter)));

@@ -87,7 +87,7 @@ internal sealed class StateSyncGrain(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
     }
 
-    public async Task<StateSyncPostResult> Post(BlockId? block)
+    public async Task<StateSyncPostResult> Post(BlockId? block, string? caller = null)
     {
         if (await tries.GetOrCreateAsync(ChainId, CancellationToken.None) is not { } store)
             return new StateSyncPostResult(null, $"State storage is not enabled for chain {ChainId}.");
@@ -107,7 +107,7 @@ internal sealed class StateSyncGrain(
                 null, $"Block {block} is not stored here, so its state root is not known: sync it first.");
         }
 
-        if (_queue.Requested is { } same && same.Hash == block.Value.Hash) return new StateSyncPostResult(ReportOf(same));
+        if (_queue.Requested is { } same && same.Hash == block.Value.Hash) return await JoinAsync(same, caller);
         if (_queue.Requested is { } newer && newer.Number > block.Value.Number)
         {
             string refusal = $"The state of the newer block {newer.Number} is being fetched. Wait for it, or cancel it with "
@@ -132,6 +132,7 @@ internal sealed class StateSyncGrain(
             return new StateSyncPostResult(ReportOf(entry));
         }
 
+        if (caller is not null) entry.PostedBy = [caller];
         _queue.Begin(entry, _runner?.Status);
         await ChangeAsync();
         return new StateSyncPostResult(ReportOf(entry));
@@ -156,8 +157,14 @@ internal sealed class StateSyncGrain(
     public async Task<bool> Cancel(Hash32 root)
     {
         if (_queue.FindRunning(root) is not { } entry) return false;
-        _queue.End(entry, StateSyncState.Cancelled, "", _runner?.Status);
-        _queue.RemoveLeftovers(_queue.Running?.Root);
+        _queue.Cancel(entry, _runner?.Status);
+        await ChangeAsync();
+        return true;
+    }
+
+    public async Task<bool> Withdraw(Hash32 block, string caller)
+    {
+        if (!_queue.Withdraw(block, caller, _runner?.Status)) return false;
         await ChangeAsync();
         return true;
     }
@@ -173,6 +180,18 @@ internal sealed class StateSyncGrain(
     public Task Poke() => FollowAsync();
 
     public Task ReceiveReminder(string reminderName, TickStatus status) => OnReminderAsync();
+
+    /// <summary>Adds an owner. If none were recorded, posting again must not entitle a caller to cancel the fetch.</summary>
+    private async Task<StateSyncPostResult> JoinAsync(StatesDocument.StateEntry entry, string? caller)
+    {
+        if (caller is not null && entry.PostedBy is { } owners && !owners.Contains(caller))
+        {
+            owners.Add(caller);
+            await ChangeAsync();
+        }
+
+        return new StateSyncPostResult(ReportOf(entry));
+    }
 
     private async Task OnFollowTick()
     {
@@ -362,6 +381,7 @@ internal sealed class StateSyncGrain(
         IReadOnlyList<StateRoot> kept = await store.GetRootsAsync(_deactivating.Token);
         if (entry.State != StateSyncState.Running) return;   // canceled in the meantime
         StateSyncState outcome = status.Result == StateFetchResult.Complete ? StateSyncState.Complete : StateSyncState.Failed;
+        entry.IsUnserved = status.Result == StateFetchResult.NobodyHas;
         _queue.End(entry, outcome, status.Text, status);
         _queue.RemoveOlder(kept);
         await WriteAsync();
@@ -407,6 +427,8 @@ internal sealed class StateSyncGrain(
             Began = entry.Began,
             Ended = entry.Ended,
             IsFollowed = entry.IsFollowed,
+            PostedBy = entry.PostedBy?.ToArray(),
+            IsUnserved = entry.IsUnserved,
         };
         if (entry.State != StateSyncState.Running) return report;
         if (entry != _queue.Running) return report with { Text = "Waiting for the requested state to be fetched first." };
@@ -430,6 +452,7 @@ internal sealed class StateSyncGrain(
             Converges = status.Converges,
             Sources = status.Sources,
             InFlight = status.InFlight,
+            IsUnserved = status.IsUnserved && !IsFollowed,   // a stalled request also stops the service's own state.follow
         };
     }
 }

@@ -58,6 +58,26 @@ internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
         entry.FetchedBytes = status.FetchedBytes;
     }
 
+    /// <summary>Cancels a running fetch, and schedules the removal of its data.</summary>
+    /// <param name="status">Status of the running fetch, or null.</param>
+    public void Cancel(StatesDocument.StateEntry entry, StateFetchStatus? status)
+    {
+        End(entry, StateSyncState.Cancelled, "", status);
+        RemoveLeftovers(Running?.Root);
+    }
+
+    /// <summary>Withdraws an owner. A canceled fetch keeps its last owner, which can therefore repeat the cancellation.</summary>
+    /// <param name="status">Status of the running fetch, or null.</param>
+    /// <returns>False if the caller is no owner, or the state is stored.</returns>
+    public bool Withdraw(Hash32 block, string caller, StateFetchStatus? status)
+    {
+        StatesDocument.StateEntry? entry = document.States.Find(s => s.Hash == block);
+        if (entry is not { State: not StateSyncState.Complete, PostedBy: { } owners } || !owners.Contains(caller)) return false;
+        if (entry.State == StateSyncState.Running && owners.Count == 1) Cancel(entry, status);
+        else if (entry.State is StateSyncState.Running or StateSyncState.Failed) owners.Remove(caller);
+        return true;
+    }
+
     /// <summary>
     /// Handles a request for a state that is already stored. If it was a followed state, it is retained from then on.
     /// </summary>

@@ -36,6 +36,12 @@ internal sealed class StatesDocument : IDocument
         /// <summary>True once its leftovers have been scheduled for removal.</summary>
         public bool IsForgotten { get; set; }
 
+        /// <summary>The callers that requested it and have not withdrawn; null if none were recorded.</summary>
+        public List<string>? PostedBy { get; set; }
+
+        /// <summary>True if it failed because no data source has the state.</summary>
+        public bool IsUnserved { get; set; }
+
         public DateTimeOffset Began { get; set; }
 
         public DateTimeOffset? Ended { get; set; }

@@ -50,6 +50,9 @@ internal sealed record StateFetchStatus
 
     /// <summary>Memory in use, bytes.</summary>
     public required long Bytes { get; init; }
+
+    /// <summary>True if the store works, and every data source has responded that it lacks the state or serves none.</summary>
+    public bool IsUnserved { get; init; }
 }
 
 /// <summary>How a fetch of a state ended.</summary>
