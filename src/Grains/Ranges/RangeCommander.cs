@@ -69,15 +69,23 @@ internal sealed class RangeCommander(
 
     private async Task SetPauseAsync(OpenRange range, RangePause? pause)
     {
-        ISyncRangeGrain grain = grains.GetRange(chainId, range.Id);
-        if ((await grain.GetReport()).State == RangeState.Unknown) await StartAsync(range);   // its post failed halfway
-        await grain.Pause(pause is not null, pause);
+        await EnsureStartedAsync(range);
+        await grains.GetRange(chainId, range.Id).Pause(pause is not null, pause);
     }
 
     private async Task CancelAsync(string rangeId, ChainDecision next)
     {
+        // An internal range is deleted anyway, but a caller must still find its range after the cancellation.
+        if (core.State.Find(rangeId) is { Rules.IsInternal: false } range) await EnsureStartedAsync(range);
         await grains.GetRange(chainId, rangeId).Cancel();
         await CloseAsync(rangeId, next);
+    }
+
+    /// <summary>Starts a range whose post failed halfway, because its grain ignores commands until then.</summary>
+    private async Task EnsureStartedAsync(OpenRange range)
+    {
+        RangeReport report = await grains.GetRange(chainId, range.Id).GetReport();
+        if (report.State == RangeState.Unknown) await StartAsync(range);
     }
 
     /// <remarks>The epoch keeps sequence numbers above those of previous activations, whose messages may still arrive.</remarks>

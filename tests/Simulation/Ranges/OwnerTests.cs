@@ -157,6 +157,18 @@ public sealed class OwnerTests
     }
 
     [Fact]
+    public void Range_whose_start_failed_is_reported_as_canceled_after_its_cancellation()
+    {
+        _world.Disk.Unwritable.Add("syncrange");
+        Assert.ThrowsAny<OrleansException>(() => Post("a"));
+        _world.Disk.Unwritable.Clear();
+        foreach (GrainId grain in _world.Silo.ActiveGrains.Where(static g => g.Type == GrainType.Create("syncrange")).ToArray())
+            _world.Silo.Lose(grain);
+
+        Assert.Equal(RangeState.Cancelled, Cancel(Post("a"), "a"));
+    }
+
+    [Fact]
     public void Owner_whose_first_post_failed_is_persisted_by_its_second()
     {
         string id = Post("a");
