@@ -40,9 +40,8 @@ internal sealed class ChunkFetcher(
         _hasChunks = true;
         ChunkStatus status = await RequestAsync(
             new ChunkDemand(streamId, query.Caller, Plan.Chunks) { AnchorRanks = Plan.AnchorRanks, Heads = bounds.Heads });
-        if (status.State != ChunkState.Conflict || !bounds.IsFollowed(wanted)) return Plan.Apply(status);
+        if (status.State != ChunkState.Conflict || !bounds.MayBeReplaced(wanted)) return Plan.Apply(status);
 
-        // At these heights, the fleet's backfill replaces stored blocks of a dead branch.
         Plan.Clear();
         return AwaitBackfill(wanted, bounds);
     }

@@ -191,6 +191,22 @@ public sealed class StreamTests
         }
     }
 
+    [Fact]
+    public void Stream_waits_while_the_backfill_of_a_reorg_has_not_reached_the_blocks_below_the_first_followed_one()
+    {
+        StreamWorld world = new(static plan => plan with { Peers = [] });
+        StreamCaller caller = world.Open(Tip - 100, to: null, HeadTag.Safe);
+        world.Until(() => caller.Next > world.Safe);
+        world.Reorg(depth: 20);
+        world.Grow(100);
+        world.Pass(120);
+
+        world.World.Add(Honest());
+
+        world.Until(() => caller.Failure is not null || caller.Next > world.Safe);
+        Assert.Null(caller.Failure);
+    }
+
     /// <param name="oldestOutput">If it is above the blocks, the administrator's anchor must verify them.</param>
     [Theory]
     [InlineData(0)]

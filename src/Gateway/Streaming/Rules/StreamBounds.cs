@@ -20,6 +20,9 @@ internal sealed record StreamBounds(ulong? Ceiling, BlockId[] Heads)
     /// <summary>The lowest height whose gaps the fleet's backfill fills; null if it fills none.</summary>
     public ulong? FollowedFrom { get; init; }
 
+    /// <summary>True while blocks below the unsafe head are missing. Those below the gap may have been reorged out.</summary>
+    public bool HasGap { get; init; }
+
     /// <summary>The status of the chain, which includes why its backfill is stalled; empty if it is at the tip.</summary>
     public string BackfillStatus { get; init; } = "";
 
@@ -43,6 +46,7 @@ internal sealed record StreamBounds(ulong? Ceiling, BlockId[] Heads)
         return new StreamBounds(head?.Number, trusted)
         {
             Unsafe = tip,
+            HasGap = tip is not null && heads.Stored != tip,
             BackfillStatus = heads.State == FollowState.Live ? "" : heads.Text,
             FollowedFrom = !IsUnfollowed(heads) && heads.From is { } from ? Math.Max(from, genesis.Number + 1) : null,
         };
@@ -60,6 +64,9 @@ internal sealed record StreamBounds(ulong? Ceiling, BlockId[] Heads)
 
     /// <summary>Returns true if the fleet's backfill fetches a missing height.</summary>
     public bool IsFollowed(ulong number) => number >= FollowedFrom;
+
+    /// <summary>Returns true if the fleet's backfill may still replace a stored block of a dead branch.</summary>
+    public bool MayBeReplaced(ulong number) => IsFollowed(number) || HasGap;
 
     /// <summary>Returns true if the fleet's backfill fetches a missing height so soon that a chunk would be wasted.</summary>
     public bool IsBackfilledSoon(ulong number) => IsFollowed(number) && number + BackfillDistance > Unsafe?.Number;
