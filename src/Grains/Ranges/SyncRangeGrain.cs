@@ -68,6 +68,7 @@ internal sealed class SyncRangeGrain(
     private RangeKey _key;
     private long _contextSequence = -1;
     private TimeSpan _contextAt;
+    private BlockRange[] _withheld = [];
     private bool _awaitsPruning;
     private string? _diskWait;
     private string _caller = "";
@@ -148,9 +149,13 @@ internal sealed class SyncRangeGrain(
         return BuildReport();
     }
 
-    public Task SetContext(RangeContext context)
+    public async Task SetContext(RangeContext context)
     {
-        if (context.Sequence <= _contextSequence && Now - _contextAt < ContextLifetime) return Task.CompletedTask;
+        if (context.Sequence <= _contextSequence && Now - _contextAt < ContextLifetime) return;
+
+        // A context that releases heights can overtake the message that another range has stored them.
+        if (_withheld.Except(context.Withheld).Any()) await OthersStored(ended: true);
+        _withheld = context.Withheld;
         _contextSequence = context.Sequence;
         _contextAt = Now;
         _ending.ReadLimit = context.ReadLimit;
@@ -164,7 +169,6 @@ internal sealed class SyncRangeGrain(
         Step(new RangeEvent.Withheld(context.Withheld));
         Step(context.ToPeers());
         if (context.PreferredPeer is { } preferred) Step(new RangeEvent.Preferred(new PeerKey(preferred)));
-        return Task.CompletedTask;
     }
 
     public Task Deliver(ReplyBatch batch)

@@ -161,6 +161,21 @@ public sealed class ChunkTests
         }
     }
 
+    [Fact]
+    public void Chunk_does_not_fetch_the_blocks_of_a_range_whose_end_the_chain_is_still_writing()
+    {
+        GrainWorld world = Start();
+        string posted = world.Post(NewRangePost(1, 256));
+        world.Wait(world.ChainGrain.RequestChunks(Demand(0)));
+        world.Add(Honest());
+        world.Until(posted, static r => r.Stored > 0);
+
+        world.Disk.Delays["chain"] = TimeSpan.FromSeconds(3);
+        world.Until(() => world.ChainReport.Ranges is []);
+
+        Assert.Equal(256, world.Requests);
+    }
+
     private static ChunkDemand Demand(ulong stream)
     {
         BlockRange heights = new((256 * stream) + 1, 256 * (stream + 1));
