@@ -19,6 +19,20 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
     [Alias("read-part"), ResponseTimeout("00:00:30")]
     Task<ReceiptsPage> ReadPart([Immutable] ReceiptsBlockRef[] blocks);
 
+    /// <summary>
+    /// Like <see cref="ReadPart"/>, for a stream: the blocks may have any height and trust rank, and their download counts
+    /// against the caller's share.
+    /// </summary>
+    [Alias("read-for-stream"), ResponseTimeout("00:00:30")]
+    Task<ReceiptsPage> ReadForStream(StreamReceiptsRequest request);
+
+    /// <summary>
+    /// Returns false if the chain has no execution client, RPC endpoint or devp2p peer that could supply receipts, whether
+    /// reachable or not. Sends no request to any of them.
+    /// </summary>
+    [Alias("has-sources")]
+    Task<bool> HasSources();
+
     /// <summary>Scans the bloom filters of stored headers for blocks that may contain matching logs.</summary>
     [Alias("find"), ResponseTimeout("00:00:30")]
     Task<LogCandidateBlocks> Find(LogQuery query);
@@ -35,6 +49,14 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
     Task<Hash32?> LocateStored(Hash32 transaction);
 }
 
+/// <summary>A stream's request for receipts.</summary>
+/// <param name="Blocks">In ascending order, at most <see cref="GetReceiptsRequest.BlocksMax"/>.</param>
+/// <param name="Caller">Name of the stream's token. Download slots are shared equally between callers.</param>
+/// <param name="IsHistory">False if the stream has caught up, and these are the latest blocks of its head.</param>
+[GenerateSerializer, Immutable, Alias("opsync.stream-receipts-request")]
+public sealed record StreamReceiptsRequest(
+    [property: Id(0)] ReceiptsBlockRef[] Blocks, [property: Id(1)] string Caller, [property: Id(2)] bool IsHistory);
+
 /// <summary>Result of <see cref="IReceiptReaderGrain.Locate"/>. Both members are null if the transaction is absent.</summary>
 /// <param name="Block">Hash of the block that contains the transaction, or null.</param>
 /// <param name="Problem">Human-readable reason why it is unknown whether the transaction exists, or null.</param>
@@ -48,15 +70,6 @@ public static class ReceiptReaderKey
     public static IReceiptReaderGrain GetReceipts(this IGrainFactory grains, ulong chainId) =>
         grains.GetGrain<IReceiptReaderGrain>(unchecked((long)chainId));
 }
-
-/// <summary>Receipts of blocks.</summary>
-/// <param name="Lists">
-/// One list per block, in the format of <see cref="OpSync.Codec.Receipts.ReceiptList"/>; null if no client served it or it did
-/// not fit in the response.
-/// </param>
-/// <param name="Problem">Human-readable reason why lists are missing; empty if the next call will return them.</param>
-[GenerateSerializer, Immutable, Alias("opsync.receipts-page")]
-public sealed record ReceiptsPage([property: Id(0)] byte[]?[] Lists, [property: Id(1)] string Problem = "");
 
 /// <summary>Query for blocks that may contain matching logs.</summary>
 /// <param name="First">Lowest height.</param>

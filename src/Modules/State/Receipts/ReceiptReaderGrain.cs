@@ -48,6 +48,16 @@ internal sealed class ReceiptReaderGrain(
         return await provider.ReadAsync(ChainId, blocks, SearchAsync);
     }
 
+    public async Task<ReceiptsPage> ReadForStream(StreamReceiptsRequest request)
+    {
+        ReceiptsPage page = await ReadPart(request.Blocks);
+        return page.Problem.Length == 0 ? page : page with { Fault = ReceiptsFault.Unavailable };
+    }
+
+    public async Task<bool> HasSources() => stores.EndpointsOf(ChainId).Any()
+        || (await GrainFactory.GetChain(ChainId).GetReport()).SourceIds.Any(
+            static id => EndpointKey.Is(id) || ExecutionKey.Is(id) || NodeSourceKey.Is(id));
+
     public async Task<LogCandidateBlocks> Find(LogQuery query)
     {
         IBlockStore store =
