@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Starts the cluster of docs/guide/cluster.md in the background, on loopback: a peer with the sample chain, two silos and a gateway.
+# Starts the cluster of docs/guide/cluster.md in the background, on loopback: two silos, a gateway, and a peer and an
+# RPC endpoint with the sample chain.
 # Needs opsync on the PATH, and an empty PostgreSQL database in OPSYNC_POSTGRES.
 set -euo pipefail
 : "${OPSYNC_POSTGRES:?Set it to the connection string of an empty PostgreSQL database}"
@@ -11,11 +12,14 @@ fi
 mkdir -p "$directory"
 cd "$directory"
 
+# The endpoint stops when its input ends. A pipe that is open for reading and writing never ends.
+mkfifo input
+
 # start NAME ARGUMENT...: starts opsync, and waits until it prints its address, which it does once it is ready.
 start() {
   local name=$1 deadline=$((SECONDS + 240))
   shift
-  opsync "$@" </dev/null >"$name.out" 2>"$name.log" &
+  opsync "$@" <>input >"$name.out" 2>"$name.log" &
   echo $! >"$name.pid"
   until [ -s "$name.out" ]; do
     if ! kill -0 $! 2>/dev/null || [ $SECONDS -ge $deadline ]; then
@@ -27,13 +31,20 @@ start() {
   echo "$name is running"
 }
 
-anchor=$(opsync demo-chain --rollup rollup.json --data-dir peer --blocks 2000 --profile small | cut -d ' ' -f 1)
-start peer serve --rollup rollup.json --data-dir peer --listen /ip4/127.0.0.1/tcp/0 --serve-rate 1000
+# With a block every 5 minutes, the chain spans a week.
+chain=(--rollup rollup.json --data-dir peer)
+anchor=$(opsync demo-chain "${chain[@]}" --blocks 2000 --block-ms 300000 --profile small --receipts | cut -d ' ' -f 1)
+start peer serve "${chain[@]}" --listen /ip4/127.0.0.1/tcp/0 --serve-rate 1000
+start endpoint demo-peer "${chain[@]}" --role endpoint
 
-# The low rate leaves time to kill a silo during a range.
+# Receipts come from the endpoint, and blocks from the peer, whose low rate leaves time to kill a silo during a range.
 cat >opsync.json <<END
 {
-  "chains": [{ "name": "sample", "rollup": "rollup.json", "anchors": ["$anchor"], "peers": ["$(head -n 1 peer.out)"] }],
+  "chains": [{
+    "name": "sample", "rollup": "rollup.json", "anchors": ["$anchor"],
+    "peers": ["$(head -n 1 peer.out)"], "endpoints": ["$(head -n 1 endpoint.out)"]
+  }],
+  "fetch": { "prefer": "p2p" },
   "p2p": { "listen": ["none"], "peerRate": 100 },
   "cluster": { "address": "127.0.0.1", "secret": "$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')" }
 }

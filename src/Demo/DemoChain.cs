@@ -15,9 +15,9 @@ public static class DemoChain
     /// <param name="rollup">Path to write the rollup config to.</param>
     /// <returns>The latest block and the total size of all payloads.</returns>
     public static async Task<(BlockId Tip, long SszBytes)> WriteAsync(
-        string rollup, string dataDir, int blocks, SampleProfile profile, CancellationToken cancellationToken)
+        string rollup, string dataDir, int blocks, SampleChainOptions options, CancellationToken cancellationToken)
     {
-        SampleChain chain = new(new SampleChainOptions { Profile = profile });
+        SampleChain chain = new(options);
         await File.WriteAllBytesAsync(rollup, RollupConfig.Write(chain.Spec), cancellationToken);
         await using DataDirectory store = DataDirectory.OpenWriter(dataDir, ChainIdentity.Of(chain.Spec));
         PayloadResponseReader reader = new(chain.Spec);

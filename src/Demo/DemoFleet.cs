@@ -31,14 +31,19 @@ public sealed class DemoFleet : IAsyncDisposable
     /// </summary>
     public const int OldBlocks = 2_000;
 
+    private const string NoEndpoints = "\"endpoints\": []";
+
     private readonly List<DemoProcess> _processes = [];
     private readonly List<DemoEngine> _clients = [];
     private DataDirectory? _sequencerStore;
     private DemoOpNode? _source;
     private DemoOpNode? _opNode;
+    private DemoEndpoint? _endpoint;
     private string _directory = "";
 
     private string Rollup => Path.Combine(_directory, "rollup.json");
+
+    private string Config => Path.Combine(_directory, "opsync.json");
 
     private string SequencerData => Path.Combine(_directory, "sequencer");
 
@@ -50,7 +55,8 @@ public sealed class DemoFleet : IAsyncDisposable
         _directory = directory;
         string[] sequencer = (await StartProcessAsync(
             cancellationToken, "demo-sequencer", "--rollup", Rollup, "--data-dir", SequencerData, "--profile", "small",
-            "--block-ms", "1000", "--blocks", $"{OldBlocks + LagBlocks}", "--serves-from", $"{OldBlocks}")).Split(' ');
+            "--receipts", "--block-ms", "1000", "--blocks", $"{OldBlocks + LagBlocks}",
+            "--serves-from", $"{OldBlocks}")).Split(' ');
         if (!RollupConfig.TryRead(
             await File.ReadAllBytesAsync(Rollup, cancellationToken), out ChainSpec? chain, out string? error))
         {
@@ -66,14 +72,14 @@ public sealed class DemoFleet : IAsyncDisposable
             _clients.Add(new DemoEngine(chain.ChainId, head));
         _source = new DemoOpNode(chain, _sequencerStore.Blocks, tip.Number, client: null);
         _opNode = new DemoOpNode(chain, _sequencerStore.Blocks, tip.Number, _clients[2]);
+        _endpoint = new DemoEndpoint(chain, _sequencerStore.Blocks);
 
-        string config = Path.Combine(directory, "opsync.json");
-        await File.WriteAllTextAsync(config, $$"""
+        await File.WriteAllTextAsync(Config, $$"""
             {
               "dataDir": "data",
               "chains": [
                 { "name": "demo", "rollup": "rollup.json", "signer": "{{sequencer[1]}}", "peers": ["{{sequencer[0]}}"],
-                  "source": "{{_source.Url}}" }
+                  "source": "{{_source.Url}}", {{NoEndpoints}} }
               ],
               "nodes": [
                 { "name": "{{SyncedNode}}", "engine": "{{_clients[0].Url}}", "driver": "opsync" },
@@ -88,13 +94,25 @@ public sealed class DemoFleet : IAsyncDisposable
             }
 
             """, cancellationToken);
-        return new Uri(await StartProcessAsync(cancellationToken, "up", "--config", config));
+        return new Uri(await StartProcessAsync(cancellationToken, "up", "--config", Config));
     }
 
     /// <summary>Starts a peer that serves the sequencer's whole chain.</summary>
     /// <returns>The peer's multiaddr.</returns>
     public Task<string> StartPeerAsync(DemoRole role, CancellationToken cancellationToken) => StartProcessAsync(
         cancellationToken, "demo-peer", "--rollup", Rollup, "--data-dir", SequencerData, "--role", role.ToString());
+
+    /// <summary>Adds an RPC endpoint with all blocks and receipts to the configuration, which OpSync then reloads.</summary>
+    /// <remarks>From the start, the endpoint would supply the blocks that the demo fetches from peers.</remarks>
+    public async Task AddEndpointAsync(CancellationToken cancellationToken)
+    {
+        string config = await File.ReadAllTextAsync(Config, cancellationToken);
+        string changed = config.Replace(NoEndpoints, $"\"endpoints\": [\"{_endpoint!.Url}\"]", StringComparison.Ordinal);
+
+        // OpSync must not read a partly written file.
+        await File.WriteAllTextAsync($"{Config}.new", changed, cancellationToken);
+        File.Move($"{Config}.new", Config, overwrite: true);
+    }
 
     /// <summary>Stops the op-node of <see cref="FailoverNode"/>.</summary>
     /// <returns>The height of the last block that the op-node delivered.</returns>
@@ -113,6 +131,7 @@ public sealed class DemoFleet : IAsyncDisposable
         foreach (DemoProcess process in Enumerable.Reverse(_processes)) process.Dispose();
         if (_source is not null) await _source.DisposeAsync();
         if (_opNode is not null) await _opNode.DisposeAsync();
+        if (_endpoint is not null) await _endpoint.DisposeAsync();
         if (_sequencerStore is not null) await _sequencerStore.DisposeAsync();
         foreach (DemoEngine client in _clients) await client.DisposeAsync();
     }

@@ -27,14 +27,16 @@ public static class DemoPeer
     public static async Task RunAsync(ChainSpec chain, string dataDir, DemoRole role, CancellationToken cancellationToken)
     {
         await using DataDirectory store = DataDirectory.OpenReader(dataDir, ChainIdentity.Of(chain));
+        if (role == DemoRole.Endpoint)
+        {
+            await using DemoEndpoint endpoint = new(chain, store.Blocks);
+            await AnnounceAndWaitAsync(endpoint.Url, cancellationToken);
+            return;
+        }
+
         await using ServeNode node = await ServeAsync(
             chain, new DemoStore(store.Blocks, role, chain), role != DemoRole.OpNode, gossip: null, cancellationToken);
-        await Console.Out.WriteLineAsync(node.Addresses[0].ToString(), CancellationToken.None);
-        await Console.Out.FlushAsync(CancellationToken.None);
-
-        // Reading the console blocks its thread, and cannot be canceled.
-        Task input = Task.Run(Console.In.ReadToEnd, cancellationToken);
-        await input.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await AnnounceAndWaitAsync(node.Addresses[0].ToString(), cancellationToken);
     }
 
     internal static async Task<ServeNode> ServeAsync(
@@ -44,5 +46,15 @@ public static class DemoPeer
         return await ServeNode.StartAsync(
             new ChainRegistry([new ServedChain(chain, store)]), PeerIdentity.Create(KeyType.Secp256k1), [listen!], HighLimits,
             new SwarmOptions(), TimeProvider.System, NullLogger.Instance, cancellationToken, inBulk, gossip);
+    }
+
+    private static async Task AnnounceAndWaitAsync(string address, CancellationToken cancellationToken)
+    {
+        await Console.Out.WriteLineAsync(address, CancellationToken.None);
+        await Console.Out.FlushAsync(CancellationToken.None);
+
+        // Reading the console blocks its thread, and cannot be canceled.
+        Task input = Task.Run(Console.In.ReadToEnd, cancellationToken);
+        await input.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

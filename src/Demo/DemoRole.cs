@@ -17,4 +17,7 @@ public enum DemoRole
 
     /// <summary>Serves blocks whose contents do not match their hashes.</summary>
     Corrupt,
+
+    /// <summary>Serves blocks and receipts over JSON-RPC instead of libp2p. The chain must have receipts.</summary>
+    Endpoint,
 }

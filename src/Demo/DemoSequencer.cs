@@ -20,36 +20,27 @@ public static class DemoSequencer
 
     /// <summary>Runs until the parent process closes stdin.</summary>
     /// <param name="rollup">Path to write the rollup config to.</param>
+    /// <param name="options">The chain, without its genesis time. With a split, the earlier rollup config must exist.</param>
     /// <param name="past">Number of blocks that exist at startup.</param>
     /// <param name="withhold">
     /// Number of blocks not gossiped after the first 8. The number of the block that follows them is printed when it is gossiped.
     /// </param>
-    /// <param name="milliseconds">Block time.</param>
-    /// <param name="splitAt">
-    /// Height at which to fork from the chain of an earlier sequencer, whose rollup config already exists; null for a new chain.
-    /// </param>
     /// <param name="servesFrom">The lowest block that peers can download.</param>
     public static async Task RunAsync(
-        string rollup, string dataDir, SampleProfile profile, ulong past, ulong withhold, ulong milliseconds, ulong? splitAt,
-        ulong servesFrom, CancellationToken cancellationToken)
+        string rollup, string dataDir, SampleChainOptions options, ulong past, ulong withhold, ulong servesFrom,
+        CancellationToken cancellationToken)
     {
+        ulong milliseconds = options.BlockMilliseconds;
         ulong now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
         ulong genesis = now - (past * milliseconds / 1_000);
-        if (splitAt is not null && RollupConfig.TryRead(
+        if (options.SplitAt is not null && RollupConfig.TryRead(
             await File.ReadAllBytesAsync(rollup, cancellationToken), out ChainSpec? previous, out _))
         {
             genesis = previous.GenesisTime;
             past = (now - previous.GenesisTime) * 1_000 / milliseconds;
         }
 
-        SampleChain chain = new(new SampleChainOptions
-        {
-            Profile = profile,
-            GenesisTime = genesis,
-            BlockMilliseconds = milliseconds,
-            SplitAt = splitAt,
-            SplitSeed = 2,
-        });
+        SampleChain chain = new(options with { GenesisTime = genesis });
         await File.WriteAllBytesAsync(rollup, RollupConfig.Write(chain.Spec), cancellationToken);
         await using DataDirectory directory = DataDirectory.OpenWriter(dataDir, ChainIdentity.Of(chain.Spec));
         SqliteBlockStore store = directory.Blocks;

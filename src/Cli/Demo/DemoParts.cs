@@ -19,13 +19,20 @@ internal static class DemoParts
         Option<string> dataDir = CommonOptions.DataDir();
         Option<int> blocks = new("--blocks") { Required = true };
         Option<SampleProfile> profile = new("--profile");
-        Command command = new("demo-chain", "Generate the demo chain.") { rollup, dataDir, blocks, profile };
+        Option<ulong> blockTime = BlockMilliseconds();
+        Option<bool> receipts = Receipts();
+        Command command = new("demo-chain", "Generate the demo chain.") { rollup, dataDir, blocks, profile, blockTime, receipts };
         command.Hidden = true;
         command.SetAction(async (parsed, cancellationToken) =>
         {
+            SampleChainOptions options = new()
+            {
+                Profile = parsed.GetValue(profile),
+                BlockMilliseconds = parsed.GetValue(blockTime),
+                HasReceipts = parsed.GetValue(receipts),
+            };
             (BlockId tip, long bytes) = await DemoChain.WriteAsync(
-                parsed.GetValue(rollup)!, parsed.GetValue(dataDir)!, parsed.GetValue(blocks), parsed.GetValue(profile),
-                cancellationToken);
+                parsed.GetValue(rollup)!, parsed.GetValue(dataDir)!, parsed.GetValue(blocks), options, cancellationToken);
             await Console.Out.WriteLineAsync($"{tip} {bytes}", CancellationToken.None);
             return ExitCode.Done;
         });
@@ -60,7 +67,8 @@ internal static class DemoParts
             Description = "Number of blocks that exist at startup",
             DefaultValueFactory = _ => 100,
         };
-        Option<ulong> pause = new("--block-ms") { Description = "Milliseconds between blocks", DefaultValueFactory = _ => 2_000 };
+        Option<ulong> blockTime = BlockMilliseconds();
+        Option<bool> receipts = Receipts();
         Option<ulong> withhold = new("--withhold") { Description = "Number of blocks not gossiped after the first 8" };
         Option<SampleProfile> profile = new("--profile");
         Option<ulong?> splitAt = new("--split-at")
@@ -70,17 +78,30 @@ internal static class DemoParts
         Option<ulong> servesFrom = new("--serves-from") { Description = "The lowest block that peers can download" };
         Command command = new("demo-sequencer", "Run the demo sequencer.")
         {
-            rollup, dataDir, blocks, pause, withhold, profile, splitAt, servesFrom,
+            rollup, dataDir, blocks, blockTime, receipts, withhold, profile, splitAt, servesFrom,
         };
         command.Hidden = true;
         command.SetAction(async (parsed, cancellationToken) =>
         {
+            SampleChainOptions options = new()
+            {
+                Profile = parsed.GetValue(profile),
+                BlockMilliseconds = parsed.GetValue(blockTime),
+                HasReceipts = parsed.GetValue(receipts),
+                SplitAt = parsed.GetValue(splitAt),
+                SplitSeed = 2,
+            };
             await DemoSequencer.RunAsync(
-                parsed.GetValue(rollup)!, parsed.GetValue(dataDir)!, parsed.GetValue(profile), parsed.GetValue(blocks),
-                parsed.GetValue(withhold), parsed.GetValue(pause), parsed.GetValue(splitAt), parsed.GetValue(servesFrom),
-                cancellationToken);
+                parsed.GetValue(rollup)!, parsed.GetValue(dataDir)!, options, parsed.GetValue(blocks), parsed.GetValue(withhold),
+                parsed.GetValue(servesFrom), cancellationToken);
             return ExitCode.Done;
         });
         return command;
     }
+
+    private static Option<ulong> BlockMilliseconds() =>
+        new("--block-ms") { Description = "Milliseconds between blocks", DefaultValueFactory = _ => 2_000 };
+
+    private static Option<bool> Receipts() =>
+        new("--receipts") { Description = "Give the blocks token transfers, which 'demo-peer --role endpoint' serves" };
 }

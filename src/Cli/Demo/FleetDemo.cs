@@ -34,13 +34,18 @@ internal static class FleetDemo
         try
         {
             if (!await ShowFailoverAsync(fleet, url, cancellationToken)) return ExitCode.Incomplete;
-            if (keepRunning) await RangeDemo.RunAsync(fleet, url, admin?.Token, cancellationToken);
+            if (keepRunning)
+            {
+                await RangeDemo.RunAsync(fleet, url, admin?.Token, cancellationToken);
+                await AddEndpointAsync(fleet, url, cancellationToken);
+            }
+
             onDone();
             if (!keepRunning) return ExitCode.Done;
 
-            Terminal.WriteError("\nThe demo runs until Ctrl+C. In another terminal, stream its blocks up to the tip:");
-            await Console.Error.WriteLineAsync(
-                $"curl -N '{url}v1/chains/demo/stream?from=1&format=header'", CancellationToken.None);   // not wrapped
+            Terminal.WriteError("\nThe demo runs until Ctrl+C. In another terminal, stream its blocks and logs up to the tip:");
+            string curl = $"curl -N '{url}v1/chains/demo/stream?from=1&format=header&include=logs'";
+            await Console.Error.WriteLineAsync(curl, CancellationToken.None);   // not wrapped
             Terminal.WriteError($"Try 'opsync status --watch --gateway {url}', or open the dashboard:");
             await Console.Out.WriteLineAsync(
                 admin is not null && Terminal.MayShowSecrets ? admin.SignInLink : url.ToString(), CancellationToken.None);
@@ -51,6 +56,17 @@ internal static class FleetDemo
         {
             admin?.Delete();   // the service is killed, so it cannot do that itself
         }
+    }
+
+    /// <summary>Adds the source of receipts, and waits until streams can use it.</summary>
+    private static async Task AddEndpointAsync(DemoFleet fleet, Uri url, CancellationToken cancellationToken)
+    {
+        Terminal.WriteError("\nAdding an RPC endpoint, which serves the receipts of the chain's token transfers ...");
+        await fleet.AddEndpointAsync(cancellationToken);
+        using GatewayClient client = new(url, token: null);
+        await DemoPolling.WaitAsync<ChainDetailJson>(
+            client, "/v1/chains/demo", static c => c.UsablePeers.Any(static p => p.StartsWith("rpc:", StringComparison.Ordinal)),
+            cancellationToken);
     }
 
     /// <returns>False on timeout.</returns>

@@ -1,10 +1,10 @@
-using System.Diagnostics;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Demo;
 using OpSync.Gateway.Json;
+using static OpSync.Cli.Demo.DemoPolling;
 
 namespace OpSync.Cli.Demo;
 
@@ -12,9 +12,6 @@ namespace OpSync.Cli.Demo;
 internal static class RangeDemo
 {
     private const string Chain = "demo";
-
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <param name="token">The service's admin token, which adding a peer requires; null if it could not be stored.</param>
     public static async Task RunAsync(DemoFleet fleet, Uri url, string? token, CancellationToken cancellationToken)
@@ -47,18 +44,5 @@ internal static class RangeDemo
         string id = (await client.PostAsync<PeerReport>("/v1/peers", post, cancellationToken)).PeerId;
         await WaitAsync<ChainDetailJson>(client, $"/v1/chains/{Chain}", c => c.UsablePeers.Contains(id), cancellationToken);
         return id;
-    }
-
-    /// <summary>Polls a resource until it meets a condition, or until the timeout, and returns its last state.</summary>
-    private static async Task<T> WaitAsync<T>(
-        GatewayClient client, string path, Func<T, bool> condition, CancellationToken cancellationToken)
-    {
-        long started = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            T state = await client.GetAsync<T>(path, cancellationToken);
-            if (condition(state) || Stopwatch.GetElapsedTime(started) > StepTimeout) return state;
-            await Task.Delay(PollInterval, cancellationToken);
-        }
     }
 }

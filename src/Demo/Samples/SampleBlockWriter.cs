@@ -53,6 +53,7 @@ internal sealed class SampleBlockWriter
         FillHeader(ref random);
         _payload.Transactions.Clear();
         if (_number > 0) FillTransactions(ref random);
+        if (_options.HasReceipts) SampleReceipts.Commit(_payload, _version);
 
         byte[] ssz = _payload.ToSsz(_version);
         ExecutionPayloadView.Read(ssz, _version, out ExecutionPayloadView view);
@@ -92,7 +93,7 @@ internal sealed class SampleBlockWriter
         _payload.BlockNumber = _number;
         _payload.Timestamp = _options.GenesisTime + (_number * _options.BlockMilliseconds / 1_000);
         _payload.GasLimit = 60_000_000;
-        _payload.GasUsed = 21_000 * (ulong)_transactionCount;
+        _payload.GasUsed = SampleReceipts.GasPerTransaction * (ulong)_transactionCount;
         _payload.BaseFeePerGas = random.Next() >> 40;
         _payload.BlobGasUsed = _options.Fork >= Fork.Jovian ? random.Next() >> 44 : 0;
     }

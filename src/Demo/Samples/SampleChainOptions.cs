@@ -30,6 +30,9 @@ public sealed record SampleChainOptions
     /// <summary>State root of every block, such as that of a <see cref="SampleState"/>. Null for random roots.</summary>
     public Hash32? StateRoot { get; init; }
 
+    /// <summary>True if headers commit to <see cref="SampleReceipts"/>. False for random roots and blooms.</summary>
+    public bool HasReceipts { get; init; }
+
     /// <summary>
     /// Height (1 or more) from which content is generated from <see cref="SplitSeed"/>. Lower blocks equal those of the same
     /// options without a split. Null for no split.

@@ -1,5 +1,8 @@
+using System.Text.Json;
+using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.Receipts;
 using OpSync.Codec.Transactions;
 using OpSync.Demo.Samples;
 using Xunit;
@@ -98,6 +101,32 @@ public class SampleChainTests
             "0x15c453f052a039d3d2b8449769e182a92a62399aed6505c5712cccc151580258", chain.Genesis.Facts.Hash.ToString());
         Assert.Equal(
             "0xe7f842a9d6779bfe46dd7c4ac5cf723c7bc2ef39ad64e17ddecde1345bc6d12f", chain.Blocks(3).Last().Facts.Hash.ToString());
+    }
+
+    [Theory]
+    [InlineData(Fork.Regolith)]
+    [InlineData(Fork.Canyon)]
+    [InlineData(Fork.Jovian)]
+    public void Served_receipts_match_their_header_and_have_an_ERC20_transfer_per_transaction(Fork fork)
+    {
+        const string transfer = "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef";
+        SampleChain chain = new(new SampleChainOptions { Fork = fork, BlockBytes = 3_500, HasReceipts = true });
+        foreach (SampleBlock block in chain.Blocks(3))
+        {
+            ExecutionPayloadView.Read(block.Ssz, block.Facts.Version, out ExecutionPayloadView view);
+            JsonElement json = JsonElement.Parse(SampleJson.Receipts(view, chain.Spec));
+            Assert.Null(ReceiptJson.Read(json, out Receipt[] receipts));
+            byte[] bloom = new byte[LogsBloom.Size];
+            foreach (Receipt receipt in receipts) LogsBloom.Add(bloom, receipt.ReadLogs());
+
+            Assert.Equal(view.ReceiptsRoot, ReceiptList.ComputeRoot(receipts, hasNonces: fork >= Fork.Canyon));
+            Assert.Equal(view.LogsBloom.ToArray(), bloom);
+            Assert.Equal(view.GasUsed, receipts[^1].CumulativeGasUsed);
+            Assert.Equal(
+                Enumerable.Repeat(transfer, 6),
+                json.EnumerateArray().SelectMany(static r => r.GetProperty("logs").EnumerateArray())
+                    .Select(static log => log.GetProperty("topics")[0].ToString()));
+        }
     }
 
     [Fact]
