@@ -1,6 +1,7 @@
 using System.Text;
 using OpSync.Cli.States;
 using OpSync.Codec.Primitives;
+using OpSync.Gateway.Heights;
 using OpSync.ProcessKit;
 using OpSync.Storage;
 using OpSync.Sync.Storing;
@@ -20,7 +21,7 @@ public sealed class StateImporterTests
     {
         using TempDirectory temp = new();
         await DevnetStore.MakeAsync(temp.Path);
-        Assert.True(BlockIdOf(DevnetBlocks.Anchor, out BlockId block));
+        BlockId block = HeightParser.ParseBlock(DevnetBlocks.Anchor)!.Value;
         StateRoot root = new(block, Hash32.Parse(DevnetDump.Text["{\"root\":\"".Length..][..66]));
         int ends = 0;
         for (bool isDone = false; !isDone; ends++)
@@ -95,7 +96,4 @@ public sealed class StateImporterTests
         using MemoryStream dump = new(Encoding.UTF8.GetBytes(DevnetDump.Text));
         return await new StateImporter(store, root, GroupCountMax).RunAsync(new DumpItems(dump.ReadAsync), Token);
     }
-
-    private static bool BlockIdOf(string text, out BlockId block) =>
-        OpSync.Hosting.Configuration.BlockArgumentParser.TryBlock(text, out block);
 }

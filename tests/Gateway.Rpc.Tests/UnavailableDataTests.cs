@@ -169,6 +169,25 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Error_for_a_block_that_only_a_stream_fetched_names_the_stream_and_its_hash_stays_null()
+    {
+        await _host.StartAsync(Last, ShortScan);
+        await _host.PruneAsync(10);
+        await s_chain.StoreAsync(_host.Rpc.Directory.Blocks, Token, 4..7, TrustRank.Caller);
+        string[] includes = ["transactions", "transactions", "transactions", "receipts", "logs", "", "receipts"];
+        (string Method, string Parameters)[] calls = [.. Reads(6), ("eth_getTransactionReceipt", Report(inBlock: 6))];
+
+        foreach (((string method, string parameters), string include) in calls.Zip(includes))
+        {
+            string message = (string)(await _host.Rpc.CallAsync(Chain, method, parameters))["error"]!["message"]!;
+            if (include.Length == 0) Assert.DoesNotContain("stream", message, StringComparison.Ordinal);
+            else Assert.Contains($"/stream?from=6&to=6&format=header&include={include}", message, StringComparison.Ordinal);
+        }
+
+        Assert.Null(await _host.Rpc.ResultAsync(Chain, "eth_getBlockByHash", $"[\"{s_chain.Blocks[5].Facts.Hash}\",false]"));
+    }
+
+    [Fact]
     public async Task Earliest_is_the_lowest_stored_block()
     {
         await _host.StartAsync(Last);

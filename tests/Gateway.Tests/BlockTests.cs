@@ -85,7 +85,7 @@ public sealed class BlockTests
         await gateway.GetAsync($"{Blocks}/11", HttpStatusCode.NotFound);
         await gateway.GetAsync($"{Blocks}/{TestChain.Right.HashAt(11)}", HttpStatusCode.NotFound);
         await gateway.GetAsync($"{Blocks}/seven", HttpStatusCode.BadRequest);
-        await gateway.GetAsync($"{Blocks}/0x12", HttpStatusCode.BadRequest);
+        await gateway.GetAsync($"{Blocks}/{TestChain.Right.HashAt(7).ToString()[..^1]}", HttpStatusCode.BadRequest);
         await gateway.GetAsync($"{Blocks}/7?format=rlp", HttpStatusCode.BadRequest);
         await gateway.SendAsync(HttpMethod.Get, $"{Blocks}/7", null, HttpStatusCode.NotAcceptable, ("Accept", "image/png"));
     }

@@ -34,6 +34,25 @@ public sealed class OpenApiTests
     }
 
     [Fact]
+    public async Task Integers_have_the_standard_formats_and_posted_heights_have_64_bits()
+    {
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        JsonNode document = await gateway.GetAsync("/openapi/v1.json");
+        JsonNode schemas = document["components"]!["schemas"]!;
+
+        Assert.DoesNotContain("\"format\":\"uint", document.ToJsonString(), StringComparison.Ordinal);
+        foreach ((string name, string member, string type) in ((string, string, string)[])
+            [
+                ("RangePostJson", "first", "\"integer\""), ("RangePostJson", "last", """["null","integer"]"""),
+                ("BlockIdJson", "number", "\"integer\""), ("RangeJson", "first", "\"integer\""),
+            ])
+        {
+            JsonNode height = schemas[name]!["properties"]![member]!;
+            Assert.Equal((member, type, "int64"), (member, height["type"]?.ToJsonString(), (string?)height["format"]));
+        }
+    }
+
+    [Fact]
     public async Task Every_response_with_a_body_lists_its_media_types()
     {
         TestGateway gateway = await SharedTestGateway.GetAsync();

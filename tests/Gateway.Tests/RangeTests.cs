@@ -211,7 +211,7 @@ public sealed class RangeTests
     [InlineData("[]", 400)]
     [InlineData("{}", 400)]
     [InlineData("""{"chain":"samples","first":1,"last":2,"frist":1}""", 400)]
-    [InlineData("""{"chain":"samples","first":"1","last":2}""", 400)]
+    [InlineData("""{"chain":"samples","first":"one","last":2}""", 400)]
     [InlineData("""{"chain":"samples","first":-1,"last":2}""", 400)]
     [InlineData("""{"chain":"samples","first":1,"last":18446744073709551616}""", 400)]
     [InlineData("""{"chain":"samples","first":1,"last":18446744073709551615}""", 400)]
@@ -242,7 +242,7 @@ public sealed class RangeTests
     [InlineData("{}", "missing required fields: 'chain', 'first'")]
     [InlineData("""{"chain":"samples","first":1,"last":2,"frist":1}""", "'frist'")]
     [InlineData("""{"chain":"samples","first":-1,"last":2}""", "at $.first")]
-    [InlineData("""{"chain":"samples","first":1,"last":2,"anchor":{"number":"2","hash":"0x"}}""", "at $.anchor.number")]
+    [InlineData("""{"chain":"samples","first":1,"last":2,"anchor":{"number":"x","hash":"0x"}}""", "at $.anchor.number")]
     public async Task Invalid_body_is_explained_without_internal_type_names(string body, string words)
     {
         TestGateway gateway = await SharedTestGateway.GetAsync();
@@ -256,7 +256,9 @@ public sealed class RangeTests
     [Theory]
     [InlineData("/v1/ranges?limit=x", "limit must be a whole number from 1 to 200, not 'x'.")]
     [InlineData("/v1/chains/samples/blocks", "The parameter 'from' is missing.")]
-    [InlineData("/v1/chains/samples/blocks?from=x", "from must be a height: a whole number, 0 or more, not 'x'.")]
+    [InlineData(
+        "/v1/chains/samples/blocks?from=x",
+        "from must be a height such as 1200, 1,200 or 0x4b0, or latest, unsafe, safe or finalized, not 'x'.")]
     public async Task Invalid_parameter_is_reported_by_name(string path, string detail)
     {
         TestGateway gateway = await SharedTestGateway.GetAsync();

@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Gateway.Heights;
 using OpSync.Hosting.Configuration;
 using Xunit;
 
@@ -22,7 +23,7 @@ public sealed class BlockArgumentParserTests
     [InlineData("-1", null)]
     [InlineData("", null)]
     public void Height_is_parsed_in_common_formats(string text, ulong? expected) =>
-        Assert.Equal(expected, BlockArgumentParser.TryHeight(text, out ulong height) ? height : null);
+        Assert.Equal(expected, HeightParser.ParseNumber(text));
 
     [Theory]
     [InlineData("5:HASH", true)]
@@ -36,9 +37,9 @@ public sealed class BlockArgumentParserTests
     [InlineData("5:0x1234", false)]
     public void Block_ID_is_parsed_in_common_formats(string text, bool expected)
     {
-        Assert.Equal(
-            expected, BlockArgumentParser.TryBlock(text.Replace("HASH", Hash, StringComparison.Ordinal), out BlockId block));
-        if (expected) Assert.Equal((5ul, Hash), (block.Number % 1_000, block.Hash.ToString()));
+        BlockId? block = HeightParser.ParseBlock(text.Replace("HASH", Hash, StringComparison.Ordinal));
+        Assert.Equal(expected, block is not null);
+        if (block is { } parsed) Assert.Equal((5ul, Hash), (parsed.Number % 1_000, parsed.Hash.ToString()));
     }
 
     [Theory]

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using OpSync.Cli.Output;
 using OpSync.Codec.OpStack;
+using OpSync.Gateway.Heights;
 using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Arguments;
@@ -65,9 +66,9 @@ internal static class CommonOptions
     public static ulong ReadHeight(ArgumentResult result)
     {
         string text = result.Tokens[0].Value;
-        if (!BlockArgumentParser.TryHeight(text, out ulong height))
-            result.AddError($"'{text}' is not a block number: expected a whole number such as 109279679 or 109,279,679.");
-        return height;
+        if (HeightParser.ParseNumber(text) is { } height) return height;
+        result.AddError($"'{text}' is not a block number: expected a whole number such as 109279679 or 109,279,679.");
+        return 0;
     }
 
     /// <summary>Creates an option for peers in the formats that <see cref="NamedPeer"/> parses.</summary>

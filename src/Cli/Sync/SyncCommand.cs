@@ -6,7 +6,9 @@ using OpSync.Cli.Remote;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
+using OpSync.Gateway.Heights;
 using OpSync.Gateway.Json;
+using OpSync.Gateway.Streaming.Rules;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Identity;
@@ -26,7 +28,7 @@ internal static class SyncCommand
         Option<string[]> peers = CommonOptions.Peers("Peer to fetch blocks from");
         RpcEndpointOptions endpoints = new("Execution client or RPC provider to fetch blocks from; repeatable");
         Option<string?> to = Flag.Of<string?>("--to", "BLOCK",
-            "Sync to one block instead of a range: safe, finalized, unsafe, or the hash of a block that you trust");
+            "Sync to one block instead of a range: safe, finalized, unsafe, latest, or the hash of a block that you trust");
         Option<string?> source = Flag.Of<string?>(
             "--source", "URL", "Trusted op-node or execution client that reports the heads for --to");
         Option<string?> sourceKind = Flag.Of<string?>(
@@ -141,9 +143,10 @@ internal static class SyncCommand
         ChainLocation location, SyncPlan plan, string to, ulong? first, bool json, CancellationToken cancellationToken)
     {
         bool isHash = Hash32.TryParse(to, out _);
-        if (!isHash && to is not ("safe" or "finalized" or "unsafe"))
-            throw new UsageException($"--to '{to}' is not safe, finalized, unsafe, or a block hash: 0x and 64 hex digits.");
-        if (!isHash && plan.Source is null && (to != "unsafe" || plan.Signer is null))
+        HeadTag? head = HeightParser.ParseTag(to);
+        if (!isHash && head is null)
+            throw new UsageException($"--to '{to}' is not a block hash (0x and 64 hex digits), or {HeightParser.TagFormats}.");
+        if (!isHash && plan.Source is null && (head != HeadTag.Unsafe || plan.Signer is null))
         {
             throw new UsageException(
                 $"No source for the {to} head. Specify --source URL or a block hash; for unsafe, --signer ADDRESS also works.");

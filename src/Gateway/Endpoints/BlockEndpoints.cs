@@ -7,10 +7,12 @@ using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
+using OpSync.Gateway.Heights;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
@@ -21,6 +23,8 @@ internal static class BlockEndpoints
     private const string CallerRankAdvice = "If a complete range has it and its visibleToAll is false, read it with range=ID. "
         + "To make it visible to all, post that range with an admin token and an anchor.";
 
+    private const string BoundFormats = $"{HeightParser.NumberFormats}, or {HeightParser.TagFormats}";
+
     private static readonly string[] BlockTypes = [BlockFormats.Wire, BlockFormats.Json, BlockFormats.Header];
     private static readonly string[] StreamTypes = [BlockFormats.Archive, BlockFormats.Lines];
 
@@ -29,17 +33,20 @@ internal static class BlockEndpoints
         RouteGroupBuilder group = routes.MapGroup("/chains/{chain}/blocks").WithTags("blocks");
         group.MapGet("/{block}", ShowAsync).RequireAuthorization(Policies.Read)
             .Produces(200, contentType: BlockFormats.Ssz, additionalContentTypes: BlockTypes)
-            .Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406, 409, 503)
+            .Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406, 409, 422, 503)
             .WithName("showBlock")
-            .WithSummary("Returns a block by height or hash, in the format selected by Accept or 'format'.")
-            .WithDescription("With range=ID, reads from that range: 503 while it is running, and 404 once the block is pruned.");
+            .WithSummary("Returns a block by height, tag or hash, in the format selected by Accept or 'format'.")
+            .WithDescription(
+                $"'block' is a hash, {BoundFormats}. "
+                    + "With range=ID, reads from that range: 503 while it is running, and 404 once the block is pruned.");
         group.MapGet("", DownloadAsync).RequireAuthorization(Policies.Read).WithMetadata(new DisableRequestTimeoutAttribute())
             .Produces(200, contentType: BlockFormats.SszStream, additionalContentTypes: StreamTypes)
-            .WithProblems(400, 404, 406, 409, 410, 503)
+            .WithProblems(400, 404, 406, 409, 410, 422, 503)
             .WithName("streamBlocks")
             .WithSummary("Downloads stored blocks in ascending order from 'from' to 'to'.")
             .WithDescription(
-                "A response with 'to' or range=ID has every requested block, or it fails: with an error status, or by an "
+                $"Each of 'from' and 'to' is {BoundFormats}. "
+                    + "A response with 'to' or range=ID has every requested block, or it fails: with an error status, or by an "
                     + "aborted connection. "
                     + "To read a posted range, poll it until its state is complete, and pass range=ID before its readableUntil. "
                     + "404: a requested block is not stored. "
@@ -55,53 +62,60 @@ internal static class BlockEndpoints
     private static async Task<IResult> ShowAsync(
         string chain, string block, [AllowedValues("ssz", "wire", "json", "header")] string? format,
         string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        PayloadSource payloads, BlockLoader loader, OnDemandBlocks onDemand)
+        PayloadSource payloads, BlockLoader loader, OnDemandBlocks onDemand, StoredHeads heads)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format, stream: false) is not { } blockFormat) return UnsupportedFormat(format);
-        IBlockReaderGrain reader = grains.GetReader(found.ChainId);
-        Func<Task<ServedBlock?>> read;
-        bool byHash = block.StartsWith("0x", StringComparison.Ordinal);
-        if (byHash)
+        bool byHash = Hash32.TryParse(block, out Hash32 hash);
+        ulong? height = byHash ? null : HeightParser.ParseNumber(block);
+        HeadTag? tag = HeightParser.ParseTag(block);
+        if (!byHash && tag is null && height is not < long.MaxValue)
+            return Problem.Bad("bad-block", $"Invalid block. Expected a hash (0x and 64 hex digits), {BoundFormats}.");
+        if (range is not null && height is null)
+            return Problem.Bad("bad-block", "A block of a range must be specified by its height.");
+        if (tag is not null)
         {
-            if (!Hash32.TryParse(block, out Hash32 hash))
-                return Problem.Bad("bad-block", "Invalid block. Expected a hash (0x and 64 hex digits) or a decimal height.");
-            if (range is not null) return Problem.Bad("bad-block", "A block of a range must be specified by its height.");
-
-            await onDemand.FetchAsync(found.Spec, hash);
-
-            // Do not serve non-canonical blocks, or blocks trusted only by a caller, by hash either.
-            read = async () => await payloads.GetByHashAsync(found.ChainId, hash) is { } one
-                && await reader.GetRank(one.Block) is not null ? one : null;
+            (BlockId? head, IResult? fault) = await heads.FindAsync(found, tag.Value);
+            if (head is null) return fault!;
+            hash = head.Value.Hash;
         }
-        else
+
+        Func<Task<ServedBlock?>> read = ReadByHashAsync;
+        if (height is { } number)
         {
-            if (!ulong.TryParse(block, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
-                return Problem.Bad("bad-block", "Invalid block. Expected a decimal height or a hash.");
             BlockPageQuery query = new(number, number, 1, int.MaxValue);
             if (range is not null)
             {
                 if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
                     return RangeEndpoints.NoRange(range);
-                if (number < owner.First || number > owner.Last)
-                    return Problem.Bad("bad-block", $"The range is from {owner.First} to {owner.Last}.");
-                if (!IsReadable(owner)) return NotProven(owner);
+                if (FindRangeFault(owner, number) is { } fault) return fault;
                 query = query.Within(owner);
             }
 
-            await onDemand.FetchAsync(found.Spec, number);
             read = async () => await payloads.ReadAsync(found.ChainId, query) is [{ } one] ? one : null;
         }
 
+        await (height is null ? onDemand.FetchAsync(found.Spec, hash) : onDemand.FetchAsync(found.Spec, height.Value));
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(Caller.Of(context), blockFormat, read, context.RequestAborted);
         if (loaded is null) return Busy();
-        if (loaded.Block is not { } stored)
-        {
-            string advice = range is null ? $" {CallerRankAdvice}" : "";
-            return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.{advice}");
-        }
+        return loaded.Block is { } stored
+            ? await SendAsync(context, found, stored, blockFormat, byHash)
+            : NotShown(found, block, height, blockFormat, hasRange: range is not null);
 
-        return await SendAsync(context, found, stored, blockFormat, byHash);
+        // Do not serve non-canonical blocks, or blocks trusted only by a caller, by hash either.
+        async Task<ServedBlock?> ReadByHashAsync()
+        {
+            if (await payloads.GetByHashAsync(found.ChainId, hash) is not { } one) return null;
+            height = one.Block.Number;   // for the error
+            return await grains.GetReader(found.ChainId).GetRank(one.Block) is not null ? one : null;
+        }
+    }
+
+    private static IResult? FindRangeFault(RangeReport range, ulong number)
+    {
+        if (number < range.First || number > range.Last)
+            return Problem.Bad("bad-block", $"The range is from {range.First} to {range.Last}.");
+        return IsReadable(range) ? null : NotProven(range);
     }
 
     private static async Task<IResult> SendAsync(
@@ -126,33 +140,39 @@ internal static class BlockEndpoints
     }
 
     private static async Task<IResult> DownloadAsync(
-        string chain, ulong from, ulong? to, bool? follow, [AllowedValues("ssz", "wire", "json", "header")] string? format,
+        string chain, string from, string? to, bool? follow, [AllowedValues("ssz", "wire", "json", "header")] string? format,
         string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        BlockDownload download, PayloadSource payloads, BlockLoader loader, OnDemandBlocks onDemand)
+        BlockDownload download, PayloadSource payloads, BlockLoader loader, OnDemandBlocks onDemand, StoredHeads heads)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format, stream: true) is not { } blockFormat) return UnsupportedFormat(format);
-        // It would otherwise default to 0.
-        if (context.Request.Query["from"].ToString().Length == 0) return Problem.Bad("bad-range", "from is missing.");
-        if (from >= long.MaxValue) return Problem.Bad("bad-range", $"from {from} exceeds the maximum block height.");
-        if (to < from) return Problem.Bad("bad-range", $"from {from} is above to {to}.");
-        if (follow == true) return CannotFollow(found, from, to, blockFormat);
-        await onDemand.FetchAsync(found.Spec, from);
+        (ulong first, IResult? fromFault) = await ResolveAsync(nameof(from), from, found, heads);
+        if (fromFault is not null) return fromFault;
+        ulong? last = null;
+        if (!string.IsNullOrEmpty(to))
+        {
+            (ulong height, IResult? toFault) = await ResolveAsync(nameof(to), to, found, heads);
+            if (toFault is not null) return toFault;
+            last = Math.Min(height, long.MaxValue);
+        }
+
+        if (first >= long.MaxValue) return Problem.Bad("bad-range", $"from {first} exceeds the maximum block height.");
+        if (last < first) return Problem.Bad("bad-range", $"from {first} is above to {last}.");
+        if (follow == true) return CannotFollow(found, first, last, blockFormat);
+        await onDemand.FetchAsync(found.Spec, first);
         RangeReport? completed = null;
-        ulong? last = to > long.MaxValue ? long.MaxValue : to;
         if (range is not null)
         {
             if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
                 return RangeEndpoints.NoRange(range);
-            if (to > owner.Last) return Problem.Bad("bad-range", $"to {to} is above the range, which ends at {owner.Last}.");
-            if (await FindRangeFaultAsync(owner, from, context, payloads, loader) is { } fault) return fault;
+            if (await FindRangeFaultAsync(owner, first, last, context, payloads, loader) is { } fault) return fault;
             last ??= owner.Last;
             completed = owner;
         }
-        else if (await FindMissingAsync(grains.GetReader(found.ChainId), from, last ?? from) is { } missing)
+        else if (await FindMissingAsync(grains.GetReader(found.ChainId), first, last ?? first) is { } missing)
         {
             // An empty or short response would suggest that the other blocks do not exist.
-            return NotStored(found, missing, from);
+            return NotStored(found, $"{missing}", first, last, blockFormat);
         }
 
         if (HttpMethods.IsHead(context.Request.Method))
@@ -161,23 +181,46 @@ internal static class BlockEndpoints
             return TypedResults.Empty;
         }
 
-        return await download.RunAsync(context, new BlockDownloadQuery(found, from, last, blockFormat, completed));
+        return await download.RunAsync(context, new BlockDownloadQuery(found, first, last, blockFormat, completed));
     }
 
-    private static IResult CannotFollow(GatewayChain chain, ulong from, ulong? to, BlockFormat format)
+    /// <returns>The height of a download's parameter, unless there is a problem.</returns>
+    private static async Task<(ulong Height, IResult? Fault)> ResolveAsync(
+        string name, string text, GatewayChain chain, StoredHeads heads)
     {
-        string end = to is null ? "" : $"&to={to}";
-        string streamFormat = format switch { BlockFormat.Json => "json", BlockFormat.Header => "header", _ => "ssz" };
-        return Problem.Bad(
-            "bad-follow",
-            $"A download cannot follow the chain. Use /v1/chains/{chain.Name}/stream?from={from}{end}&format={streamFormat}, "
-                + "which waits for blocks and reports reorgs. To download stored blocks or a range, omit follow=true.");
+        if (HeightParser.ParseNumber(text) is { } number) return (number, null);
+        if (HeightParser.ParseTag(text) is not { } tag)
+            return (0, Problem.Bad("bad-range", $"{name} must be {BoundFormats}, not '{CallerText.Short(text)}'."));
+        (BlockId? head, IResult? fault) = await heads.FindAsync(chain, tag);
+        return (head?.Number ?? 0, fault);
     }
 
-    private static IResult NotStored(GatewayChain chain, ulong missing, ulong from) => Problem.NotFound(
-        "no-such-block",
-        $"Block {missing} is not stored. Use /v1/chains/{chain.Name}/stream?from={from}, which fetches missing blocks and "
-            + $"waits for new ones. {CallerRankAdvice}");
+    private static IResult CannotFollow(GatewayChain chain, ulong from, ulong? to, BlockFormat format) => Problem.Bad(
+        "bad-follow",
+        $"A download cannot follow the chain. Use {StreamOf(chain, from, to, format)}, "
+            + "which waits for blocks and reports reorgs. To download stored blocks or a range, omit follow=true.");
+
+    /// <param name="height">The block's height; null if it was requested by a hash that is not stored at all.</param>
+    private static IResult NotShown(GatewayChain chain, string block, ulong? height, BlockFormat format, bool hasRange) =>
+        height is { } number && !hasRange
+            ? NotStored(chain, block, number, number, format)
+            : Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.");
+
+    private static IResult NotStored(GatewayChain chain, string missing, ulong from, ulong? to, BlockFormat format)
+    {
+        ulong genesis = chain.Spec.Genesis.Number;
+        return Problem.NotFound("no-such-block", from < genesis
+            ? $"Block {missing} is not stored, because it is below the genesis block {genesis}."
+            : $"Block {missing} is not stored as canonical, or only a stream has fetched it. "
+                + $"Use {StreamOf(chain, from, to, format)}, which fetches missing blocks and waits for new ones. "
+                + CallerRankAdvice);
+    }
+
+    private static string StreamOf(GatewayChain chain, ulong from, ulong? to, BlockFormat format)
+    {
+        string name = format switch { BlockFormat.Json => "json", BlockFormat.Header => "header", _ => "ssz" };
+        return $"{StreamHint.PathOf(chain, from, to)}&format={name}";
+    }
 
     /// <summary>Returns the lowest of the heights that is not stored, or null.</summary>
     private static async Task<ulong?> FindMissingAsync(IBlockReaderGrain reader, ulong first, ulong last)
@@ -189,8 +232,9 @@ internal static class BlockEndpoints
 
     /// <summary>Returns the reason why a range cannot be downloaded from a height, or null.</summary>
     private static async Task<IResult?> FindRangeFaultAsync(
-        RangeReport range, ulong from, HttpContext context, PayloadSource payloads, BlockLoader loader)
+        RangeReport range, ulong from, ulong? to, HttpContext context, PayloadSource payloads, BlockLoader loader)
     {
+        if (to > range.Last) return Problem.Bad("bad-range", $"to {to} is above the range, which ends at {range.Last}.");
         if (from < range.First) return Problem.Bad("bad-range", $"The range begins at {range.First}.");
         if (from > range.Last + 1) return Problem.Bad("bad-range", $"The range ends at {range.Last}.");
         if (!IsReadable(range)) return NotProven(range);

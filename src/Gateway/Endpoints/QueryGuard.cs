@@ -12,13 +12,22 @@ namespace OpSync.Gateway.Endpoints;
 /// </summary>
 internal sealed class QueryGuard(RequestDelegate next)
 {
+    /// <summary>ASP.NET Core joins repeated values with commas, so that from=1&amp;from=200 would be the height 1,200.</summary>
+    private static readonly string[] HeightNames = ["from", "to"];
+
     public Task InvokeAsync(HttpContext context)
     {
         if (context.GetEndpoint()?.Metadata.GetMetadata<Names>() is not { } names) return next(context);
         // case-insensitive, like ASP.NET Core binding
         string? unknown = context.Request.Query.Keys.FirstOrDefault(
             k => !k.StartsWith('_') && !names.All.Contains(k, StringComparer.OrdinalIgnoreCase));
-        if (unknown is null) return next(context);
+        if (unknown is null)
+        {
+            return Array.Find(HeightNames, name => context.Request.Query[name].Count > 1) is { } repeated
+                ? Problem.WriteAsync(context, StatusCodes.Status400BadRequest, "bad-range", $"{repeated} must be given once.")
+                : next(context);
+        }
+
         string known = names.All.Length == 0 ? "none" : string.Join(", ", names.All);
         return Problem.WriteAsync(
             context, StatusCodes.Status400BadRequest, "unknown-parameter",

@@ -1,10 +1,10 @@
-using System.Globalization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.StateSync;
+using OpSync.Gateway.Heights;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
@@ -39,18 +39,9 @@ internal static class StateEndpoints
         string chain, StatePostJson body, HttpContext context, GatewayChains chains, StateReportCache views, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
-        BlockId? block = null;
-        if (body.Block != "safe")
-        {
-            string[] parts = body.Block.Split(':');
-            if (parts.Length != 2 || !Hash32.TryParse(parts[1], out Hash32 hash)
-                || !ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
-            {
-                return Problem.Bad("bad-block", "block must be safe, or NUMBER:HASH with 0x and 64 hex digits.");
-            }
-
-            block = new BlockId(number, hash);
-        }
+        BlockId? block = HeightParser.ParseBlock(body.Block);
+        if (block is null && body.Block != "safe")
+            return Problem.Bad("bad-block", "block must be safe, or NUMBER:HASH with 0x and 64 hex digits.");
 
         StateSyncPostResult posted = await grains.GetStateSync(found.ChainId).Post(block, Caller.NameOf(context));
         views.Invalidate(found.ChainId);

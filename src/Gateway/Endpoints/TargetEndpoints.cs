@@ -4,9 +4,11 @@ using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
+using OpSync.Gateway.Heights;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming.Rules;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -39,11 +41,11 @@ internal static class TargetEndpoints
         if (body.First < found.Spec.Genesis.Number)
             return Problem.Bad("bad-range", $"first {body.First} is below the genesis block {found.Spec.Genesis.Number}.");
         HeadsReport heads = await grains.GetHeads(found.ChainId).GetReport();
-        (TrustRank rank, Head? head) = body.To switch
+        (TrustRank rank, Head? head) = HeightParser.ParseTag(body.To) switch
         {
-            "safe" => (TrustRank.Safe, heads.Safe),
-            "finalized" => (TrustRank.Finalized, heads.Finalized),
-            "unsafe" => (TrustRank.Signed, heads.Unsafe),
+            HeadTag.Safe => (TrustRank.Safe, heads.Safe),
+            HeadTag.Finalized => (TrustRank.Finalized, heads.Finalized),
+            HeadTag.Unsafe => (TrustRank.Signed, heads.Unsafe),
             _ => (TrustRank.Configured, null),
         };
         Hash32 hash;
@@ -61,7 +63,7 @@ internal static class TargetEndpoints
         }
         else if (!Hash32.TryParse(body.To, out hash))
         {
-            return Problem.Bad("bad-target", "to must be safe, finalized, unsafe, or a block hash: 0x and 64 hex digits.");
+            return Problem.Bad("bad-target", $"to must be a block hash (0x and 64 hex digits), or {HeightParser.TagFormats}.");
         }
         else if (!Caller.May(context.User, Policies.Admin))
         {

@@ -1,10 +1,11 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using OpSync.Codec.Primitives;
 using OpSync.Gateway.Streaming.Rules;
 
 namespace OpSync.Gateway.Heights;
 
-/// <summary>Parses heights, tags and times for all routes and commands, as users type them or copy them from other tools.</summary>
+/// <summary>Parses heights, tags and times for all routes and commands, as users type or paste them.</summary>
 internal static partial class HeightParser
 {
     /// <summary>The formats of <see cref="ParseNumber"/>, for error messages.</summary>
@@ -43,6 +44,15 @@ internal static partial class HeightParser
         "finalized" => HeadTag.Finalized,
         _ => null,
     };
+
+    /// <summary>Parses a height and a hash with a colon or spaces between them. Returns null for any other text.</summary>
+    public static BlockId? ParseBlock(string text)
+    {
+        text = text.Trim();
+        int end = text.LastIndexOfAny([':', ' ', '\t', '\n']);
+        if (end <= 0 || ParseNumber(text[..end].TrimEnd(':', ' ', '\t', '\n', '\r')) is not { } number) return null;
+        return Hash32.TryParse(text[(end + 1)..], out Hash32 hash) ? new BlockId(number, hash) : null;
+    }
 
     /// <summary>Removes digit group separators from a number. Any other text is returned unchanged.</summary>
     public static string Ungroup(string text) =>

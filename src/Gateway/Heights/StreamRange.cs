@@ -15,7 +15,7 @@ internal sealed record StreamRange(ulong From, ulong? To, bool HasTags)
 {
     /// <summary>Describes both parameters in the OpenAPI document.</summary>
     public const string Description =
-        $"'from' and 'to' are {HeightParser.BoundFormats}. With a time, 'from' is the first block at or after it, "
+        $"Each of 'from' and 'to' is {HeightParser.BoundFormats}. With a time, 'from' is the first block at or after it, "
         + "and 'to' the last block before it. ";
 
     /// <summary>Parses, resolves and validates both parameters.</summary>
@@ -38,9 +38,9 @@ internal sealed record StreamRange(ulong From, ulong? To, bool HasTags)
 
         // One report resolves both tags, so that they are in order.
         HeadsReport? heads = first is TagBound || last is TagBound ? await grains.GetHeads(chain.ChainId).GetReport() : null;
-        if (await HeightOfAsync(first, isLast: false) is not { } start) return (null, NoHead(from));
+        if (await HeightOfAsync(first, isLast: false) is not { } start) return (null, NoHead(first));
         ulong? end = last is null ? null : await HeightOfAsync(last, isLast: true);
-        if (to is not null && end is null) return (null, NoHead(to));
+        if (last is not null && end is null) return (null, NoHead(last));
 
         StreamRange range = new(start, end, HasTags: first is not NumberBound || last is not (null or NumberBound));
         return range.FindFault(spec.Genesis.Number, hasParent) is { } fault ? (null, fault) : (range, null);
@@ -54,9 +54,7 @@ internal sealed record StreamRange(ulong From, ulong? To, bool HasTags)
                 : StreamBounds.Of(heads!, head.Tag, spec.Genesis).Ceiling,
         };
 
-        IResult NoHead(string tag) => HeightParser.ParseTag(tag) != HeadTag.Unsafe && heads!.Source is null && chain.Sources is []
-            ? Problem.Refused("no-head", $"This chain has no {tag} head, because it has no trusted source. Set chains[].source.")
-            : Problem.Deferred("no-head", $"OpSync has no {tag} head yet.");
+        IResult NoHead(BlockBound tag) => StoredHeads.NoHead(chain, heads!, ((TagBound)tag).Tag);
     }
 
     /// <summary>Returns the first block at or after a time. The chain's rules also fix the times of future blocks.</summary>
@@ -64,19 +62,19 @@ internal sealed record StreamRange(ulong From, ulong? To, bool HasTags)
     {
         if (time <= spec.TimeOf(spec.Genesis.Number)) return spec.Genesis.Number;
         ulong second = (ulong)time.ToUnixTimeSeconds();
-        ulong number = spec.ExpectedNumberAt(second)!.Value + 1;
+        ulong number = second > spec.GenesisTime ? spec.ExpectedNumberAt(second - 1)!.Value + 1 : spec.Genesis.Number;
 
         // Several blocks may share the second.
-        ulong lowest = second > spec.GenesisTime ? spec.ExpectedNumberAt(second - 1)!.Value + 1 : spec.Genesis.Number;
-        while (lowest < number && spec.TimeOf(lowest) < time) lowest++;
-        return lowest;
+        ulong lastOfSecond = spec.ExpectedNumberAt(second)!.Value;
+        while (number <= lastOfSecond && spec.TimeOf(number) < time) number++;
+        return number;
     }
 
     private static BlockBound? Parse(string? text) =>
         HeightParser.ParseBound(text) is { } bound and not NumberBound { Number: >= long.MaxValue } ? bound : null;
 
     private static IResult Invalid(string name, string text) =>
-        Problem.Bad("bad-range", $"Invalid {name} '{CallerText.Short(text)}'. Expected {HeightParser.BoundFormats}.");
+        Problem.Bad("bad-range", $"{name} must be {HeightParser.BoundFormats}, not '{CallerText.Short(text)}'.");
 
     private static IResult? FindTimeFault(BlockBound first, BlockBound? last, ChainSpec spec)
     {

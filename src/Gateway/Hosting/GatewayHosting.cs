@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
@@ -18,6 +19,7 @@ using Microsoft.Net.Http.Headers;
 using OpSync.Contracts;
 using OpSync.Gateway.Dashboard;
 using OpSync.Gateway.Endpoints;
+using OpSync.Gateway.Heights;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Live;
 using OpSync.Gateway.Problems;
@@ -93,6 +95,7 @@ public static class GatewayHosting
         services.AddSingleton<BlockDownload>();
         services.AddSingleton<ChainStream>();
         services.AddSingleton<BlockLoader>();
+        services.AddSingleton<StoredHeads>();
         services.AddSingleton(new CallerBudget(() => current.CurrentValue.Limits.BlockBytes));
         services.AddSingleton<PrometheusScrape>();
         services.AddSingleton<FleetMetrics>();
@@ -105,7 +108,8 @@ public static class GatewayHosting
         services.ConfigureHttpJsonOptions(static o =>
         {
             // As strict as the generated code: a misspelled member is an error, not a default.
-            o.SerializerOptions.TypeInfoResolverChain.Insert(0, RedactedJson.Resolver);
+            IJsonTypeInfoResolver resolver = RedactedJson.Resolver.WithAddedModifier(HeightJsonConverter.Apply);
+            o.SerializerOptions.TypeInfoResolverChain.Insert(0, resolver);
             o.SerializerOptions.UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow;
             o.SerializerOptions.NumberHandling = JsonNumberHandling.Strict;
             o.SerializerOptions.RespectNullableAnnotations = true;
@@ -174,6 +178,7 @@ public static class GatewayHosting
         app.UseAuthorization();
         app.UseMiddleware<AuditLog>();
         app.UseMiddleware<QueryGuard>();
+        app.UseMiddleware<CharsetNormalizer>();
         app.UseMiddleware<BodyGuard>();
 
         RouteGroupBuilder routes = app.MapGroup("").WithHead();

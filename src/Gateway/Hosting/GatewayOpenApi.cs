@@ -78,6 +78,7 @@ internal static class GatewayOpenApi
                 "Backfills missing blocks for OP Stack nodes. Blocks are verified by hash chain to an anchor, stored and served.";
             document.Servers = [];
             ProblemOpenApi.Describe(document);
+            SignedIntegerFormats.Apply(document);
             document.Components ??= new OpenApiComponents();
             document.Components.SecuritySchemes ??= new Dictionary<string, IOpenApiSecurityScheme>();
             document.Components.SecuritySchemes[SchemeId] = new OpenApiSecurityScheme
@@ -120,6 +121,10 @@ internal static class GatewayOpenApi
 
         Type type = TypeOf(context.JsonTypeInfo);
         if (IsText(type)) schema.Type = JsonSchemaType.String;
+
+        // The library cannot detect the type of a height with a converter. Generated clients need only its form as a number.
+        if (type == typeof(ulong) && schema.Type is null or JsonSchemaType.Null)
+            schema.Type = JsonSchemaType.Integer | (context.JsonTypeInfo.Type == type ? 0 : JsonSchemaType.Null);
         if (!SharedNames.ContainsKey(type) || type.IsGenericType || schema.Required is { Count: > 0 })
             return Task.CompletedTask;
 

@@ -10,14 +10,11 @@ namespace OpSync.Gateway.Problems;
 internal static partial class BadRequestText
 {
     private const int LengthMax = 200;
-    private const string Height = "a height: a whole number, 0 or more";
 
     /// <summary>Valid values of the query parameters that ASP.NET Core parses. A test checks that the list is complete.</summary>
     private static readonly (string Name, string Allowed, Func<string, bool> Takes)[] Parameters =
     [
         ("limit", Paging.LimitAllowed, static t => int.TryParse(t, CultureInfo.InvariantCulture, out _)),
-        ("from", Height, static t => ulong.TryParse(t, CultureInfo.InvariantCulture, out _)),
-        ("to", Height, static t => ulong.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("follow", "false", static t => bool.TryParse(t, out _)),
         ("force", "true or false", static t => bool.TryParse(t, out _)),
         ("own", "true or false", static t => bool.TryParse(t, out _)),

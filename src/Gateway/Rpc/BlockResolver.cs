@@ -8,6 +8,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Payloads;
+using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Telemetry;
@@ -96,7 +97,21 @@ internal sealed class BlockResolver(
         // Blocks from the start of the followed range on are being backfilled. Without that range, only gaps may be filled.
         bool isPruned = number < call.Chain.Spec.Genesis.Number
             || ((await heads.FindAsync(call.Chain.ChainId))?.From is { } start ? number < start : runs.Length == 0);
-        return new RpcException(isPruned ? RpcError.Pruned(number) : RpcError.TryAgain($"block {number} is not stored yet"));
+        RpcError error = isPruned ? RpcError.Pruned(number) : RpcError.TryAgain($"block {number} is not stored yet");
+        return new RpcException(error with { Message = error.Message + StreamHint.ForMethod(call.Chain, call.Method, number) });
+    }
+
+    /// <summary>
+    /// Returns the end of an error message about a hash that is not served. It names the stream if the block is canonical with a
+    /// caller's rank, and is otherwise empty, because clients recognize a reorg by the exact message.
+    /// </summary>
+    public async Task<string> FindStreamHintAsync(RpcCall call, Hash32 hash)
+    {
+        ulong chainId = call.Chain.ChainId;
+        using IDisposable slot = await EnterAsync(call);
+        if ((await payloads.GetByHashAsync(chainId, hash))?.Block.Number is not { } number) return "";
+        ServedBlock[] page = await payloads.ReadAsync(chainId, new BlockPageQuery(number, number, 1, 1, IncludeCallers: true));
+        return page is [var only] && only.Block.Hash == hash ? StreamHint.ForMethod(call.Chain, call.Method, number) : "";
     }
 
     /// <summary>

@@ -68,10 +68,11 @@ internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks
         if (!TryTake()) throw new RpcException(RpcError.Busy("lookups of old transactions"));
         LocateResult reported = await grains.GetReceipts(call.Chain.ChainId).Locate(transaction);
         if (reported is { Block: null, Problem: null }) return LookupResult.Absent<TransactionLocation>();
-        return reported.Block is { } hash && await FindInBlockAsync(call, BlockSelector.Of(hash), transaction) is { } location
-            ? LookupResult.Found(location)
-            : LookupResult.Unavailable<TransactionLocation>(
-                reported.Problem ?? $"an RPC endpoint reports it in block {reported.Block}, which no stored block confirms");
+        if (reported.Block is not { } hash) return LookupResult.Unavailable<TransactionLocation>(reported.Problem!);
+        if (await FindInBlockAsync(call, BlockSelector.Of(hash), transaction) is { } found) return LookupResult.Found(found);
+        string hint = await blocks.FindStreamHintAsync(call, hash);
+        return LookupResult.Unavailable<TransactionLocation>(
+            reported.Problem ?? $"an RPC endpoint reports it in block {hash}, which no stored block confirms{hint}");
     }
 
     /// <summary>Records that a transaction is neither in a block nor in its ancestors.</summary>

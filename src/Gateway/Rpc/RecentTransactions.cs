@@ -59,7 +59,7 @@ internal sealed class RecentTransactions(
             if (block is null)
             {
                 bool isGap = id.Number > call.Chain.Spec.Genesis.Number
-                    && (await blocks.NotStoredAsync(call, id.Number)).Error != RpcError.Pruned(id.Number);
+                    && (await blocks.NotStoredAsync(call, id.Number)).Error.Code != RpcError.Pruned(id.Number).Code;
                 return (unscanned, isGap ? $"block {id.Number} is not stored yet" : null);
             }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Gateway.Heights;
 using OpSync.Gateway.Rpc;
 using OpSync.Sync.Chains;
 using OpSync.Sync.Storing;
@@ -129,7 +130,7 @@ internal sealed class FollowConfigParser(SettingValues values)
                 return (true, FollowOptions.All);
             default:
                 if (ulong.TryParse(
-                    JsonText.WholeNumber(text) ?? BlockArgumentParser.Ungroup(text),
+                    JsonText.WholeNumber(text) ?? HeightParser.Ungroup(text),
                     NumberStyles.None, CultureInfo.InvariantCulture, out ulong depth))
                 {
                     return (true, depth);

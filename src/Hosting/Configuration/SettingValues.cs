@@ -8,6 +8,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Heights;
 
 namespace OpSync.Hosting.Configuration;
 
@@ -521,7 +522,7 @@ internal sealed partial class SettingValues
     private static IReadOnlyList<string> Normalize(SettingKind kind, IReadOnlyList<string> given) => kind switch
     {
         SettingKind.List => ValueParser.Items(given),
-        SettingKind.Whole => [.. given.Select(static t => JsonText.WholeNumber(BlockArgumentParser.Ungroup(t.Trim())) ?? t)],
+        SettingKind.Whole => [.. given.Select(static t => JsonText.WholeNumber(HeightParser.Ungroup(t.Trim())) ?? t)],
         SettingKind.Switch => [.. given.Select(static t => t.Trim().ToLowerInvariant())],
         SettingKind.Path => [.. given.Select(Expansion.Home)],
         _ => [.. given.Select(static t => t.Trim())],

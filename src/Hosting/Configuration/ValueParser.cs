@@ -1,5 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Gateway.Heights;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
@@ -79,9 +80,8 @@ internal static class ValueParser
             .SelectMany(static t => t.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
     ];
 
-    public static BlockId Block(string option, string text) => BlockArgumentParser.TryBlock(text, out BlockId block)
-        ? block
-        : throw new UsageException(
+    public static BlockId Block(string option, string text) => HeightParser.ParseBlock(text)
+        ?? throw new UsageException(
             $"{option} '{text}' is not NUMBER:HASH, "
             + $"for example 109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83.");
 
