@@ -44,7 +44,7 @@ public sealed record GatewayLimits
     /// <summary>
     /// Memory budget for blocks held by streams and single reads, at least 16 MiB. When it is exhausted, slow streams release
     /// their part, and others wait up to <see cref="RequestTimeout"/>. The blocks that stalled callers have not read may take the
-    /// same amount again.
+    /// same amount again, and the receipts that streams have read ahead half of it.
     /// </summary>
     public long BlockBytesMax { get; init; } = 64L << 20;
 
@@ -83,4 +83,6 @@ public sealed record GatewayLimits
     internal (long Total, long PerCaller) Subscribers => (SubscribersMax, CallerSubscribersMax);
 
     internal (long Total, long PerCaller) BlockBytes => (BlockBytesMax, CallerBlockBytesMax);
+
+    internal (long Total, long PerCaller) ReceiptBytes => (BlockBytesMax / 2, CallerBlockBytesMax / 2);
 }

@@ -5,8 +5,11 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.Receipts;
 using OpSync.Gateway.Payloads;
+using OpSync.Gateway.Rpc.Logs;
 using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Members;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.SiloKit;
@@ -76,6 +79,7 @@ public sealed class BlockSchemaTests
             RecordWriter records = new(context, chain, format, TimeProvider.System);
             records.WriteBlock(new ServedBlock(block.Id, block.ParentHash, block.Timestamp, TestChain.Right.WireAt(1), null));
             await records.SendReorgAsync(block.Id);
+            await records.SendHeadsAsync(new StreamHeads(block.Id, null, HasCaughtUp: true));
             await records.SendProgressAsync(1, to: null, waitsFor: null);
             await records.SendProgressAsync(1, to: 2, "A reason.");
             await records.SendEndAsync(block.Id);
@@ -87,9 +91,42 @@ public sealed class BlockSchemaTests
         JsonNode[] examples = [.. content["examples"]!.AsObject().Select(static e => e.Value!["value"]!)];
         Assert.All([written, examples], records =>
         {
-            Assert.Equal(["block", "reorg", "progress", "end", "error"], records.Select(static r => $"{r["type"]}").Distinct());
+            Assert.Equal(
+                ["block", "reorg", "heads", "progress", "end", "error"], records.Select(static r => $"{r["type"]}").Distinct());
             Assert.Empty(records.SelectMany(record => validator.FindErrors(content["schema"]!, record)));
         });
+    }
+
+    [Fact]
+    public async Task Transactions_receipts_and_logs_of_real_blocks_match_the_schema()
+    {
+        OpenApiValidator validator = await OpenAsync();
+        JsonNode schema = validator.ContentOf(StreamRoute, BlockFormats.Lines)["schema"]!;
+        StreamIncludes content = new() { HasTransactions = true, HasReceipts = true, Logs = LogFilter.Of([], []) };
+        byte[] log = [0xf8, 56, 0x94, .. new byte[20], 0xe1, 0xa0, .. new byte[32], 0x80];
+
+        IEnumerable<RealBlock> blocks = RealBlock.Names.Select(static row => RealBlock.Load(row.Data));
+        foreach (RealBlock block in blocks.DistinctBy(static b => b.Version))
+        {
+            Receipt[] receipts =
+            [
+                .. block.Payload.Transactions.Select(t => t.Span[0] == 0x7e
+                    ? new Receipt(0x7e, true, 0, log, DepositNonce: 7, DepositVersion: 1) : new Receipt(2, true, 0, log)),
+            ];
+            ArrayBufferWriter<byte> target = new();
+            ServedBlock stored = Store(block) with { Receipts = ReceiptList.Write(receipts) };
+            using BlockRecordEncoder encoder = new(target, block.Chain, stored, BlockFormat.Header, content);
+            for (bool isComplete = false; !isComplete;) isComplete = encoder.WritePart();
+
+            JsonNode record = JsonNode.Parse(target.WrittenSpan)!;
+            Assert.Empty(validator.FindErrors(schema, record));
+            Assert.Equal(receipts.Length, record["logs"]!.AsArray().Count);
+
+            // Before Canyon, the receipts root does not cover the nonce.
+            string? nonce = block.Version == PayloadVersion.V1 ? null : "0x7";
+            Assert.Equal(nonce, (string?)record["transactions"]![0]!["nonce"]);
+            Assert.Equal(nonce, (string?)record["receipts"]![0]!["depositNonce"]);
+        }
     }
 
     private static async Task<OpenApiValidator> OpenAsync() =>
@@ -97,11 +134,12 @@ public sealed class BlockSchemaTests
 
     private static JsonNode Write(RealBlock block, BlockFormat format, byte[]? signature = null)
     {
-        ServedBlock stored = new(
-            new BlockId(block.Number, block.Hash), block.Payload.ParentHash, block.Payload.Timestamp,
-            PayloadResponse.Encode(block.Ssz, block.Version), signature);
         ArrayBufferWriter<byte> target = new();
-        BlockFormatWriter.Write(target, block.Chain, stored, format);
+        BlockFormatWriter.Write(target, block.Chain, Store(block) with { Signature = signature }, format);
         return JsonNode.Parse(target.WrittenSpan)!;
     }
+
+    private static ServedBlock Store(RealBlock block) => new(
+        new BlockId(block.Number, block.Hash), block.Payload.ParentHash, block.Payload.Timestamp,
+        PayloadResponse.Encode(block.Ssz, block.Version), null);
 }

@@ -24,7 +24,7 @@ public static class ReceiptJson
     public static void Write(
         Utf8JsonWriter writer, ExecutionPayloadView payload, ChainSpec chain, IReadOnlyList<Receipt> receipts, int? only = null)
     {
-        BlockContext context = new(L1Fees.From(payload, chain), TimeDeposit.TimeOf(payload), GasRefunds.Read(payload));
+        BlockContext context = BlockContext.Of(payload, chain);
         ulong gas = 0;
         int logs = 0;
         if (only is null) writer.WriteStartArray();
@@ -36,6 +36,41 @@ public static class ReceiptJson
         }
 
         if (only is null) writer.WriteEndArray();
+    }
+
+    /// <summary>Writes the part of a receipt before its first log. With this, a large receipt can be written in parts.</summary>
+    /// <param name="transaction">Hash of the transaction.</param>
+    /// <param name="index">Index of the transaction in the block.</param>
+    /// <param name="gasBefore">Cumulative gas of the previous receipt.</param>
+    public static void WriteStart(
+        Utf8JsonWriter writer, BlockId block, in Receipt receipt, Hash32 transaction, int index, ulong gasBefore)
+    {
+        writer.WriteStartObject();
+        writer.WriteData("blockHash"u8, block.Hash);
+        writer.WriteQuantity("blockNumber"u8, block.Number);
+        writer.WriteData("transactionHash"u8, transaction);
+        writer.WriteQuantity("transactionIndex"u8, (ulong)index);
+        writer.WriteQuantity("type"u8, (ulong)receipt.Type);
+        writer.WriteQuantity("status"u8, receipt.IsSuccess ? 1UL : 0);
+        writer.WriteQuantity("cumulativeGasUsed"u8, receipt.CumulativeGasUsed);
+        writer.WriteQuantity("gasUsed"u8, receipt.CumulativeGasUsed - gasBefore);
+        Span<byte> bloom = stackalloc byte[LogsBloom.Size];
+        bloom.Clear();
+        LogsBloom.Add(bloom, receipt.ReadLogs());
+        writer.WriteData("logsBloom"u8, bloom);
+        writer.WriteStartArray("logs"u8);
+    }
+
+    /// <summary>Writes the part of a receipt after its last log.</summary>
+    /// <param name="index">Index of the transaction in the block.</param>
+    public static void WriteEnd(
+        Utf8JsonWriter writer, ExecutionPayloadView payload, in Receipt receipt, int index, in BlockContext context)
+    {
+        writer.WriteEndArray();
+        if (TransactionView.TryRead(payload.Transactions[index], out TransactionView transaction))
+            WriteOfTransaction(writer, transaction, payload, receipt, context.Fees);
+        if (context.Refunds.TryGetValue((ulong)index, out ulong refund)) writer.WriteQuantity("opGasRefund"u8, refund);
+        writer.WriteEndObject();
     }
 
     /// <summary>Logs of a receipt.</summary>
@@ -141,35 +176,13 @@ public static class ReceiptJson
         Utf8JsonWriter writer, ExecutionPayloadView payload, in Receipt receipt, int index, ulong gasBefore, int logsBefore,
         in BlockContext context)
     {
-        ReadOnlySpan<byte> bytes = payload.Transactions[index];
-        Hash32 hash = Keccak256.Hash(bytes);
+        Hash32 hash = Keccak256.Hash(payload.Transactions[index]);
         BlockId block = new(payload.BlockNumber, payload.BlockHash);
-        writer.WriteStartObject();
-        writer.WriteData("blockHash"u8, block.Hash);
-        writer.WriteQuantity("blockNumber"u8, block.Number);
-        writer.WriteData("transactionHash"u8, hash);
-        writer.WriteQuantity("transactionIndex"u8, (ulong)index);
-        writer.WriteQuantity("type"u8, (ulong)receipt.Type);
-        writer.WriteQuantity("status"u8, receipt.IsSuccess ? 1UL : 0);
-        writer.WriteQuantity("cumulativeGasUsed"u8, receipt.CumulativeGasUsed);
-        writer.WriteQuantity("gasUsed"u8, receipt.CumulativeGasUsed - gasBefore);
-        Span<byte> bloom = stackalloc byte[LogsBloom.Size];
-        bloom.Clear();
-        LogsBloom.Add(bloom, receipt.ReadLogs());
-        writer.WriteData("logsBloom"u8, bloom);
-        writer.WriteStartArray("logs"u8);
+        WriteStart(writer, block, receipt, hash, index, gasBefore);
         for (LogReader logs = receipt.ReadLogs(); logs.TryRead(out LogView log);)
             WriteLog(writer, log, block, payload.Timestamp, context.TimestampMs, hash, index, logsBefore++);
-        writer.WriteEndArray();
-        if (TransactionView.TryRead(bytes, out TransactionView transaction))
-            WriteOfTransaction(writer, transaction, payload, receipt, context.Fees);
-        if (context.Refunds.TryGetValue((ulong)index, out ulong refund)) writer.WriteQuantity("opGasRefund"u8, refund);
-        writer.WriteEndObject();
+        WriteEnd(writer, payload, receipt, index, context);
     }
-
-    /// <summary>Block-level values shared by all of its receipts.</summary>
-    private readonly record struct BlockContext(
-        L1Fees? Fees, ulong? TimestampMs, IReadOnlyDictionary<ulong, ulong> Refunds);
 
     /// <summary>Writes what follows from the transaction.</summary>
     private static void WriteOfTransaction(
@@ -184,8 +197,11 @@ public static class ReceiptJson
         if (isPostExecution) writer.WriteData("to"u8, default(Address));
         else if (transaction.To.IsEmpty) writer.WriteNull("to"u8);
         else writer.WriteData("to"u8, transaction.To);
-        if (transaction.To.IsEmpty && hasSender && !isPostExecution)
-            writer.WriteData("contractAddress"u8, CreatedBy(sender, receipt.DepositNonce ?? transaction.Nonce));
+
+        // A deposit has no nonce of its own, so without its receipt's, the address is unknown.
+        ulong? senderNonce = transaction.Type == TransactionType.Deposit ? receipt.DepositNonce : transaction.Nonce;
+        if (transaction.To.IsEmpty && hasSender && !isPostExecution && senderNonce is not null)
+            writer.WriteData("contractAddress"u8, CreatedBy(sender, senderNonce.Value));
         else writer.WriteNull("contractAddress"u8);
         writer.WriteQuantity("effectiveGasPrice"u8, transaction.PriceAt(receipt.BaseFee ?? payload.BaseFeePerGas));
         if (receipt.BaseFee is { } baseFee) writer.WriteQuantity("baseFee"u8, baseFee);
@@ -230,5 +246,13 @@ public static class ReceiptJson
         writer.WriteString(sender.Bytes);
         writer.WriteUInt64(nonce);
         return new Address(Keccak256.Hash(rlp[..writer.Written]).Bytes[^Address.Size..]);
+    }
+
+    /// <summary>Block-level values shared by all of its receipts.</summary>
+    public readonly record struct BlockContext(L1Fees? Fees, ulong? TimestampMs, IReadOnlyDictionary<ulong, ulong> Refunds)
+    {
+        /// <summary>Reads the values from a block's transactions.</summary>
+        public static BlockContext Of(ExecutionPayloadView payload, ChainSpec chain) =>
+            new(L1Fees.From(payload, chain), TimeDeposit.TimeOf(payload), GasRefunds.Read(payload));
     }
 }

@@ -14,6 +14,9 @@ public ref struct LogReader(ReadOnlySpan<byte> items)
     /// <summary>True after the last log.</summary>
     public readonly bool IsEnd => _items.IsEnd;
 
+    /// <summary>Number of bytes that have not been read.</summary>
+    public readonly int Remaining => _items.Rest.Length;
+
     /// <summary>Reads the next log.</summary>
     /// <returns>False at the end and where it has another form.</returns>
     public bool TryRead(out LogView log)

@@ -16,6 +16,13 @@ public interface IBlockReaderGrain : IGrainWithIntegerKey
     [Alias("by-hash")]
     Task<StoredPayload?> GetByHash(Hash32 hash);
 
+    /// <summary>
+    /// Returns the stored headers of the lowest 1,024 heights of a span at most, in ascending order and of any trust rank. They
+    /// end at the first absent height. Blocks that older versions have stored have none.
+    /// </summary>
+    [Alias("headers")]
+    Task<CanonicalHeaderList> GetHeaders(BlockRange span);
+
     /// <summary>Returns the hashes of a block's ancestors, canonical or not, from its parent downward.</summary>
     /// <param name="countMax">Maximum number of hashes, 1 to 1,024. They end earlier at a block that is not stored.</param>
     [Alias("ancestors")]
@@ -70,8 +77,14 @@ public sealed record BlockPageQuery(
     [property: Id(3)] int BytesMax,
     [property: Id(5)] bool IncludeCallers = false)
 {
+    /// <summary>For fewer bytes of payloads, a query for their headers costs more than hashing their transactions.</summary>
+    public const int HeaderQueryBytesMin = 32 << 10;
+
     /// <summary>If set, the page is empty unless stored blocks link it to this block, which must not be below it.</summary>
     [Id(6)] public BlockId? Descendant { get; init; }
+
+    /// <summary>True to add the stored headers, unless the page is so small that deriving them costs less.</summary>
+    [Id(7)] public bool IncludeHeaders { get; init; }
 
     /// <summary>Returns the query for the blocks of a completed range, or this query if there is no range.</summary>
     public BlockPageQuery Within(RangeReport? range) =>
@@ -93,7 +106,19 @@ public sealed record StoredPayload(
     [property: Id(1)] Hash32 ParentHash,
     [property: Id(2)] ulong Timestamp,
     [property: Id(3)] byte[] Wire,
-    [property: Id(4)] byte[]? Signature);
+    [property: Id(4)] byte[]? Signature)
+{
+    /// <summary>The header in RLP; null unless it was requested and is stored.</summary>
+    [Id(5)] public byte[]? Header { get; init; }
+}
+
+/// <summary>Stored headers of canonical blocks.</summary>
+[GenerateSerializer, Immutable, Alias("opsync.canonical-headers")]
+public sealed record CanonicalHeaderList([property: Id(0)] CanonicalHeader[] Headers);
+
+/// <summary>The stored header of a canonical block.</summary>
+[GenerateSerializer, Immutable, Alias("opsync.canonical-header")]
+public readonly record struct CanonicalHeader([property: Id(0)] BlockId Block, [property: Id(1)] byte[] Rlp);
 
 /// <summary>Contiguous runs of durable blocks.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.islands")]

@@ -96,6 +96,7 @@ internal static class BlockEndpoints
         }
 
         await (height is null ? onDemand.FetchAsync(found.Spec, hash) : onDemand.FetchAsync(found.Spec, height.Value));
+        if (blockFormat == BlockFormat.Header) read = StoredHeaders.AddTo(read, grains.GetReader(found.ChainId));
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(Caller.Of(context), blockFormat, read, context.RequestAborted);
         if (loaded is null) return Busy();
         return loaded.Block is { } stored

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Timeouts;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Receipts;
 using OpSync.Gateway.Heights;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
@@ -25,15 +26,17 @@ internal static class StreamEndpoints
             .WithSummary("Streams every block from a height in order, fetches missing ones, and then follows the chain.")
             .WithDescription(
                 StreamRange.Description + "'parent' is the hash of your block below 'from'. "
-                    + "Nothing above 'head' is sent. Each record has a 'type': block, reorg, progress, end or error. "
+                    + "Nothing above 'head' is sent. Each record has a 'type': block, reorg, heads, progress, end or error. "
                     + "After a reorg record, drop every block above its number. Only an end record means success. "
                     + "If the connection closes without end or error, resume with 'from' and 'parent'. "
                     + "409 unknown-parent: drop your last block, and request the stream again. "
+                    + "A block comes with all of the receipts or logs that 'include' requests, or it does not come. "
                     + "Fetching missing blocks needs the scope stream, or sync.");
 
     private static async Task<IResult> StreamAsync(
         string chain, string from, string? to, string? parent, [AllowedValues("unsafe", "safe", "finalized")] string? head,
-        [AllowedValues("json", "header", "ssz")] string? format, HttpContext context, GatewayChains chains, IGrainFactory grains,
+        [AllowedValues("json", "header", "ssz")] string? format, string? include, string? address, string? topic0,
+        string? topic1, string? topic2, string? topic3, HttpContext context, GatewayChains chains, IGrainFactory grains,
         ChainStream stream, OnDemandBlocks onDemand)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
@@ -45,6 +48,11 @@ internal static class StreamEndpoints
         if (parent is not null && !Hash32.TryParse(parent, out parentHash))
             return Problem.Bad("bad-hash", "parent must be 0x and 64 hex digits.");
 
+        // The binding joins the values of a repeated parameter with commas.
+        (StreamIncludes? includes, IResult? invalid) =
+            StreamIncludeParser.Parse(blockFormat, include, address, [topic0, topic1, topic2, topic3]);
+        if (includes is null) return invalid!;
+
         (StreamRange? range, IResult? fault) = await StreamRange.ResolveAsync(from, to, parent is not null, found, grains);
         if (range is null) return fault!;
 
@@ -53,7 +61,15 @@ internal static class StreamEndpoints
         {
             Caller = Caller.NameOf(context),
             MayFetch = Caller.May(context.User, Policies.Stream) || Caller.May(context.User, Policies.Sync),
+            Includes = includes,
+            NeedsHeaders = blockFormat == BlockFormat.Header || includes.NeedsReceipts,
         };
+        if (includes.NeedsReceipts && !await grains.GetReceipts(found.ChainId).HasSources())
+        {
+            StreamStep.Fail refusal = StreamProblems.NoReceiptSource;
+            return Problem.Refused(refusal.Code, refusal.Detail);
+        }
+
         if (HttpMethods.IsHead(context.Request.Method))
         {
             context.Response.ContentType = RecordWriter.TypeOf(blockFormat);

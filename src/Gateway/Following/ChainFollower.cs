@@ -1,5 +1,7 @@
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Streaming.Rules;
@@ -28,7 +30,8 @@ internal sealed class ChainFollower
     private readonly PayloadSource _payloads;
     private readonly TimeProvider _time;
     private readonly RecentBlocks _recent = new();
-    private readonly SharedCalls<(long Sequence, ulong First, BlockId Descendant), ServedBlock[]> _reads;
+    private readonly SharedCalls<(long Sequence, ulong First, BlockId Descendant, bool HasHeaders), ServedBlock[]> _reads;
+    private readonly SharedCalls<ReceiptsBlockRef, ReceiptsPage> _receipts = new(static _ => Task.CompletedTask);
     private readonly SharedCalls<long, ChainReport> _reports;
     private long _keptBytes;
 
@@ -53,20 +56,28 @@ internal sealed class ChainFollower
 
     /// <summary>Starts or joins the read of a page. An empty result may be outdated, so it must only delay a stream.</summary>
     /// <param name="descendant">The block to which the result must link.</param>
-    public async Task<ServedPage> ReadAsync(ulong first, ulong last, BlockId descendant)
+    public async Task<ServedPage> ReadAsync(ulong first, ulong last, BlockId descendant, bool includeHeaders = false)
     {
-        ServedBlock[] blocks =
-            await _reads.JoinAsync((Heads.Sequence, first, descendant), () => ReadPageAsync(first, descendant));
+        ServedBlock[] blocks = await _reads.JoinAsync(
+            (Heads.Sequence, first, descendant, includeHeaders), () => ReadPageAsync(first, descendant, includeHeaders));
         return new ServedPage([.. blocks.TakeWhile(b => b.Block.Number <= last)]);
+    }
+
+    /// <summary>Reads receipts for a stream. The streams that have caught up share the call for a new block.</summary>
+    public Task<ReceiptsPage> ReadReceiptsAsync(StreamReceiptsRequest request)
+    {
+        return request is { IsHistory: false, Blocks: [var only] } ? _receipts.JoinAsync(only, CallAsync) : CallAsync();
+
+        Task<ReceiptsPage> CallAsync() => _grains.GetReceipts(_chainId).ReadForStream(request);
     }
 
     /// <summary>Returns the chain's anchors, which take the place of the heads if the chain is not followed.</summary>
     public async Task<Anchor[]> GetAnchorsAsync() =>
         (await _reports.JoinAsync(Heads.Sequence, () => _grains.GetChain(_chainId).GetReport())).Anchors;
 
-    private async Task<ServedBlock[]> ReadPageAsync(ulong first, BlockId descendant)
+    private async Task<ServedBlock[]> ReadPageAsync(ulong first, BlockId descendant, bool includeHeaders)
     {
-        BlockPageQuery query = PageSize.Smallest.Query(first, descendant.Number);
+        BlockPageQuery query = PageSize.Smallest.Query(first, descendant.Number) with { IncludeHeaders = includeHeaders };
         ServedBlock[] blocks = await _payloads.ReadAsync(_chainId, query with { IncludeCallers = true, Descendant = descendant });
         foreach (ServedBlock block in blocks) _recent.Add(block.Block, block.ParentHash);
         return blocks;

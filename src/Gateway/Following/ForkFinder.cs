@@ -29,6 +29,10 @@ internal sealed class ForkFinder(ulong chainId, IGrainFactory grains, RecentBloc
     public Task<ForkPoint> FindAsync(BlockId tip, BlockId head) =>
         _searches.JoinAsync((heads.Sequence, tip, head), () => SearchAsync(tip, head));
 
+    /// <summary>Returns true if stored blocks prove that two blocks are on the same branch.</summary>
+    public async ValueTask<bool> LinksAsync(BlockId lower, BlockId higher) =>
+        lower.Number <= higher.Number && await FindAncestorAsync(higher, lower.Number) == lower;
+
     private async Task<ForkPoint> SearchAsync(BlockId tip, BlockId head)
     {
         bool isReorgedOut = false;

@@ -94,6 +94,7 @@ public static class GatewayHosting
         services.AddSingleton<BlockPages>();
         services.AddSingleton<BlockDownload>();
         services.AddSingleton<ChainStream>();
+        services.AddSingleton<StreamResources>();
         services.AddSingleton<BlockLoader>();
         services.AddSingleton<StoredHeads>();
         services.AddSingleton(new CallerBudget(() => current.CurrentValue.Limits.BlockBytes));

@@ -17,5 +17,5 @@ internal sealed class GrainPayloadReader(IGrainFactory grains) : IPayloadReader
         await grains.GetReader(chainId).GetByHash(hash).WaitAsync(cancellationToken) is { } block ? ToServed(block) : null;
 
     private static ServedBlock ToServed(StoredPayload block) =>
-        new(block.Block, block.ParentHash, block.Timestamp, block.Wire, block.Signature);
+        new(block.Block, block.ParentHash, block.Timestamp, block.Wire, block.Signature) { Header = block.Header };
 }

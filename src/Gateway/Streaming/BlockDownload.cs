@@ -85,8 +85,10 @@ internal sealed class BlockDownload(
 
         return true;
 
-        Task<ServedPage> ReadAsync(PageSize limit) =>
-            payloads.ReadPooledAsync(query.Chain.ChainId, limit.Query(next, query.Last).Within(query.Range), cancellationToken);
+        Task<ServedPage> ReadAsync(PageSize limit) => payloads.ReadPooledAsync(
+            query.Chain.ChainId,
+            limit.Query(next, query.Last).Within(query.Range) with { IncludeHeaders = query.Format == BlockFormat.Header },
+            cancellationToken);
 
         bool Write(ServedBlock block)
         {

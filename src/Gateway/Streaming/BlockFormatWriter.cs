@@ -70,18 +70,24 @@ internal static class BlockFormatWriter
         }
     }
 
+    /// <summary>Writes a decoded block in the format <c>json</c> or <c>header</c>.</summary>
+    public static void WriteJson(Utf8JsonWriter json, ExecutionPayloadView payload, ServedBlock block, BlockFormat format)
+    {
+        if (format != BlockFormat.Header) PayloadJson.WriteEnvelope(json, payload);
+        else JsonSerializer.Serialize(json, HeaderOf(payload, block), GatewayJson.Default.HeaderJson);
+    }
+
     private static void WriteJson(IBufferWriter<byte> target, ChainSpec chain, ServedBlock block, BlockFormat format) =>
         StoredPayloads.Read(chain, block, payload =>
         {
             using Utf8JsonWriter json = new(target);
-            if (format != BlockFormat.Header) PayloadJson.WriteEnvelope(json, payload);
-            else JsonSerializer.Serialize(json, HeaderOf(payload, block), GatewayJson.Default.HeaderJson);
+            WriteJson(json, payload, block, format);
             return true;
         });
 
     private static HeaderJson HeaderOf(ExecutionPayloadView view, ServedBlock block)
     {
-        Hash32 root = view.Transactions.ComputeRoot();
+        Hash32 root = StoredHeaders.FindTransactionsRoot(block.Header) ?? view.Transactions.ComputeRoot();
         Span<byte> rlp = stackalloc byte[BlockHeaderView.SizeMax];
         int written = BlockHeaderView.From(view, root).Write(rlp);
         return new HeaderJson

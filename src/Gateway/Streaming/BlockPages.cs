@@ -4,6 +4,7 @@ using Microsoft.Extensions.Options;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming.Listing;
+using OpSync.Gateway.Streaming.Members;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Telemetry;
 
@@ -23,19 +24,27 @@ internal sealed class BlockPages(
     /// <summary>How long a stream may keep memory that another one waits for, and the interval for checking that.</summary>
     public static readonly TimeSpan HoldTime = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Time that a caller may need for one block before its stream releases its chunks and its receipts.</summary>
+    public static readonly TimeSpan StallTime = TimeSpan.FromSeconds(4);
+
     private readonly StalledReaders _stalled = new(() => settings.CurrentValue.Limits.BlockBytesMax, time);
 
     /// <summary>Reserves memory for a page, reads it, and sends at least its first block.</summary>
     /// <param name="wanted">The size that the previous page has returned.</param>
     /// <param name="write">Writes one block to <paramref name="target"/>, or returns false to omit the rest of the page.</param>
     /// <param name="whileReserving">Awaits a reservation that is not granted immediately, and may send records meanwhile.</param>
+    /// <param name="writeRest">
+    /// Completes and flushes a block that <paramref name="write"/> has only begun; null if it writes whole blocks. It may outlive
+    /// the page, so it must not read the stored payload.
+    /// </param>
     /// <returns>Whether any block was available, and the size for the next page.</returns>
     /// <exception cref="BudgetTimeoutException">No memory became available within the request timeout.</exception>
     public async Task<(bool HasBlocks, PageSize Next)> SendAsync(
         OpenStream stream, PipeWriter target, PageSize wanted, Func<PageSize, Task<ServedPage>> read,
-        Func<ServedBlock, bool> write, CancellationToken cancellationToken, Func<Task, Task>? whileReserving = null)
+        Func<ServedBlock, bool> write, CancellationToken cancellationToken, Func<Task, Task>? whileReserving = null,
+        Func<Task>? writeRest = null)
     {
-        Transfer transfer = new(stream, target, write, whileReserving, cancellationToken);
+        Transfer transfer = new(stream, target, write, writeRest, whileReserving, cancellationToken);
         (bool hasBlocks, PageSize next, StalledReaders.Reader? stalled) =
             await SendPageAsync(transfer, wanted.Within(budget.SpareOf(stream.Caller)), read);
         if (stalled is not null) await AwaitReaderAsync(stream, stalled);
@@ -69,10 +78,10 @@ internal sealed class BlockPages(
 
             using ServedPage page = await reading;
             transfer.Stream.EndDelay();
-            if (page.Blocks is [var large] && large.Wire.Length > size.Bytes)
+            if (page.Blocks is [var large] && large.Size > size.Bytes)
             {
                 lease?.Dispose();
-                lease = await ReserveAsync(transfer, large.Wire.Length);
+                lease = await ReserveAsync(transfer, large.Size);
             }
             else if (lease is null && page.Blocks is not [])
             {
@@ -100,13 +109,16 @@ internal sealed class BlockPages(
             if (!transfer.Write(block)) break;
             long bytes = transfer.Target.UnflushedBytes;
             stream.OnSent(block.Block.Number, bytes);
-            Task flush = FlushAsync(transfer.Target, transfer.Aborted).AsTask();
+            Task flush = transfer.WriteRest?.Invoke() ?? FlushAsync(transfer.Target, transfer.Aborted).AsTask();
             if (!flush.IsCompleted)
             {
                 stream.BeginDelay(StreamDelays.Reader);
                 while (!await CompletesSoonAsync(flush, transfer))
                 {
-                    if (MustYield() && _stalled.TryAdd(flush, bytes) is { } stalled) return stalled;
+                    // The reservation of a stalled stream's receipts ends, so its page must not keep them.
+                    bool mustRelease = MustYield() || (block.Receipts is not null && stream.HasStalledFor(StallTime));
+                    long held = transfer.WriteRest is null ? bytes : bytes + BlockRecordEncoder.HeldBytes(block);
+                    if (mustRelease && _stalled.TryAdd(flush, held) is { } stalled) return stalled;
                 }
 
                 stream.EndDelay();
@@ -188,8 +200,8 @@ internal sealed class BlockPages(
 
     /// <summary>The destination of one page.</summary>
     private sealed record Transfer(
-        OpenStream Stream, PipeWriter Target, Func<ServedBlock, bool> Write, Func<Task, Task>? WhileReserving,
-        CancellationToken Aborted)
+        OpenStream Stream, PipeWriter Target, Func<ServedBlock, bool> Write, Func<Task>? WriteRest,
+        Func<Task, Task>? WhileReserving, CancellationToken Aborted)
     {
         /// <summary>Completes when the stream must check whether another one waits for memory.</summary>
         public Task Check { get; set; } = Task.CompletedTask;

@@ -6,8 +6,11 @@ using OpSync.Contracts;
 using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
+using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming.Listing;
+using OpSync.Gateway.Streaming.Members;
+using OpSync.Gateway.Streaming.Receipts;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Views;
 
@@ -16,7 +19,7 @@ namespace OpSync.Gateway.Streaming;
 /// <summary>Sends the steps of a <see cref="StreamCursor"/> as an HTTP response of records.</summary>
 internal sealed class ChainStream(
     BlockPages pages, LocalStreamDirectory streams, PayloadSource payloads, ChainFollowers followers, IGrainFactory grains,
-    Outages outages, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<ChainStream> log)
+    StreamResources resources, Outages outages, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<ChainStream> log)
 {
     /// <summary>Interval for checking whether a progress record is due.</summary>
     private static readonly TimeSpan TickPeriod = TimeSpan.FromSeconds(2);
@@ -26,9 +29,6 @@ internal sealed class ChainStream(
 
     /// <summary>A step or a wait normally ends within a second. After this time, the last wait's reason is outdated.</summary>
     private static readonly TimeSpan ReasonLifetime = TimeSpan.FromSeconds(3);
-
-    /// <summary>Time that a caller may need for one block before its stream releases its chunks.</summary>
-    private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(4);
 
     /// <param name="hasTags">True to begin with a progress record, which has the heights of the tags.</param>
     public async Task<IResult> RunAsync(
@@ -41,7 +41,10 @@ internal sealed class ChainStream(
             CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping, stream.Ended);
         ChainFollower follower = followers.Of(query.ChainId);
         ChunkFetcher fetcher = new(query, stream.Id, follower, grains, time);
-        StreamCursor cursor = new(query, fetcher, follower, payloads, grains, time);
+        using ReceiptFetcher? receipts = query.Includes.NeedsReceipts
+            ? new ReceiptFetcher(query, chain.Spec, resources.ReceiptBudget, caller, follower, grains, time)
+            : null;
+        StreamCursor cursor = new(query, fetcher, follower, payloads, grains, time, receipts);
         RecordWriter records = new(context, chain, format, time);
 
         // Not awaited, because its last call may wait for a lost silo, and the response must end before that.
@@ -49,7 +52,7 @@ internal sealed class ChainStream(
         try
         {
             if (hasTags) await records.SendProgressAsync(query.From, query.To, waitsFor: null);
-            await new Session(context, stream, pages, cursor, records, query.To, time, stop.Token).RunAsync();
+            await new Session(context, stream, pages, cursor, records, query, resources.Threads, time, stop.Token).RunAsync();
         }
         catch (Exception e) when (stream.IsEnded && !context.RequestAborted.IsCancellationRequested && IsInterruption(e))
         {
@@ -95,13 +98,15 @@ internal sealed class ChainStream(
 
     /// <param name="stop">Ends waits, but no write, so that the error record follows a complete one.</param>
     private sealed class Session(
-        HttpContext context, OpenStream stream, BlockPages pages, StreamCursor cursor, RecordWriter records, ulong? to,
-        TimeProvider time, CancellationToken stop)
+        HttpContext context, OpenStream stream, BlockPages pages, StreamCursor cursor, RecordWriter records,
+        ChainStreamQuery query, BlockThreads threads, TimeProvider time, CancellationToken stop)
     {
         private PageSize _size = PageSize.Smallest;
         private StreamStep? _step;
         private ulong _next;
         private BlockId? _lastWritten;   // of the current page
+        private BlockRecordEncoder? _encoder;   // of a block that was only begun
+        private StreamHeads? _sentHeads;
         private Task _tick = Task.CompletedTask;
         private Task _stallCheck = Task.CompletedTask;
 
@@ -113,16 +118,20 @@ internal sealed class ChainStream(
                 _lastWritten = null;
                 Task<(bool HasBlocks, PageSize Next)> sending = pages.SendAsync(
                     stream, context.Response.BodyWriter, _size, StepAsync, Write, context.RequestAborted,
-                    reserving => AwaitWithProgressAsync(reserving, StreamDelays.Memory));
+                    reserving => AwaitWithProgressAsync(reserving, StreamDelays.Memory),
+                    query.Includes.HasMembers ? WriteRestAsync : null);
                 await ReleaseChunksIfStalledAsync(sending);
                 _size = (await sending).Next;
                 if (_lastWritten is { } last && last.Number + 1 < cursor.Next) cursor.ContinueAfter(last);
+                if (_step is StreamStep.Reorg reorg)
+                {
+                    stream.OnReorg(reorg.Ancestor.Number);
+                    await records.SendReorgAsync(reorg.Ancestor);
+                }
+
+                if (_sentHeads is not null && _step is not StreamStep.Fail) await UpdateHeadsAsync();
                 switch (_step)
                 {
-                    case StreamStep.Reorg reorg:
-                        stream.OnReorg(reorg.Ancestor.Number);
-                        await records.SendReorgAsync(reorg.Ancestor);
-                        break;
                     case StreamStep.Wait:
                         // The first record also shows the caller that its request was accepted.
                         if (!records.HasStarted) await SendProgressAsync(null);
@@ -138,15 +147,30 @@ internal sealed class ChainStream(
             }
         }
 
+        private async Task UpdateHeadsAsync()
+        {
+            _next = cursor.Next;
+            Task<StreamHeads> finding = cursor.FindHeadsAsync();
+            await AwaitWithProgressAsync(finding, StreamDelays.Response);
+            await SendHeadsAsync(await finding);
+        }
+
+        private async Task SendHeadsAsync(StreamHeads heads)
+        {
+            if (heads == _sentHeads) return;
+            _sentHeads = heads;
+            await records.SendHeadsAsync(heads);
+        }
+
         /// <summary>Chunks count against the caller's limit, so a stalled stream would keep its others from fetching.</summary>
         private async Task ReleaseChunksIfStalledAsync(Task sending)
         {
             while (!sending.IsCompleted && !stop.IsCancellationRequested)
             {
                 // The step is over by then, so nothing else uses the cursor.
-                if (stream.HasStalledFor(StallTime))
+                if (stream.HasStalledFor(BlockPages.StallTime))
                 {
-                    await cursor.ReleaseChunksAsync();
+                    await cursor.ReleaseAsync();
                     return;
                 }
 
@@ -163,14 +187,26 @@ internal sealed class ChainStream(
             StreamStep step = await stepping;
             stream.OnStep((step as StreamStep.Wait)?.Reason);
             _step = step is StreamStep.Send ? null : step;   // the blocks must not outlive their reservation
+
+            // The first heads record waits for the first step, whose failure is then still an HTTP status.
+            if (query.Includes.HasHeads && _sentHeads is null && step is not StreamStep.Fail)
+                await SendHeadsAsync(StreamHeads.None);
             return step is StreamStep.Send send ? new ServedPage(send.Blocks, send.Buffers) : ServedPage.Empty;
         }
 
         private bool Write(ServedBlock block)
         {
-            records.WriteBlock(block);
+            if (query.Includes.HasMembers) _encoder = records.BeginBlock(block, query.Includes);
+            else records.WriteBlock(block);
             _lastWritten = block.Block;
             return true;
+        }
+
+        private Task WriteRestAsync()
+        {
+            BlockRecordEncoder encoder = _encoder!;
+            _encoder = null;   // its receipts must not outlive their reservation
+            return records.CompleteBlockAsync(encoder, threads, stream);
         }
 
         /// <summary>Sends progress records while a task runs, because a read can take 30 s.</summary>
@@ -192,6 +228,6 @@ internal sealed class ChainStream(
         }
 
         private ValueTask SendProgressAsync(string? reason) =>
-            records.SendProgressAsync(_next, to, reason ?? (_step as StreamStep.Wait)?.Reason);
+            records.SendProgressAsync(_next, query.To, reason ?? (_step as StreamStep.Wait)?.Reason);
     }
 }

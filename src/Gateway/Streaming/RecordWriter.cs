@@ -8,6 +8,9 @@ using OpSync.Codec.Primitives;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
+using OpSync.Gateway.Rpc;
+using OpSync.Gateway.Streaming.Members;
+using OpSync.Gateway.Streaming.Listing;
 using OpSync.Gateway.Streaming.Rules;
 
 namespace OpSync.Gateway.Streaming;
@@ -25,6 +28,7 @@ internal sealed class RecordWriter(HttpContext context, GatewayChain chain, Bloc
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private long _writtenAt = time.GetTimestamp();
+    private bool _isWithinRecord;   // a block record is incomplete, so no other record can follow
 
     public bool HasStarted { get; private set; }
 
@@ -51,6 +55,41 @@ internal sealed class RecordWriter(HttpContext context, GatewayChain chain, Bloc
         target.Write("}\n"u8);
     }
 
+    /// <summary>Writes a block record up to its added members. Pass the result to <see cref="CompleteBlockAsync"/>.</summary>
+    public BlockRecordEncoder BeginBlock(ServedBlock block, StreamIncludes includes)
+    {
+        PipeWriter target = Begin();
+        _isWithinRecord = true;
+        return new BlockRecordEncoder(target, chain.Spec, block, format, includes);
+    }
+
+    /// <summary>Writes the rest of a block record, flushes each part of it, and disposes the encoder.</summary>
+    /// <param name="threads">Recover the senders, which would delay other requests on the thread pool.</param>
+    public async Task CompleteBlockAsync(BlockRecordEncoder encoder, BlockThreads threads, OpenStream stream)
+    {
+        PipeWriter target = context.Response.BodyWriter;
+        using (encoder)
+        {
+            while (_isWithinRecord)
+            {
+                long before = target.UnflushedBytes;
+                bool isComplete = encoder.RecoversSenders ? await threads.RunAsync(encoder.WritePart) : encoder.WritePart();
+                _isWithinRecord = !isComplete;
+                stream.OnSentPart(target.UnflushedBytes - before);
+                await BlockPages.FlushAsync(target, context.RequestAborted);
+            }
+        }
+
+        _writtenAt = time.GetTimestamp();
+    }
+
+    public ValueTask SendHeadsAsync(StreamHeads heads) => SendAsync("heads", json =>
+    {
+        WriteHead(json, "safe", heads.Safe);
+        WriteHead(json, "finalized", heads.Finalized);
+        json.WriteBoolean("caughtUp", heads.HasCaughtUp);
+    });
+
     public ValueTask SendReorgAsync(BlockId ancestor) => SendAsync("reorg", json => WriteId(json, ancestor));
 
     public ValueTask SendEndAsync(BlockId last) => SendAsync("end", json => WriteId(json, last));
@@ -70,6 +109,12 @@ internal sealed class RecordWriter(HttpContext context, GatewayChain chain, Bloc
         if (!HasStarted)
         {
             await Problem.WriteAsync(context, failure.Status, failure.Code, failure.Detail);
+            return;
+        }
+
+        if (_isWithinRecord)
+        {
+            context.Abort();   // the caller discards the incomplete record, and resumes
             return;
         }
 
@@ -111,6 +156,19 @@ internal sealed class RecordWriter(HttpContext context, GatewayChain chain, Bloc
     {
         json.WriteNumber("number", block.Number);
         json.WriteString("hash", block.Hash.ToString());
+    }
+
+    private static void WriteHead(Utf8JsonWriter json, string name, BlockId? head)
+    {
+        if (head is not { } block)
+        {
+            json.WriteNull(name);
+            return;
+        }
+
+        json.WriteStartObject(name);
+        WriteId(json, block);
+        json.WriteEndObject();
     }
 
     private static void WriteFrameHeader(PipeWriter target, byte kind, int length)

@@ -1,8 +1,10 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
+using OpSync.Gateway.Streaming.Receipts;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Views;
 
@@ -13,9 +15,10 @@ namespace OpSync.Gateway.Streaming;
 /// Every read names a trusted descendant, a head or a chunk's anchor, and returns only blocks that link to it. Reorgs are found
 /// from hashes alone, so it does not matter whether they happened before the request.
 /// </remarks>
+/// <param name="receipts">Null unless the stream includes receipts or logs.</param>
 internal sealed class StreamCursor(
     ChainStreamQuery query, ChunkFetcher fetcher, ChainFollower follower, PayloadSource payloads, IGrainFactory grains,
-    TimeProvider time)
+    TimeProvider time, ReceiptFetcher? receipts = null)
 {
     /// <summary>Within this distance of its head, a stream has caught up, and shares its reads with the others.</summary>
     private const ulong TipDistance = 8;
@@ -33,12 +36,16 @@ internal sealed class StreamCursor(
 
     private readonly StreamPosition _position = new(query);
     private readonly IBlockReaderGrain _reader = grains.GetReader(query.ChainId);
+    private readonly StreamHeadTracker _sentHeads = new(query, follower.Forks, time);
     private PageSize _size;
     private CancellationToken _aborted;
     private HeadsReport? _heads;
     private long _headsAt;
     private StreamBounds? _sentWithin;   // on an unfollowed chain, the bounds of the last step if it has sent blocks
+    private ulong? _ceiling;   // of the last step
+    private bool _isTipAnchored;   // the last sent block links to an anchor that counts as finalized
     private bool _awaitsHead;
+    private bool _awaitsReceipts;
     private bool _hasCaughtUp;
     private long? _reorgSequence;   // of the heads with which the last reorg was found
     private TimeSpan _pollInterval = PollIntervalMin;
@@ -59,11 +66,14 @@ internal sealed class StreamCursor(
     /// <param name="aborted">Cancels a read that waits for a database connection.</param>
     public async Task<StreamStep> StepAsync(PageSize size, CancellationToken aborted)
     {
-        _size = size;
+        // A held block is read again at each step, which reveals its reorg. The blocks above it would be read in vain.
+        _size = receipts is { IsHolding: true } ? size with { Count = 1 } : size;
         _aborted = aborted;
+        _awaitsReceipts = false;
         if (_position.End is { } reached) return new StreamStep.End(reached);
         if (await ContinueRunAsync() is { } continued) return continued;
         StreamBounds bounds = await FindBoundsAsync();
+        _ceiling = bounds.Ceiling;
         _position.CheckAgainst(bounds);
         if (_position.End is { } last) return new StreamStep.End(last);
 
@@ -73,6 +83,7 @@ internal sealed class StreamCursor(
         if (step is StreamStep.Wait && bounds.Unsafe is { } head && _position.MayBeReorgedBy(head))
             step = await FindReorgAsync(head, bounds) ?? step;
         if (step is not StreamStep.Wait) _pollInterval = PollIntervalMin;
+        if (step is not StreamStep.Send && !_awaitsReceipts) receipts?.Clear();
         if (step is StreamStep.Send && IsBoundedByRuns) _sentWithin = bounds;
         return step;
     }
@@ -80,12 +91,28 @@ internal sealed class StreamCursor(
     /// <summary>Takes back the blocks of the last step above one of them, because they were not sent.</summary>
     public void ContinueAfter(BlockId sent) => _position.Rewind(sent);
 
-    /// <summary>Releases the stream's chunks between two steps. The next step requests them again.</summary>
-    public Task ReleaseChunksAsync() => fetcher.ReleaseAsync();
+    /// <summary>Returns the heads among the sent blocks. Call it after a step's records have been sent.</summary>
+    public Task<StreamHeads> FindHeadsAsync() => _sentHeads.UpdateAsync(_position, _isTipAnchored, _heads!, _ceiling);
+
+    /// <summary>Releases the stream's chunks and receipts between two steps. The next step requests them again.</summary>
+    public Task ReleaseAsync()
+    {
+        receipts?.Clear();
+        return fetcher.ReleaseAsync();
+    }
 
     /// <summary>Waits until the next step may differ, for about a second at most.</summary>
     public async Task WaitAsync()
     {
+        if (_awaitsReceipts)
+        {
+            // The receipts of a block that is reorged out never arrive.
+            Task<HeadsReport> reorg = follower.Heads.WaitAsync(_heads!);
+            await Task.WhenAny(receipts!.WaitAsync(), reorg);
+            if (reorg.IsCompleted) SetHeads(await reorg);
+            return;
+        }
+
         if (_awaitsHead)
         {
             SetHeads(await follower.Heads.WaitAsync(_heads!));
@@ -174,7 +201,8 @@ internal sealed class StreamCursor(
         if (fetcher.Plan is { Anchor: { } anchor, Current: { } chunk }
             && await ReadAsync(wanted, Math.Min(last, chunk.Heights.Last), anchor) is { Blocks: [_, ..] } fetched)
         {
-            return await AcceptAsync(fetched, anchor, hasSourceAnchor: chunk.SourceAnchor is not null, bounds);
+            Proof proof = new(anchor, HasSourceAnchor: chunk.SourceAnchor is not null, fetcher.Plan.IsAnchorFinalized);
+            return await AcceptAsync(fetched, proof, bounds);
         }
 
         BlockId[] heads = wanted == query.Genesis.Number ? [query.Genesis] : bounds.Heads;
@@ -183,7 +211,7 @@ internal sealed class StreamCursor(
             ServedPage page = await ReadBelowAsync(head, wanted, last, willWait, bounds);
             if (page.Blocks is []) continue;
             await fetcher.ReleaseAsync();
-            return await AcceptAsync(page, head, hasSourceAnchor: false, bounds);
+            return await AcceptAsync(page, new Proof(head, HasSourceAnchor: false, HasFinalizedAnchor: false), bounds);
         }
 
         return null;
@@ -196,21 +224,62 @@ internal sealed class StreamCursor(
         if ((_hasCaughtUp || willWait) && !mayBeReorgedOut)
         {
             // An empty shared page may be outdated. That is harmless only where it leads to a wait.
-            ServedPage shared = await follower.ReadAsync(first, last, head);
+            ServedPage shared = await follower.ReadAsync(first, last, head, query.NeedsHeaders);
             if (shared.Blocks is not [] || willWait || bounds.IsBackfilledSoon(first)) return shared;
         }
 
         return await ReadAsync(first, Math.Min(last, head.Number), head);
     }
 
-    private async Task<StreamStep> AcceptAsync(ServedPage page, BlockId descendant, bool hasSourceAnchor, StreamBounds bounds)
+    private async Task<StreamStep> AcceptAsync(ServedPage page, Proof proof, StreamBounds bounds)
     {
-        StreamStep? step = _position.Accept(page.Blocks, hasSourceAnchor);
-        if (step is StreamStep.Send send) return send with { Buffers = page };
+        ServedBlock[] blocks = page.Blocks;
+
+        // Only a block that can be sent waits for its receipts, so they never delay a reorg record.
+        if (receipts is not null && _position.CheckAgainst(blocks[0]))
+        {
+            ulong ceiling = bounds.Ceiling!.Value;
+            blocks = await receipts.AttachAsync(blocks, ceiling, isHistory: Next + TipDistance <= ceiling);
+        }
+
+        if (blocks is [])
+        {
+            BlockId held = page.Blocks[0].Block;
+            page.Dispose();
+            return await HoldAsync(held, proof);
+        }
+
+        StreamStep? step = _position.Accept(blocks, proof.HasSourceAnchor);
+        if (step is StreamStep.Send send)
+        {
+            _isTipAnchored = proof.HasFinalizedAnchor;
+            return send with { Buffers = page };
+        }
+
         page.Dispose();
-        return step ?? await FindReorgAsync(descendant, bounds)
+        return step ?? await FindReorgAsync(proof.Descendant, bounds)
             ?? new StreamStep.Wait($"Block {_position.Tip} was reorged out. The new branch below it is being backfilled.");
     }
+
+    /// <summary>Returns the step for a block whose receipts are missing.</summary>
+    private async Task<StreamStep> HoldAsync(BlockId block, Proof proof)
+    {
+        (ReceiptsFault fault, string problem) = receipts!.Failure;
+        if (fault == ReceiptsFault.NoSource) return StreamProblems.NoReceiptSource;
+        if (fault == ReceiptsFault.TooLarge) return StreamProblems.ReceiptsTooLarge(block.Number, problem);
+        if (fault == ReceiptsFault.Denied && await IsPermanentAsync(block, proof))
+            return StreamProblems.NoReceipts(block.Number, problem);
+        _awaitsReceipts = true;
+        _isTipAnchored |= proof.HasFinalizedAnchor;
+        return new StreamStep.Wait(fault == ReceiptsFault.None
+            ? $"The receipts of block {block.Number} are being fetched."
+            : $"The receipts of block {block.Number} are not available yet: {problem}.");
+    }
+
+    /// <summary>Returns true if no reorg can replace a block. Otherwise data sources may lack it for that reason.</summary>
+    private async Task<bool> IsPermanentAsync(BlockId block, Proof proof) =>
+        proof.HasFinalizedAnchor || StreamBounds.IsUnfollowed(_heads!)
+        || (_heads!.Finalized is { } finalized && await follower.Forks.LinksAsync(block, finalized.Id));
 
     /// <summary>Compares the caller's last block with a trusted block.</summary>
     /// <returns>Null if the caller's block is on the same branch, or if that cannot be determined yet.</returns>
@@ -220,7 +289,13 @@ internal sealed class StreamCursor(
         if (_unaffected == (tip, head)) return null;
         ForkPoint fork = await follower.Forks.FindAsync(tip, head);
         if (fork is ForkPoint.None) _unaffected = (tip, head);
-        if (fork is ForkPoint.Found) _reorgSequence = _heads!.Sequence;
+        if (fork is ForkPoint.Found reorg)
+        {
+            _reorgSequence = _heads!.Sequence;
+            _isTipAnchored = false;
+            _sentHeads.OnReorg(reorg.Ancestor);
+        }
+
         return fork switch
         {
             ForkPoint.Found found => _position.Rewind(found.Ancestor),
@@ -232,5 +307,10 @@ internal sealed class StreamCursor(
     }
 
     private Task<ServedPage> ReadAsync(ulong first, ulong last, BlockId descendant) => payloads.ReadPooledAsync(
-        query.ChainId, _size.Query(first, last) with { IncludeCallers = true, Descendant = descendant }, _aborted);
+        query.ChainId,
+        _size.Query(first, last) with { IncludeCallers = true, Descendant = descendant, IncludeHeaders = query.NeedsHeaders },
+        _aborted);
+
+    /// <summary>The trusted block to which a page links: a head, or the anchor of a chunk.</summary>
+    private readonly record struct Proof(BlockId Descendant, bool HasSourceAnchor, bool HasFinalizedAnchor);
 }

@@ -34,8 +34,11 @@ internal sealed class TokenUsage
         public void CountSent(long bytes)
         {
             Interlocked.Increment(ref _blocks);
-            Interlocked.Add(ref _bytes, bytes);
+            CountBytes(bytes);
         }
+
+        /// <summary>Counts a part of a block.</summary>
+        public void CountBytes(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
         public void CountRefusal() => Interlocked.Increment(ref _refusals);
     }

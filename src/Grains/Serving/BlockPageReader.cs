@@ -19,7 +19,35 @@ internal static class BlockPageReader
         IReadOnlyList<StoredBlock> blocks = await store.ReadAsync(
             new BlockRange(query.First, query.Last), query.IncludeCallers ? TrustRank.Caller : TrustRank.Signed,
             Math.Clamp(query.CountMax, 1, CountMax), Math.Clamp(query.BytesMax, 1, BytesMax), buffers, cancellationToken);
-        if (query.Descendant is not { } descendant || blocks is not [.., var top]) return blocks;
-        return await store.LinksAsync(top.Id, descendant, cancellationToken) ? blocks : [];
+        if (blocks is not [.., var top]) return blocks;
+        if (query.Descendant is { } descendant && !await store.LinksAsync(top.Id, descendant, cancellationToken)) return [];
+        bool needsHeaders = query.IncludeHeaders && blocks.Sum(static b => b.Wire.Length) >= BlockPageQuery.HeaderQueryBytesMin;
+        return needsHeaders ? await AddHeadersAsync(store, blocks, cancellationToken) : blocks;
+    }
+
+    /// <inheritdoc cref="IBlockReaderGrain.GetHeaders"/>
+    public static async Task<CanonicalHeader[]> ReadHeadersAsync(IBlockStore store, BlockRange span)
+    {
+        BlockRange wanted = new(span.First, Math.Min(span.Last, span.First + CountMax - 1));
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(wanted, TrustRank.Caller, CancellationToken.None);
+        if (runs is not [var run, ..] || run.Range.First > span.First) return [];
+        IReadOnlyList<StoredHeader> descending =
+            await store.ReadHeadersAsync(run.Range.Last, TrustRank.Caller, (int)run.Range.Count, CancellationToken.None);
+        return [.. descending.Reverse().Select(static h => new CanonicalHeader(h.Id, h.Rlp))];
+    }
+
+    private static async Task<StoredBlock[]> AddHeadersAsync(
+        IBlockStore store, IReadOnlyList<StoredBlock> blocks, CancellationToken cancellationToken)
+    {
+        StoredBlock[] result = [.. blocks];
+        foreach (StoredHeader header in
+            await store.ReadHeadersAsync(blocks[^1].Number, TrustRank.Caller, blocks.Count, cancellationToken))
+        {
+            // A reorg may have replaced the block since it was read.
+            int index = (int)(header.Id.Number - blocks[0].Number);
+            if (result[index].Id == header.Id) result[index] = result[index] with { Header = header.Rlp };
+        }
+
+        return result;
     }
 }

@@ -30,6 +30,9 @@ internal sealed class BlockReaderGrain(IBlockStores stores) : Grain, IBlockReade
     public async Task<StoredPayload?> GetByHash(Hash32 hash) =>
         await Store.GetAsync(hash, CancellationToken.None) is { } block ? ToPayload(block) : null;
 
+    public async Task<CanonicalHeaderList> GetHeaders(BlockRange span) =>
+        new(await BlockPageReader.ReadHeadersAsync(Store, span));
+
     public async Task<Hash32[]> GetAncestors(BlockId block, int countMax) =>
         [.. await Store.ReadAncestorsAsync(block, Math.Clamp(countMax, 1, AncestorsMax), CancellationToken.None)];
 
@@ -49,5 +52,5 @@ internal sealed class BlockReaderGrain(IBlockStores stores) : Grain, IBlockReade
             : null;
 
     private static StoredPayload ToPayload(StoredBlock block) =>
-        new(block.Id, block.ParentHash, block.Timestamp, block.WireArray, block.Signature);
+        new(block.Id, block.ParentHash, block.Timestamp, block.WireArray, block.Signature) { Header = block.Header };
 }

@@ -41,5 +41,5 @@ internal sealed class StorePayloadReader(Func<ulong, CancellationToken, ValueTas
         ?? throw new IOException($"Chain {chainId} has no store yet. Add the chain to a silo, and restart that silo.");
 
     private static ServedBlock ToServed(StoredBlock block) =>
-        new(block.Id, block.ParentHash, block.Timestamp, block.Wire, block.Signature);
+        new(block.Id, block.ParentHash, block.Timestamp, block.Wire, block.Signature) { Header = block.Header };
 }

@@ -32,10 +32,12 @@ internal sealed class LoggedChain
     /// <summary>
     /// Builds the chain up to a height. <paramref name="noLogsAt"/> selects heights without logs, and the chain diverges from
     /// <paramref name="splitAt"/>. With <paramref name="milliseconds"/>, each block carries a millisecond timestamp as on Base.
-    /// Each log has <paramref name="dataBytes"/> bytes of data.
+    /// Each log has <paramref name="dataBytes"/> bytes of data. The first log of a block is repeated <paramref name="copies"/>
+    /// times.
     /// </summary>
     public static LoggedChain Make(
-        ulong last, Func<ulong, bool>? noLogsAt = null, ulong? splitAt = null, int? milliseconds = null, int dataBytes = 0)
+        ulong last, Func<ulong, bool>? noLogsAt = null, ulong? splitAt = null, int? milliseconds = null, int dataBytes = 0,
+        int copies = 1)
     {
         SampleChain samples = new(new SampleChainOptions { Profile = SampleProfile.Small, SplitAt = splitAt, SplitSeed = 5 });
         LoggedChain chain = new(samples.Spec);
@@ -49,7 +51,9 @@ internal sealed class LoggedChain
                 payload.Transactions.Insert(1, time);
             }
 
-            return Execute(payload, (i) => i == 0 || !hasLogs ? default : Log(payload.BlockNumber, dataBytes));
+            byte[] log = Log(payload.BlockNumber, dataBytes);
+            byte[] repeated = [.. Enumerable.Repeat(log, copies).SelectMany(static bytes => bytes)];
+            return Execute(payload, i => (hasLogs ? i : 0) switch { 0 => null, 1 => repeated, _ => log });
         })) chain.Add(payload, version, receipts);
         return chain;
     }

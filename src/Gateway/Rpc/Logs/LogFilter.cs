@@ -29,6 +29,10 @@ internal sealed class LogFilter
     /// <summary>Bloom bits that a header must contain: at least one alternative of each group.</summary>
     public ulong[][] Wanted { get; }
 
+    /// <summary>Creates a filter from decoded values.</summary>
+    /// <param name="topics">The alternatives of each position. A log needs a topic at each one, even if it has none.</param>
+    public static LogFilter Of(byte[][] addresses, byte[][][] topics) => new(addresses, topics);
+
     /// <summary>Parses <c>address</c>, <c>topics</c> and the optional height range for new logs.</summary>
     public static LogFilter Read(JsonElement json)
     {

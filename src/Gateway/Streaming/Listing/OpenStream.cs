@@ -50,6 +50,18 @@ internal sealed class OpenStream(
         }
     }
 
+    /// <summary>Counts a further part of the block that was sent last.</summary>
+    public void OnSentPart(long bytes)
+    {
+        usage.CountBytes(bytes);
+        TimeSpan age = Age;
+        lock (_lock)
+        {
+            _bytes += bytes;
+            _byteRate.Add((ulong)bytes, age);
+        }
+    }
+
     public void OnReorg(ulong ancestor)
     {
         lock (_lock) _next = ancestor + 1;

@@ -13,6 +13,12 @@ internal sealed record ChainStreamQuery(ulong ChainId, BlockId Genesis, ulong Fr
 
     /// <summary>True if the caller may have missing blocks fetched.</summary>
     public bool MayFetch { get; init; }
+
+    /// <summary>The additions that the caller has requested.</summary>
+    public StreamIncludes Includes { get; init; } = StreamIncludes.None;
+
+    /// <summary>True if the stream's format or its receipts need the stored headers.</summary>
+    public bool NeedsHeaders { get; init; }
 }
 
 /// <summary>One of a chain's three heads.</summary>

@@ -29,6 +29,9 @@ internal sealed class ChunkPlan(ChainStreamQuery query)
     /// <summary>The block that verifies the current chunk; null unless the chunk is stored and its anchor is trusted.</summary>
     public BlockId? Anchor { get; private set; }
 
+    /// <summary>True if a stream with <c>head=finalized</c> would trust the <see cref="Anchor"/> too.</summary>
+    public bool IsAnchorFinalized { get; private set; }
+
     /// <summary>
     /// The height to request from the sources again, or null. The chain's anchor may be on a dead branch that no peer serves.
     /// </summary>
@@ -96,6 +99,7 @@ internal sealed class ChunkPlan(ChainStreamQuery query)
         if (status.Anchor is { } anchor && (chunk.SourceAnchor is not null || Trusts(anchor.Rank)))
         {
             Anchor = anchor.Block;
+            IsAnchorFinalized = chunk.SourceAnchor is not null || CountsAsFinalized(anchor.Rank);
             return new StreamStep.Wait($"Block {chunk.Heights.First} is being fetched again.");
         }
 
@@ -105,10 +109,12 @@ internal sealed class ChunkPlan(ChainStreamQuery query)
             : StreamProblems.NoAnchor(chunk.Heights.First, _refusal?.Problem);
     }
 
+    private bool Trusts(TrustRank rank) => query.Head == HeadTag.Unsafe || CountsAsFinalized(rank);
+
     /// <summary>
     /// A signed or safe block below a gap may have been reorged out since, which only an unsafe stream can tolerate. An
     /// operator's anchor may be as old, so a source that can still answer takes precedence.
     /// </summary>
-    private bool Trusts(TrustRank rank) => query.Head == HeadTag.Unsafe || rank == TrustRank.Finalized
-        || (rank == TrustRank.Configured && _refusal is { IsTemporary: false });
+    private bool CountsAsFinalized(TrustRank rank) =>
+        rank == TrustRank.Finalized || (rank == TrustRank.Configured && _refusal is { IsTemporary: false });
 }

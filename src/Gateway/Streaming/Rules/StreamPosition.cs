@@ -31,6 +31,15 @@ internal sealed class StreamPosition(ChainStreamQuery query)
     /// <summary>Accepts the caller's block if it is a head, which needs no stored block.</summary>
     public void CheckAgainst(StreamBounds bounds) => IsChecked |= Tip is { } tip && bounds.Heads.Contains(tip);
 
+    /// <summary>Accepts the caller's block if a verified block is its child, which may have to wait for its receipts.</summary>
+    /// <returns>True if that block is the next one to send.</returns>
+    public bool CheckAgainst(ServedBlock block)
+    {
+        bool isNext = block.Block.Number == Next && (Tip is not { } tip || tip.Hash == block.ParentHash);
+        IsChecked |= isNext && Tip is not null;
+        return isNext;
+    }
+
     /// <summary>Advances over verified blocks that start at the wanted height.</summary>
     /// <param name="hasSourceAnchor">True if they were verified by a source's anchor.</param>
     /// <returns>Null if they do not link to the caller's block, which a reorg must then explain.</returns>

@@ -1,0 +1,17 @@
+using Microsoft.Extensions.Options;
+using OpSync.Gateway.Rpc;
+using OpSync.Gateway.Security;
+
+namespace OpSync.Gateway.Streaming;
+
+/// <summary>The limited resources that all streams of a gateway share for receipts and transactions.</summary>
+internal sealed class StreamResources(IOptionsMonitor<GatewaySettings> settings) : IDisposable
+{
+    /// <summary>Separate from the budget for blocks, so that a stream's receipts never keep it from reserving a page.</summary>
+    public CallerBudget ReceiptBudget { get; } = new(() => settings.CurrentValue.Limits.ReceiptBytes);
+
+    /// <summary>Separate from those of JSON-RPC, so that its calls do not queue behind streams.</summary>
+    public BlockThreads Threads { get; } = new(() => settings.CurrentValue.RpcLimits.BlocksMax);
+
+    public void Dispose() => Threads.Dispose();
+}
