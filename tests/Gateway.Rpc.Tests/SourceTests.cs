@@ -159,6 +159,33 @@ public sealed class SourceTests
             "has not been polled yet", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(3UL, null, "its safe block 3 is not linked to the stored chain yet")]
+    [InlineData(6UL, null, "its safe block 6 is not confirmed yet")]
+    [InlineData(6UL, "They differ.", "its blocks conflict")]
+    [InlineData(null, null, "no safe block is confirmed yet")]
+    public async Task Responding_source_without_a_confirmed_safe_block_is_reported_with_the_cause(
+        ulong? safe, string? dispute, string cause)
+    {
+        FakeHeads heads = new(Chain);
+        await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
+        BlockId? block = safe is { } number ? Samples.Facts(number).Id : null;
+        SourceReport source = new(SourceKind.OpNode, "node.example:9545", null, null);
+        heads.Update(r => r with
+        {
+            From = 5,
+            Stored = Samples.Facts(7).Id,
+            Source = source,
+            Sources = [source with { Safe = block }],
+            Dispute = dispute,
+        });
+
+        string text = (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message;
+
+        Assert.Contains($"the trusted source responds, but {cause}", text, StringComparison.Ordinal);
+        AssertIsNotNotFound(text);
+    }
+
     [Fact]
     public async Task Lagging_chain_reports_its_sync_progress()
     {

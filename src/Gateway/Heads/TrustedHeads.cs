@@ -1,3 +1,4 @@
+using System.Globalization;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 
@@ -23,7 +24,18 @@ internal sealed record TrustedHeads(string? Problem, BlockId? Safe = null, Block
     {
         { Source: null } when !isNamed => new("no trusted source is configured for this chain"),
         { Source.Problem: { } problem } => new(problem),
-        { Source: null } or { Safe: null } => new(NotYet),
+        { Source: null } => new(NotYet),
+        { Safe: null } => new($"the trusted source responds, but {ExplainMissingSafeHead(report)}"),
         _ => new TrustedHeads(null, report.Safe?.Id, report.Finalized?.Id, report.Source.StatusJson),
     };
+
+    private static string ExplainMissingSafeHead(HeadsReport report)
+    {
+        if (report.Dispute is not null) return "its blocks conflict with those of the sequencer, the store or another source";
+        ulong? reported = report.ClaimedSafe?.Number ?? report.Sources.Max(static s => s.Safe?.Number);
+        if (reported is not { } safe) return "no safe block is confirmed yet";
+        bool isFollowed = safe >= report.From && safe <= report.Stored?.Number;
+        string state = isFollowed ? "confirmed" : "linked to the stored chain";
+        return string.Create(CultureInfo.InvariantCulture, $"its safe block {safe} is not {state} yet");
+    }
 }
