@@ -146,7 +146,7 @@ public sealed record RangePostResult(
 
 /// <summary>Result of posting an anchor.</summary>
 /// <param name="Accepted">True if the block is an anchor of the chain.</param>
-/// <param name="Conflict">Hash of a different anchor of equal or higher rank at the same height, if any.</param>
+/// <param name="Conflict">Hash of the different anchor or stored block that prevails at that height, if any.</param>
 [GenerateSerializer, Immutable, Alias("opsync.anchor-posted")]
 public sealed record AnchorPostResult([property: Id(0)] bool Accepted, [property: Id(1)] Hash32? Conflict);
 

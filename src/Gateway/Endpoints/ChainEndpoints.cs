@@ -117,7 +117,9 @@ internal static class ChainEndpoints
             return TypedResults.Created($"/v1/chains/{found.ChainId}/anchors", body with { Hash = hash.ToString() });
         return posted.Conflict is { } other
             ? Problem.Conflict(
-                "anchor-conflict", $"Another anchor of equal or higher rank exists at height {body.Number}: {other}.")
+                "anchor-conflict",
+                $"Another block is trusted at height {body.Number}, with an equal or higher rank: {other}. "
+                    + "Check that the number and the hash are of the same block of this chain.")
             : Problem.Refused(
                 "anchors-full", "The anchor limit is reached, and all existing anchors outrank this one or are above it.");
     }

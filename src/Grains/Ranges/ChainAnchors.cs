@@ -23,6 +23,30 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     /// <summary>The anchor of a height, or null.</summary>
     public Anchor? At(ulong number) => _set.At(number);
 
+    /// <summary>Returns the hash of a stored block that refutes an anchor, because the anchor cannot replace it.</summary>
+    /// <returns>Null if no block with another hash and a higher rank, or a finalized one, is known at that height.</returns>
+    public async Task<Hash32?> FindRefutationAsync(Anchor anchor)
+    {
+        TrustRank prevailing = anchor.Rank switch
+        {
+            TrustRank.Signed => TrustRank.Configured,
+            TrustRank.Configured => TrustRank.Safe,
+            _ => TrustRank.Finalized,
+        };
+        return await FindHashAsync(anchor.Number, prevailing) is { } stored && stored != anchor.Hash ? stored : null;
+    }
+
+    /// <summary>
+    /// Removes an operator's anchor that would block another one at its height, if the stored chain refutes it, or decides the
+    /// tie between equal ranks against it. The next write persists that.
+    /// </summary>
+    public async Task RemoveWrongRivalAsync(Anchor anchor)
+    {
+        if (FindOperatorAnchor(anchor.Number) is not { } rival || rival.Hash == anchor.Hash) return;
+        bool losesTie = rival.Rank == anchor.Rank && await IsCanonicalAsync(anchor.Block) == true;
+        if (losesTie || await FindRefutationAsync(rival.ToAnchor()) is not null) Remove(rival);
+    }
+
     /// <summary>Adds or confirms an anchor, or rejects it as conflicting. The caller persists the document.</summary>
     /// <param name="isHead">True for a head of the trusted source, which replaces the previous head of the same rank.</param>
     /// <param name="conflict">The conflict, if a different hash was known.</param>
@@ -66,11 +90,18 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         if (post.Anchor is { } given)
         {
             Anchor named = new(given, post.AnchorRank);
+            await RemoveWrongRivalAsync(named);
             return Enum.IsDefined(named.Rank) && _set.At(given.Number) is { } own && own.Hash == given.Hash
                 && own.Rank > named.Rank ? own : named;
         }
 
-        if (_set.Covering(new BlockRange(post.First, post.Last)) is { } covering) return covering;
+        while (_set.Covering(new BlockRange(post.First, post.Last)) is { } covering)
+        {
+            if (FindOperatorAnchor(covering.Number) is not { } own || await FindRefutationAsync(covering) is null)
+                return covering;
+            Remove(own);
+        }
+
         if (store is null || post.Last >= long.MaxValue) return null;
         ulong above = Math.Min(post.Last + RangeTarget.AnchorDistanceMax, long.MaxValue);
         IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(
@@ -86,15 +117,8 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     }
 
     /// <summary>Returns whether a block is canonical; null if nothing is known at that height.</summary>
-    public async Task<bool?> IsCanonicalAsync(BlockId block)
-    {
-        if (store is null || block.Number >= long.MaxValue) return null;
-        if (await store.GetCanonicalAsync(block.Number, CancellationToken.None) is { Rank: >= TrustRank.Signed } entry)
-            return entry.Hash == block.Hash;
-        BlockRange above = new(block.Number + 1, block.Number + 1);
-        return await store.GetRunsAsync(above, TrustRank.Signed, CancellationToken.None) is [var run]
-            ? run.FirstParentHash == block.Hash : null;
-    }
+    public async Task<bool?> IsCanonicalAsync(BlockId block) =>
+        await FindHashAsync(block.Number, TrustRank.Signed) is { } hash ? hash == block.Hash : null;
 
     /// <summary>Returns the chain's latest trusted block, or null.</summary>
     public async Task<BlockId?> FindHeadAsync()
@@ -208,6 +232,25 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
 
     /// <summary>Returns the running walk if it is for this anchor, and otherwise a completed task.</summary>
     public Task WalkOf(Anchor anchor) => _raising?.ToAnchor() == anchor ? _raised : Task.CompletedTask;
+
+    /// <summary>Returns the hash that the canonical block or its child gives for a height with this rank; or null.</summary>
+    private async Task<Hash32?> FindHashAsync(ulong number, TrustRank rankMin)
+    {
+        if (store is null || number >= long.MaxValue) return null;
+        if (await store.GetCanonicalAsync(number, CancellationToken.None) is { } entry && entry.Rank >= rankMin)
+            return entry.Hash;
+        BlockRange above = new(number + 1, number + 1);
+        return await store.GetRunsAsync(above, rankMin, CancellationToken.None) is [var run] ? run.FirstParentHash : null;
+    }
+
+    private ChainDocument.AnchorEntry? FindOperatorAnchor(ulong number) =>
+        document.Anchors.Find(a => a.Number == number && !a.IsHead && a.ToAnchor() == _set.At(number));
+
+    /// <remarks>An interleaved call may have replaced the entry since it was found.</remarks>
+    private void Remove(ChainDocument.AnchorEntry entry)
+    {
+        if (document.Anchors.Remove(entry)) _set.Remove(entry.Number);
+    }
 
     private async Task RaiseAsync(Anchor anchor, ulong lowest, CancellationToken stop)
     {

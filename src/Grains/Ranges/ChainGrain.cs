@@ -220,6 +220,17 @@ internal sealed class ChainGrain(
     private async Task<AnchorPostResult> PostAsync(Anchor anchor, string source, bool isHead)
     {
         if (!anchor.IsChainRank || !Enum.IsDefined(anchor.Rank)) return new AnchorPostResult(false, null);
+
+        // Fork choice has already compared a head with the stored chain.
+        if (!isHead && await _anchors.FindRefutationAsync(anchor) is { } stored)
+        {
+            // A configured anchor is posted at each start, and may have been accepted before that block was stored.
+            await _anchors.RemoveWrongRivalAsync(anchor with { Hash = stored });
+            await SaveAsync();
+            return new AnchorPostResult(false, stored);
+        }
+
+        await _anchors.RemoveWrongRivalAsync(anchor);
         AnchorPostResult posted = _anchors.Post(anchor, source, isHead, out HashConflict? conflict);
         if (conflict is { } found) Log.HashConflictFound(log, "-", found.Number, found.Expected, found.Source, found.Found);
         if (!posted.Accepted) return posted;

@@ -28,6 +28,60 @@ public sealed class AnchorTests
         Assert.Equal([isTaken ? new Anchor(Id(400), rank) : new Anchor(Id(400, Other), Configured)], world.ChainReport.Anchors);
     }
 
+    [Theory]
+    [InlineData(Finalized, 400UL, Configured, false)]
+    [InlineData(Finalized, 400UL, Finalized, false)]
+    [InlineData(Finalized, 401UL, Configured, false)]   // only its child is stored
+    [InlineData(Safe, 400UL, Configured, false)]
+    [InlineData(Configured, 400UL, Signed, false)]
+    [InlineData(Signed, 400UL, Configured, true)]   // an operator may override the sequencer
+    public void Anchor_is_rejected_if_it_contradicts_a_stored_block_that_it_cannot_replace(
+        TrustRank stored, ulong first, TrustRank rank, bool isAccepted)
+    {
+        GrainWorld world = Start();
+        world.Store().Import(first, 410, stored);
+
+        Assert.Equal(new AnchorPostResult(isAccepted, isAccepted ? null : Id(400).Hash), world.Anchor(400, rank, Other));
+        Assert.Equal(isAccepted, world.ChainReport.Anchors.Length > 0);
+    }
+
+    [Theory]
+    [InlineData(Configured, Finalized)]
+    [InlineData(Finalized, Finalized)]
+    [InlineData(Configured, Signed)]   // the stored block decides between equal ranks
+    public void Wrong_anchor_that_was_accepted_earlier_is_replaced_by_the_stored_block(TrustRank wrong, TrustRank stored)
+    {
+        GrainWorld world = StartWithWrongAnchor(wrong, stored);
+
+        Assert.True(world.Anchor(400, Configured).Accepted);
+
+        world.Restart();
+        Assert.Equal([new Anchor(Id(400), Configured)], world.ChainReport.Anchors);
+    }
+
+    [Fact]
+    public void Wrong_anchor_that_was_accepted_earlier_is_removed_when_it_is_posted_again()
+    {
+        GrainWorld world = StartWithWrongAnchor(Configured, Finalized);
+
+        Assert.False(world.Anchor(400, Configured, Other).Accepted);
+
+        world.Restart();
+        Assert.Empty(world.ChainReport.Anchors);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Wrong_anchor_that_was_accepted_earlier_neither_blocks_nor_anchors_a_range(bool hasOwnAnchor)
+    {
+        GrainWorld world = StartWithWrongAnchor(Configured, Finalized);
+        RangePost post = NewRangePost(380, 400);
+
+        Assert.True(world.End(world.Post(hasOwnAnchor ? post : post with { Anchor = null })).IsProven);
+        world.Holds(380, 400);
+    }
+
     [Fact]
     public void Confirmed_anchor_replaces_a_callers_blocks_on_both_sides_of_true_ones_even_after_a_restart()
     {
@@ -208,6 +262,15 @@ public sealed class AnchorTests
             $"The anchor 600, {Id(600).Hash} was reorged out.", report.StallText,
             StringComparison.Ordinal);
         world.Until(() => !world.ChainReport.OpenRangeIds.Any());
+    }
+
+    private static GrainWorld StartWithWrongAnchor(TrustRank wrong, TrustRank stored)
+    {
+        GrainWorld world = Start(Honest());
+        Assert.True(world.Anchor(400, wrong, Other).Accepted);
+        world.Store().Import(400, 410, stored);
+        world.Restart();
+        return world;
     }
 
     /// <summary>Signed block 600 is stored, and blocks from 300 on can be reorged.</summary>
