@@ -28,7 +28,8 @@ internal static class TargetPrinter
         return target.State switch
         {
             "complete" => $"complete up to {block}; {asked}",
-            "sourcesFailed" when target.Note is { } note => $"{block} was not fetched: {note}",
+            "sourcesFailed" or "contradicted" when target.Note is { } note => $"failed to sync to {block}: {note}",
+            "deadlinePassed" when target.Note is { } note => $"timed out syncing to {block}: {note}",
             "sourcesFailed" => $"no source served {block}; {asked}",
             "contradicted" => $"{block} is stored, but is not canonical: it conflicts with a safe or a higher block",
             "deadlinePassed" => $"timed out fetching {block}; {asked}",

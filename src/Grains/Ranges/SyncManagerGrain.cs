@@ -20,6 +20,7 @@ namespace OpSync.Grains.Ranges;
 /// ====|     near: fetched by hash, held until one attaches, then stored oldest first
 /// ====|     far: a range, headers first
 /// </code>
+/// A hash below all stored blocks is fetched first, and a range then fetches the heights between it and those blocks.
 /// Targets and their ranges are persisted before anything is fetched, and a target whose block is stored is complete. After a
 /// crash, the next activation therefore resumes where this one stopped.
 /// Blocks are requested by hash for one target at a time. The next target finds shared ancestors in the store.
@@ -123,7 +124,8 @@ internal sealed class SyncManagerGrain(
         {
             RangeReport range = await GrainFactory.GetRange(ChainId, id).GetReport();
             bool isOpen = range.State is RangeState.Running or RangeState.Paused;
-            if (isOpen && range.PostedBy?.Contains(caller) != true) await PostRangeAsync(target, range.First, caller);
+            if (isOpen && range.PostedBy?.Contains(caller) != true)
+                await PostRangeAsync(target, new BlockRange(range.First, range.Last), caller);
         }
 
         await WriteAsync();
@@ -164,10 +166,18 @@ internal sealed class SyncManagerGrain(
         RangeReport report = await GrainFactory.GetRange(ChainId, target.RangeId!).GetReport();
         if (report.State != RangeState.Unknown && !report.State.HasEnded()) return;
         target.Asked = [.. target.Asked.Union(report.Shares.Select(static s => s.Peer.Value))];
+        if (report.State == RangeState.Complete && report.First <= target.Number)
+        {
+            await CompleteAboveAsync(stores.Find(ChainId)!, target);
+            return;
+        }
+
         if (report.State == RangeState.Cancelled) target.Text = "Its range was canceled.";
+        else if (report.StallText.Length > 0) target.Text = report.StallText;
         await EndAsync(target, report.State switch
         {
-            RangeState.Complete => TargetState.Complete,
+            RangeState.Complete when report.IsProven || report.IsPruned => TargetState.Complete,
+            RangeState.Complete or RangeState.DoesNotAttach => TargetState.Contradicted,
             RangeState.DeadlinePassed => TargetState.DeadlinePassed,
             _ => TargetState.SourcesFailed,
         });
@@ -235,22 +245,37 @@ internal sealed class SyncManagerGrain(
         // Gossip and ranges store the latest blocks first, so there may be a gap below.
         target.Number = top.Number;
         ulong? lowest = target.First ?? await TargetStoreLookup.FindBelowGapAsync(store, top, null) + 1;
-        return lowest < top.Number ? await BackfillAsync(target, lowest) : await EndAsync(target, TargetState.Complete);
+        return lowest < top.Number ? await BackfillAsync(target, lowest) : await CompleteAboveAsync(store, target);
     }
 
-    /// <summary>Backfills the missing blocks with an ordinary range, which the target's callers own.</summary>
+    /// <summary>Ends a target that lacks no block below it, unless a gap separates it from the stored blocks above.</summary>
+    /// <remarks>The blocks above a safe or finalized head are not its concern: following the tip stores them.</remarks>
+    private async Task<bool> CompleteAboveAsync(IBlockStore store, TargetsDocument.TargetEntry target)
+    {
+        bool mustAttach = target is { First: null, Rank: TrustRank.Configured }
+            && await TargetStoreLookup.FindOnChainAsync(store, target.Hash) is not null;
+        return mustAttach && await TargetStoreLookup.FindGapAboveAsync(store, target.Number!.Value) is { } gap
+            ? await OpenRangeAsync(target, gap) : await EndAsync(target, TargetState.Complete);
+    }
+
+    /// <summary>Backfills the missing blocks up to the target.</summary>
     /// <param name="first">Null to fetch only the target block.</param>
-    private async Task<bool> BackfillAsync(TargetsDocument.TargetEntry target, ulong? first)
+    private Task<bool> BackfillAsync(TargetsDocument.TargetEntry target, ulong? first)
     {
         ulong last = target.Number!.Value;
-        ulong lowest = Math.Min(first ?? last, last);
+        return OpenRangeAsync(target, new BlockRange(Math.Min(first ?? last, last), last));
+    }
+
+    /// <summary>Fetches heights with an ordinary range, which the target's callers own.</summary>
+    private async Task<bool> OpenRangeAsync(TargetsDocument.TargetEntry target, BlockRange heights)
+    {
         List<string> owners = target.PostedBy ?? [];
-        RangePostResult posted = await PostRangeAsync(target, lowest, owners.FirstOrDefault());
+        RangePostResult posted = await PostRangeAsync(target, heights, owners.FirstOrDefault());
 
         // Further callers may join during these calls. One caller's refusal must not end the target for the others.
         for (int i = 1; i < owners.Count; i++)
         {
-            RangePostResult joined = await PostRangeAsync(target, lowest, owners[i]);
+            RangePostResult joined = await PostRangeAsync(target, heights, owners[i]);
             if (posted.RangeId is null) posted = joined;
         }
 
@@ -262,14 +287,18 @@ internal sealed class SyncManagerGrain(
             return true;
         }
 
-        SharedLog.BackfillRejected(log, ChainId, lowest, last, refusal);
+        SharedLog.BackfillRejected(log, ChainId, heights.First, heights.Last, refusal);
         return await EndAsync(target, TargetState.SourcesFailed);
     }
 
-    private Task<RangePostResult> PostRangeAsync(TargetsDocument.TargetEntry target, ulong first, string? caller)
+    private Task<RangePostResult> PostRangeAsync(TargetsDocument.TargetEntry target, BlockRange heights, string? caller)
     {
-        BlockId top = new(target.Number!.Value, target.Hash);
-        RangePost post = new(first, top.Number, top, target.Rank, null, 1, target.Source, target.Deadline)
+        BlockId block = new(target.Number!.Value, target.Hash);
+
+        // The stored blocks anchor a range above the target, which must then attach to the target.
+        BlockId? anchor = heights.Last == block.Number ? block : null;
+        BlockId? lowerLink = anchor is null ? block : null;
+        RangePost post = new(heights.First, heights.Last, anchor, target.Rank, lowerLink, 1, target.Source, target.Deadline)
         {
             Caller = caller,
             IsAdministrator = target.Rank == TrustRank.Configured,   // only an administrator can sync to a hash

@@ -34,6 +34,16 @@ internal static class TargetStoreLookup
         return found;
     }
 
+    /// <summary>Returns the missing heights between a block and the other stored blocks, if all of those are above it.</summary>
+    public static async Task<BlockRange?> FindGapAboveAsync(IBlockStore store, ulong number)
+    {
+        IReadOnlyList<BlockRun> runs = await store.GetRunsAsync(
+            new BlockRange(0, long.MaxValue), TrustRank.Signed, CancellationToken.None);
+        return runs is [var lowest, var next, ..] && lowest.Range.Count == 1 && lowest.Range.Last == number
+            && next.Range.First > number + 1
+            ? new BlockRange(number + 1, next.Range.First - 1) : null;
+    }
+
     /// <summary>Returns the height of the highest stored block below the first gap under a block.</summary>
     /// <param name="top">The block, if it is stored.</param>
     /// <param name="number">Its height if it is not stored; null if unknown.</param>

@@ -88,11 +88,38 @@ public sealed class TargetTests
         _world.Holds(lowest, number);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]   // a first range fetches the target itself
+    public void Hash_below_all_stored_blocks_completes_with_the_blocks_between_them(bool isServedByHash)
+    {
+        Add(Honest() with { GivesByHash = isServedByHash });
+
+        Assert.Equal(TargetState.Complete, Reach(To(200)).State);
+
+        _world.Holds(200, 400);
+        Assert.Null(_world.Store().At(199));
+    }
+
     [Fact]
-    public void Target_with_no_stored_block_below_it_is_stored_alone()
+    public void Hash_below_all_stored_blocks_fails_with_the_reason_if_they_do_not_descend_from_it()
+    {
+        _world.Store().Import(350, 350, Configured, Other);
+        Add(Honest());
+
+        TargetReport target = Reach(new TargetPost(Id(350, Other).Hash, 350, Configured));
+
+        Assert.Equal(TargetState.Contradicted, target.State);
+        Assert.Contains($"{Id(350).Hash}", target.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(Safe, null)]
+    [InlineData(Configured, 110UL)]
+    public void Head_or_target_with_a_first_height_below_all_stored_blocks_is_stored_alone(TrustRank rank, ulong? first)
     {
         Add(Giving("a"));
-        Assert.Equal(TargetState.Complete, Reach(To(110)).State);
+        Assert.Equal(TargetState.Complete, Reach(To(110) with { Rank = rank, First = first }).State);
         Assert.Equal([400UL, 110UL], _world.Store().Appended);
     }
 
