@@ -23,6 +23,10 @@ internal static class RangeFacts
         null => Unknown,
     };
 
+    /// <summary>Returns the progress on the heights between a range and its anchor; null if none of them is missing.</summary>
+    public static string? DescribeLinking(RangeReport range) => range.ToAnchor is { } link && link.Stored < link.Total
+        ? $"{link.Stored} of {link.Total} blocks above the range, up to its anchor {link.Last}" : null;
+
     /// <summary>Returns a peer's percentage of the blocks that the listed peers have sent.</summary>
     public static string DescribeShare(PeerContribution share, RangeReport range) => string.Create(
         CultureInfo.InvariantCulture, $"{100.0 * share.Blocks / Math.Max(1, range.Shares.Sum(static s => s.Blocks)):F0} %");

@@ -77,6 +77,7 @@ internal static class RangesCommand
     {
         Line("stored", RangeFacts.IsCounted(range) ? $"{range.Stored} of {range.Total} blocks" : RangeFacts.Unknown);
         if (range.State < RangeState.Complete) Line("blocks", RangeFacts.DescribeStages(range));
+        if (RangeFacts.DescribeLinking(range) is { } linking) Line("linking", linking);
         Line("posted by", RangeFacts.DescribeCallers(range));
         if (range.Silo is { } silo) Line("silo", silo);
         if (range is { State: RangeState.Running, IsStalled: false })

@@ -146,6 +146,9 @@ public sealed record RangeContext(
 
     /// <summary>Why the range must send no requests until more disk space is free; null if it may send them.</summary>
     [Id(51)] public string? DiskWait { get; init; }
+
+    /// <summary>Why the range that must fetch this range's next block is stalled; null if there is none, or it is not.</summary>
+    [Id(70)] public string? AwaitedStall { get; init; }
 }
 
 /// <summary>Outcomes of requests of one range.</summary>

@@ -58,6 +58,12 @@ public sealed record RangeReport
         }
     }
 
+    /// <summary>
+    /// The heights between the range and its anchor, which the other counts omit. Absent if there are none, if the range has
+    /// ended, and until it has started on its silo.
+    /// </summary>
+    [Id(70), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public AnchorLinkReport? ToAnchor { get; init; }
+
     /// <summary>Heights of the range whose block was received and is not durable yet; null if unknown.</summary>
     [Id(50), JsonIgnore] public ulong? QuarantinedHeights { get; init; }
 

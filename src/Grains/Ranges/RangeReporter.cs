@@ -23,6 +23,9 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
 
     public long BytesReceived { get; set; }
 
+    /// <inheritdoc cref="RangeContext.AwaitedStall"/>
+    public string? AwaitedStall { get; set; }
+
     public PrunedBlockCounter Pruned { get; } = new(time, e => SharedLog.CallFailed(log, "store", e));
 
     public void RecordConflict(HashConflict found, string rangeId, bool isInternal)
@@ -77,12 +80,15 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
             QuarantinedHeights = quarantined,
             RequestedHeights = requested,
             Stored = status.Stored,
+            ToAnchor = isOpen && status.AnchorNumber > status.Range.Last
+                ? new AnchorLinkReport { First = status.Range.Last + 1, Last = status.AnchorNumber, Stored = status.StoredAbove }
+                : null,
             Bytes = BytesReceived,
             Cursor = status.Cursor,
             InFlight = status.InFlight,
             Quarantined = status.Quarantined,
             Stall = status.Stall,
-            StallText = isPaused || persisted.State.HasEnded() ? persisted.StallText : status.StallText,
+            StallText = isPaused || persisted.State.HasEnded() ? persisted.StallText : DescribeStall(status),
             IsDisputed = status.IsDisputed,
             IsRetrying = status.IsRetrying,
             Missing = [.. status.Missing],
@@ -131,6 +137,10 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
             LastBlock = !document.HasChainRank() && lastHash is { } hash ? new BlockId(document.Last, hash) : null,
         };
     }
+
+    private string DescribeStall(RangeStatus status) =>
+        status.Stall == StallReason.WaitingForOtherRange && AwaitedStall is { } why
+            ? $"{status.StallText} That download is stalled: {why}" : status.StallText;
 
     private static string Describe(RangePause? pause) => pause switch
     {

@@ -161,6 +161,7 @@ internal sealed class SyncRangeGrain(
         _ending.ReadLimit = context.ReadLimit;
         _ending.IsConfirmed = context.IsConfirmed;
         _caller = context.Caller;
+        _reporter.AwaitedStall = context.AwaitedStall;
         if (IsOpen) Document.PostedBy = context.PostedBy ?? Document.PostedBy;   // persisted with the next write
         _runner?.Priority = context.Priority;
         _headers?.SetSources(context.Peers);

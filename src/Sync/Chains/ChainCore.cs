@@ -179,6 +179,7 @@ internal sealed class ChainCore
     public void Poll(OpenRange range, ChainTime now, ChainDecision decision)
     {
         if (range.IsOpening || !State.Ranges.Contains(range)) return;
+        range.PreviousProgress = range.Progress;
         range.Progress = null;
         range.RenewedAt ??= now.Steady;
         bool hasExpired = range.Rules.Lease switch

@@ -48,6 +48,9 @@ internal sealed class OpenRange(string id, string? purpose, RangeTarget target)
     /// <summary>The response to the latest poll; null if there is none. This and the following members are not stored.</summary>
     public RangeProgress? Progress { get; set; }
 
+    /// <summary>The response to the poll before the latest one; null if there is none.</summary>
+    public RangeProgress? PreviousProgress { get; set; }
+
     /// <summary>True during its first write. If it started before that ends, a crash would orphan its stored state.</summary>
     public bool IsOpening { get; set; }
 

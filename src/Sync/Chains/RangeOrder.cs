@@ -44,6 +44,27 @@ internal sealed class RangeOrder(ChainState state)
         static BlockRange[] CutTop(BlockRange span) => span.Count == 1 ? [] : [new BlockRange(span.First, span.Last - 1)];
     }
 
+    /// <summary>Returns why the range for which a range waits, directly or not, is stalled; null if it is not.</summary>
+    public string? FindAwaitedStall(OpenRange range)
+    {
+        RangeProgress? progress = LatestOf(range);
+        if (progress?.Stall != StallReason.WaitingForOtherRange) return null;
+
+        // A range waits only for earlier ones, so this ends.
+        RangeOverlapAssignment overlaps = Overlaps;
+        while (progress is { Stall: StallReason.WaitingForOtherRange, Cursor: { } needed })
+        {
+            if (overlaps.Before(range.Id).FirstOrDefault(r => r.Heights.Contains(needed)) is not { } awaited) return null;
+            range = state.Find(awaited.Id)!;
+            progress = LatestOf(range);
+        }
+
+        return progress is { Stall: not StallReason.None } ? progress.StallText : null;
+
+        // The context is sent with a poll, whose response is still outstanding.
+        static RangeProgress? LatestOf(OpenRange open) => open.Progress ?? open.PreviousProgress;
+    }
+
     /// <summary>Puts a range behind all others, as if it had been opened last.</summary>
     public void PutLast(OpenRange range)
     {

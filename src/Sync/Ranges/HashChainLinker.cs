@@ -17,6 +17,9 @@ internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks
     /// </summary>
     public string? Detached { get; private set; }
 
+    /// <summary>Number of heights below the cursor that need no download, if their stored blocks turn out to link.</summary>
+    public ulong StoredUnlinked => _runs.CountFrom(range.Target.Range.First);
+
     /// <summary>True if another range fetches this height.</summary>
     public bool IsWithheld(long depth) =>
         blocks[depth] is { State: SlotState.Open, IsExcluded: true } && _withheld.Covers(range.HeightAt(depth));

@@ -25,6 +25,9 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
     /// <summary>Number of heights that are durable.</summary>
     public ulong Stored { get; private set; }
 
+    /// <summary>Number of durable heights above the range, up to its anchor.</summary>
+    public ulong StoredAbove { get; private set; }
+
     /// <summary>When the last block became durable.</summary>
     public TimeSpan? LastStoredAt { get; private set; }
 
@@ -124,6 +127,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         range.Out.Proven.AddRange(slot.First.OtherSenders ?? []);
         LastStoredAt = range.Now;
         if (range.Target.Range.Contains(ack.Block.Number)) Stored++;
+        else StoredAbove++;
         if (ack.Conflict is { } other)
         {
             // These blocks are on one branch, so report the conflict only for the first height.
@@ -145,13 +149,19 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         BlockRange wanted = range.Target.Range;
         for (long depth = range.Cursor; depth < Math.Min(to, _window.Next); depth++)
         {
-            if (Release(depth) && wanted.Contains(range.HeightAt(depth))) Stored--;
+            if (Release(depth))
+            {
+                if (wanted.Contains(range.HeightAt(depth))) Stored--;
+                else StoredAbove--;
+            }
+
             blocks.Update(depth);
             _requests.CancelLosers(depth, range.Now);
         }
 
         if (run.Range.Overlaps(wanted))
             Stored += Math.Min(run.Range.Last, wanted.Last) - Math.Max(run.Range.First, wanted.First) + 1;
+        if (run.Range.Last > wanted.Last) StoredAbove += run.Range.Last - Math.Max(run.Range.First, wanted.Last + 1) + 1;
         range.Out.Stored.Add(run);
     }
 

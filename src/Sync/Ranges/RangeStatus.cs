@@ -10,6 +10,12 @@ public sealed record RangeStatus
     /// <summary>Heights of <see cref="Range"/> that are durable.</summary>
     public required ulong Stored { get; init; }
 
+    /// <summary>Height of the anchor.</summary>
+    public required ulong AnchorNumber { get; init; }
+
+    /// <summary>Durable heights above <see cref="Range"/>, up to the anchor.</summary>
+    public required ulong StoredAbove { get; init; }
+
     /// <summary>Highest height not yet linked to the anchor; null when all are.</summary>
     public required ulong? Cursor { get; init; }
 

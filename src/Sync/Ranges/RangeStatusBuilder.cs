@@ -43,6 +43,8 @@ internal sealed class RangeStatusBuilder(
         {
             Range = range.Target.Range,
             Stored = promotions.Stored,
+            AnchorNumber = range.Target.Anchor.Number,
+            StoredAbove = promotions.StoredAbove,
             Cursor = range.Cursor < range.End ? range.HeightAt(range.Cursor) : null,
             CursorHash = range.CursorHash,
             InFlight = _requests.InFlight,
@@ -124,7 +126,8 @@ internal sealed class RangeStatusBuilder(
         if (depth < 0) return (StallReason.None, "");
         ulong height = range.HeightAt(depth);
         if (isCursor && faults.ExplainRules() is { } rules) return (StallReason.RulesMismatch, rules);
-        if (linker.IsWithheld(depth)) return (StallReason.WaitingForOtherRange, $"Another range is fetching block {height}.");
+        if (linker.IsWithheld(depth))
+            return (StallReason.WaitingForOtherRange, $"Waiting for another range to fetch block {height}.");
         if (_window[depth].Open > 0 && !(depth == 0 && faults.Anchor.IsOpen)) return (StallReason.None, "");
         if (_requests.Stalls.ExplainNoPeers(depth, now) is { } noPeers) return noPeers;
         if (isCursor && faults.Mismatch is { } wrong)
@@ -143,9 +146,10 @@ internal sealed class RangeStatusBuilder(
 
     private TimeLeft EstimateTimeLeft(RangeResult result, in RateMeter rate, string stall)
     {
-        ulong left = range.Target.Range.Count - promotions.Stored;
+        ulong left = (ulong)range.End - promotions.Stored - promotions.StoredAbove;
         if (result != RangeResult.None || left == 0) return new TimeLeft(TimeSpan.Zero, TimeSpan.Zero, "");
         if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to estimate.");
+        left -= Math.Min(left, linker.StoredUnlinked);
         double slow = rate.Blocks - rate.BlocksSpread;
         double fast = rate.Blocks + rate.BlocksSpread;
         bool isIdle = rate.Recent.Blocks == 0;

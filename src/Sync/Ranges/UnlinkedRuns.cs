@@ -28,6 +28,20 @@ internal sealed class UnlinkedRuns
         return at < _items.Count && _items[at].Range.First <= height;
     }
 
+    /// <summary>Counts the heights from <paramref name="first"/> upward that the runs contain.</summary>
+    public ulong CountFrom(ulong first)
+    {
+        ulong count = 0;
+        for (int i = AtOrAbove(first); i < _items.Count; i++)
+        {
+            BlockRange run = _items[i].Range;
+            count += run.Last - Math.Max(run.First, first) + 1;
+            first = run.Last + 1;   // runs may overlap
+        }
+
+        return count;
+    }
+
     /// <summary>
     /// Adds a run, unless a known run covers it. A run with the same last height but a different hash replaces the older one,
     /// because that height may have been reorged.

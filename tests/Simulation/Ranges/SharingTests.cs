@@ -111,6 +111,36 @@ public sealed class SharingTests
     }
 
     [Fact]
+    public void Range_that_waits_for_a_stalled_range_reports_that_stall_until_it_ends()
+    {
+        GrainWorld world = Start();
+        string owner = world.Post(NewRangePost(1, 300));
+        world.Post(NewRangePost(50, 300));
+        string waiting = world.Post(NewRangePost(100, 300));
+        string cause = world.Until(owner, static r => r.Stall == StallReason.NoPeers).StallText;
+
+        string expected = $"Waiting for another range to fetch block 300. That download is stalled: {cause}";
+        world.Until(waiting, r => r.StallText == expected);
+
+        world.Add(Honest());
+        world.Completes(waiting);
+    }
+
+    [Fact]
+    public void Range_below_its_anchor_reports_the_heights_between_them_until_it_ends()
+    {
+        GrainWorld world = Start();
+        world.Store().Import(281, 290, Configured);
+        string id = world.Post(NewRangePost(1, 100) with { Anchor = Id(290) });
+
+        RangeReport report = world.Until(id, static r => r.ToAnchor is not null);
+
+        Assert.Equal(new AnchorLinkReport { First = 101, Last = 290, Stored = 10 }, report.ToAnchor);
+        world.Add(Honest());
+        Assert.Null(world.End(id).ToAnchor);
+    }
+
+    [Fact]
     public void No_range_waits_for_a_paused_range_that_failed_to_resume()
     {
         GrainWorld world = Start(Honest());

@@ -30,6 +30,25 @@ public sealed class RangeSyncStatusTests
         }
     }
 
+    /// <summary>The anchor is block 200, and 10 blocks have arrived, 1 per second.</summary>
+    [Theory]
+    [InlineData(20UL, 0UL, 190, 10UL)]   // the heights between the range and its anchor come first
+    [InlineData(200UL, 150UL, 40, 0UL)]   // the lower heights are already stored
+    [InlineData(20UL, 190UL, 0, 180UL)]
+    public void Time_remaining_covers_the_heights_that_must_still_be_downloaded(
+        ulong last, ulong storedUpTo, int seconds, ulong storedAbove)
+    {
+        BlockRun[] stored =
+            storedUpTo == 0 ? [] : [new(new BlockRange(1, storedUpTo), TestChain.Hash(storedUpTo), TestChain.Hash(0))];
+        Script script = new Script(Script.Target(1, last, anchor: 200), null, stored).Peers("a");
+
+        for (ulong number = 200; number > 190; number--) script.Good(number).Ack(number).Wait(TimeSpan.FromSeconds(1));
+
+        Assert.InRange(script.Status.TimeLeft.Low!.Value.TotalSeconds, seconds * 0.8, seconds);
+        Assert.InRange(script.Status.TimeLeft.High!.Value.TotalSeconds, seconds, seconds * 1.3);
+        Assert.Equal(storedAbove, script.Status.StoredAbove);
+    }
+
     [Fact]
     public void Time_remaining_is_unknown_with_a_reason_when_no_blocks_arrive()
     {
