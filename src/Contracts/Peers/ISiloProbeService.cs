@@ -61,4 +61,11 @@ public sealed record SiloProbeReport(
 
     /// <summary>The silo's work; null before its first measurement.</summary>
     [Id(50)] public SiloActivity? Activity { get; init; }
+
+    /// <summary>The latest database outages that the silo has observed to their end.</summary>
+    [Id(70)] public DatabaseOutage[] DatabaseOutages { get; init; } = [];
 }
+
+/// <summary>A period in which no silo was known to reach the database.</summary>
+[GenerateSerializer, Immutable, Alias("opsync.database-outage")]
+public sealed record DatabaseOutage([property: Id(0)] DateTimeOffset Began, [property: Id(1)] DateTimeOffset Ended);

@@ -30,6 +30,7 @@ internal sealed class ClusterMonitor(
     private static readonly TimeSpan DirectorySettleTime = TimeSpan.FromMinutes(1);
 
     private volatile ClusterHealth _current = new();
+    private volatile DatabaseOutageLog _outages = new();
     private volatile bool _hasRecentMembershipChange;
     private volatile int _lostSilos;
     private SiloAddress[] _active = [];
@@ -37,6 +38,10 @@ internal sealed class ClusterMonitor(
     private bool _hasStoreResponded;   // since the previous round, also to a late probe
 
     public ClusterHealth Current => _current;
+
+    /// <summary>The ended database outages that this silo or another one has observed. They may overlap.</summary>
+    public IEnumerable<DatabaseOutage> DatabaseOutages =>
+        _outages.Ended.Concat(Current.Others.SelectMany(static s => s.Report?.DatabaseOutages ?? []));
 
     public bool IsStopping => lifetime.ApplicationStopping.IsCancellationRequested;
 
@@ -54,6 +59,7 @@ internal sealed class ClusterMonitor(
         return new SiloProbeReport(Current.HasStore, IsStarted: swarm.IsReady, IsStopping, addresses)
         {
             HasMissedStoreProbe = Current.HasMissedStoreProbe,
+            DatabaseOutages = _outages.Ended,
             MembershipVersion = table.Version.Value,
             Members = [.. members.Select(static m => m.SiloAddress.ToParsableString())],
         };
@@ -78,6 +84,7 @@ internal sealed class ClusterMonitor(
         if (next.IsIsolated && !_current.IsIsolated) Log.SiloIsolated(log);
         if (!next.IsIsolated && _current.IsIsolated) Log.SiloReconnected(log);
         _current = next;
+        _outages = _outages.After(next.IsDatabaseDown, time.GetUtcNow());
         ExitIfEvicted();
     }
 

@@ -11,6 +11,7 @@ using OpSync.Modules.Health;
 using OpSync.Modules.Health.Monitoring;
 using OpSync.Modules.Health.Notifications;
 using OpSync.Modules.Health.Rules;
+using OpSync.Modules.Health.Tracking;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using OpSync.TestKit;
@@ -394,6 +395,21 @@ public sealed class HealthMonitorGrainTests
     }
 
     [Fact]
+    public async Task Outage_that_the_monitor_has_missed_is_published_as_resolved_and_stored()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        PastOutage outage = PastOutage.OfAllSilos(monitor.Now.AddSeconds(-77), monitor.Now, wasGraceful: false);
+        monitor.Cluster = new ClusterSnapshot { PastOutages = [outage] };
+        await monitor.UntilAsync("siloLost resolved");
+
+        monitor.Cluster = new ClusterSnapshot();
+        await monitor.World.KillAsync();
+        await monitor.World.StartSiloAsync();
+        Incident stored = Assert.Single(await monitor.World.Grains.GetHealthMonitor().GetIncidents());
+        Assert.Equal((outage.Began, outage.Ended), (stored.Began, stored.Ended!.Value));
+    }
+
+    [Fact]
     public async Task Incident_is_published_while_its_write_hangs()
     {
         await using TestMonitor monitor = await TestMonitor.StartAsync();
@@ -437,6 +453,8 @@ public sealed class HealthMonitorGrainTests
 
         /// <summary>Replaces the responses to the monitor's calls, by grain interface.</summary>
         public Func<Type?, object?, object?>? Replace { get; set; }
+
+        public DateTimeOffset Now => _time.GetUtcNow();
 
         public ClusterSnapshot Cluster { get; set; } = new();
 

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Monitoring;
 using OpSync.Grains;
+using OpSync.Modules.Health.Tracking;
 using OpSync.Silo.Cluster;
 using OpSync.Silo.Hosting;
 
@@ -30,6 +31,8 @@ internal sealed class ClusterStatusService(
             health.IsDatabaseDown,
             _entries is { } entries ? SiloListBuilder.Build(entries, StateOf, time.GetUtcNow(), ActivityOf) : null)
         {
+            PastOutages =
+                [.. monitor.DatabaseOutages.Select(PastOutage.OfDatabase), .. SiloListBuilder.FindOutages(_entries ?? [])],
             Pooler = _pooler,
             IsPasswordRejected = settings.Database is { Password.IsRejected: true },
         };

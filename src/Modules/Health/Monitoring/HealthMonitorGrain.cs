@@ -113,6 +113,7 @@ internal sealed class HealthMonitorGrain(
         HashSet<long> wereOpen = [.. Document.Incidents.Where(static i => i.Ended is null).Select(static i => i.Id)];
         List<Incident> update = _tracker.Update(
             _rules.Evaluate(inputs), now, inputs.Clock, inputs.CannotCheck, fleet?.Select(static n => n.Name).ToHashSet());
+        update.AddRange(_tracker.RecordOutages(cluster.PastOutages, now));
         bool isRejoining = other is not null && inputs.Uptime < RejoinTime;
         _health = _tracker.Summary with
         {

@@ -1,4 +1,5 @@
 using OpSync.Contracts.Monitoring;
+using OpSync.Modules.Health.Tracking;
 
 namespace OpSync.Modules.Health.Monitoring;
 
@@ -19,6 +20,9 @@ internal sealed record ClusterSnapshot(bool IsDatabaseDown = false, SiloReport[]
 
     /// <summary>True if the database rejects this silo's password. Connections that are already open may still work.</summary>
     public bool IsPasswordRejected { get; init; }
+
+    /// <summary>The ended outages of the database and of all silos, according to the probes and the membership table.</summary>
+    public IReadOnlyList<PastOutage> PastOutages { get; init; } = [];
 
     /// <summary>Number of gateways that report to the health monitor.</summary>
     public int Gateways { get; init; }

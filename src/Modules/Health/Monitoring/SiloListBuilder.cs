@@ -1,5 +1,6 @@
 using System.Net;
 using OpSync.Contracts.Monitoring;
+using OpSync.Modules.Health.Tracking;
 
 namespace OpSync.Modules.Health.Monitoring;
 
@@ -29,7 +30,7 @@ internal static class SiloListBuilder
                 Address = entry.SiloAddress.Endpoint.ToString(),
                 GatewayAddress = new IPEndPoint(entry.SiloAddress.Endpoint.Address, entry.ProxyPort).ToString(),
                 State = state,
-                StartedAt = DateTime.SpecifyKind(entry.StartTime, DateTimeKind.Utc),
+                StartedAt = AsUtc(entry.StartTime),
                 RecentCrashes = crashes,
                 Problem = DescribeProblem(state, crashes),
                 Activity = state is SiloState.Active or SiloState.NoDatabase ? activityOf?.Invoke(entry.SiloAddress) : null,
@@ -38,6 +39,22 @@ internal static class SiloListBuilder
 
         return [.. silos.OrderBy(static s => Incidents.SortKeyOf(s.Name), StringComparer.Ordinal)];
     }
+
+    /// <summary>Returns the periods between the last heartbeat of all processes and the start of the next one.</summary>
+    /// <remarks>A process counts as running until it is declared dead, because the table's copy has old heartbeats.</remarks>
+    public static IEnumerable<PastOutage> FindOutages(IReadOnlyList<MembershipEntry> table)
+    {
+        MembershipEntry? last = null;   // of the processes that started earlier, the one that ran until the latest time
+        foreach (MembershipEntry entry in table.OrderBy(static e => e.StartTime))
+        {
+            if (last is not null && last.IAmAliveTime < entry.StartTime)
+                yield return PastOutage.OfAllSilos(AsUtc(last.IAmAliveTime), AsUtc(entry.StartTime), wasGraceful: !IsLost(last));
+            if (entry.Status != SiloStatus.Dead) yield break;
+            if (last is null || entry.IAmAliveTime > last.IAmAliveTime) last = entry;
+        }
+    }
+
+    private static DateTimeOffset AsUtc(DateTime time) => DateTime.SpecifyKind(time, DateTimeKind.Utc);
 
     /// <summary>
     /// Returns the ended processes without a successor. A successor has the same name or, because containers may get a new host

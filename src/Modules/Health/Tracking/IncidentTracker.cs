@@ -121,6 +121,45 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         return changed;
     }
 
+    /// <summary>Adds outages to the history, or extends the incidents that have a part of them. Idempotent.</summary>
+    /// <returns>The added incidents, which are already resolved.</returns>
+    public List<Incident> RecordOutages(IEnumerable<PastOutage> outages, DateTimeOffset now)
+    {
+        List<Incident> added = [];
+        foreach (PastOutage outage in outages.Where(o => o.IsReportable(now)))
+        {
+            List<Incident> parts = document.Incidents.FindAll(outage.Includes);
+            foreach (Incident part in parts) Extend(part, outage);
+            if (parts.Exists(i => i.Level == outage.Level) || !EnsureCapacity(now)) continue;
+            long id = ++document.LastId;
+            Incident incident = new()
+            {
+                Id = id,
+                Cause = id,
+                Code = outage.Condition.Code,
+                Level = outage.Level,
+                Text = outage.Text,
+                Began = outage.Began,
+                Ended = outage.Ended,
+            };
+            document.Incidents.Add(incident);
+            document.MarkChanged();
+            added.Add(incident);
+        }
+
+        return added;
+    }
+
+    private void Extend(Incident incident, PastOutage outage)
+    {
+        Incident extended = outage.Extend(incident);
+        if (extended == incident) return;
+        if (_problems.GetValueOrDefault(KeyOf(incident)) is { } problem && problem.Incident?.Id == incident.Id)
+            problem.Incident = extended;
+        document.Incidents[document.Incidents.FindIndex(i => i.Id == incident.Id)] = extended;
+        document.MarkChanged();
+    }
+
     /// <summary>Records that the findings' problems are present, and returns the first finding of each.</summary>
     private OrderedDictionary<IncidentKey, HealthFinding> Track(
         IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock)
