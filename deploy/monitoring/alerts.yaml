@@ -372,7 +372,7 @@ groups:
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="peerUnreachable"}[1m]))
         labels: { code: peerUnreachable }
         annotations:
-          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A configured peer or RPC endpoint is unusable."
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A configured peer or RPC endpoint is unusable, or keeps failing for some blocks."
           description: "Run 'opsync peers show ID' for details."
           runbook_url: docs/runbooks/backfill-stalled.md
       - alert: OpSyncStalled

@@ -12,6 +12,17 @@ public sealed class ServiceDataSourcesTests
     private static readonly NodeReport Driven = new() { Name = "a", ChainId = 10, Address = "", Driver = NodeSetup.SoleDriver };
     private static readonly PeerReport Peer = new() { PeerId = "peer", Chains = [10], Connected = true };
 
+    [Fact]
+    public void Failing_endpoint_gets_its_own_advice_instead_of_the_advice_to_add_one()
+    {
+        PeerReport endpoint = Peer with { PeerId = "rpc:provider", Connected = false, Problem = "402", Advice = "Pay." };
+
+        CheckResult check = ServiceDataSources.Check("chain", [Driven], [], [endpoint]);
+
+        Assert.Equal((Severity.Warning, "Pay."), (check.Level, check.Advice));
+        Assert.Contains("rpc:provider is unusable: 402", check.Text, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(NodeSetup.SoleDriver, true, Severity.Warning)]
     [InlineData(null, true, Severity.Notice)]

@@ -39,7 +39,8 @@ internal static class BackfillCheck
                 + "during a restart."
             : "No data source serves old blocks, so nodes can stall at the first block that OpSync misses.";
         text += string.Concat(sources.Where(static s => s.Serves != true && s.Text.Length > 0).Select(static s => $" {s.Text}"));
-        check = check with { Level = Severity.Notice, Text = text, Advice = AddEndpoint };
+        string advice = sources.Select(static s => s.Advice).FirstOrDefault(static a => a is not null) ?? AddEndpoint;
+        check = check with { Level = Severity.Notice, Text = text, Advice = advice };
 
         bool mayBeSupplied = sources.Any(static s => s.Serves != false && s.Client is not { DependsOnOpSync: true });
         string? dependents = Incidents.FormatNames(clients.Where(static c => c.DependsOnOpSync).Select(static c => c.Name));
@@ -56,6 +57,9 @@ internal sealed record DataSource(bool? Serves, string Text, FleetClient? Client
 {
     /// <summary>The host of an RPC endpoint; otherwise null.</summary>
     public string? Host { get; init; }
+
+    /// <summary>The suggested action for an RPC endpoint whose requests fail; otherwise null.</summary>
+    public string? Advice { get; init; }
 
     /// <summary>True for a client that may receive its blocks only from OpSync.</summary>
     public bool IsDriven => Client is { IsDriven: true };

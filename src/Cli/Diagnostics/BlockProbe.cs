@@ -8,8 +8,6 @@ using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Libp2p.Swarms;
-using OpSync.Modules.Fleet.Calls;
-using OpSync.Modules.Fleet.Driving;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Http;
 using OpSync.Sync.Peers;
@@ -26,42 +24,48 @@ internal sealed class BlockProbe(ChainSpec chain, JsonRpcClient rpc, TimeProvide
     ValueTask IReadBudget.ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     /// <summary>Requests a block by JSON-RPC. Returns the reason for a failure, or null.</summary>
-    public async Task<string?> FetchAsync(Uri url, JwtSecret? secret, ulong number, CancellationToken cancellationToken)
+    public async Task<ProbeFailure?> FetchAsync(Uri url, JwtSecret? secret, ulong number, CancellationToken cancellationToken)
     {
-        NodeRpc node = new(rpc, new NodeAddress(chain.ChainId, NodeKind.Engine, url, secret), time, cancellationToken);
-        (JsonElement block, NodeRpcResponse? error) = await node.CallAsync("eth_getBlockByNumber", $"[\"0x{number:x}\",true]");
-        if (error is not null)
-        {
-            return error.Status == NodeStatusCode.Lacking
-                ? $"does not have block {number}"
-                : $"failed to return block {number} ({error.Text})";
-        }
-
         BlockEndpoint endpoint = new(url, PeerPreference.Usual, []) { JwtSecret = secret };
         RpcSyncClient client = new(rpc, endpoint, new ReloadableOptions<ChainSpec>(chain), new RpcEndpointLimits(), time);
+        using RpcBlocks response = await client.GetAsync(number, 1, isFull: true, this, cancellationToken);
+        JsonElement block = default;
+        if ((response.Problem ?? response.Read(0, out block)) is { } failure)
+        {
+            return FetchOutcomes.ErrorOf(failure) is { } error
+                ? new ProbeFailure($"failed to return block {number}: {error.Text}", error.Advice)
+                : new ProbeFailure($"does not have block {number}");
+        }
+
         RpcBlockDecoder decoder = new(client, chain, [block], this);
         (PooledResponse? wire, CallProblem? problem) = await decoder.DecodeAsync(block, cancellationToken);
         using PooledResponse? disposed = wire;
-        if (problem is not null) return $"returned a block {number} that OpSync cannot decode: {problem.Text}";
+        if (problem is not null) return new ProbeFailure($"returned a block {number} that OpSync cannot decode: {problem.Text}");
         bool isValid = new GetBlockRequest(number).Check(wire!.Memory.Span, chain).Value is not null;
-        return isValid ? null : $"returned a block {number} that fails verification";
+        return isValid ? null : new ProbeFailure($"returned a block {number} that fails verification");
     }
 
     /// <summary>Requests a block from a libp2p peer. Returns the reason for a failure, or null.</summary>
-    public async Task<string?> FetchAsync(Multiaddr peer, ulong number, CancellationToken cancellationToken)
+    public async Task<ProbeFailure?> FetchAsync(Multiaddr peer, ulong number, CancellationToken cancellationToken)
     {
         // A temporary identity, because a second connection with the service's identity could replace the service's own.
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
         await using Swarm swarm = new(new SwarmOptions(), identity, NullLogger.Instance, time);
         DialResult dial = await swarm.DialAsync(peer.PeerId, [peer], cancellationToken);
-        if (!dial.IsConnected) return "is unreachable";
+        if (!dial.IsConnected) return new ProbeFailure("is unreachable");
 
         GetBlockRequest request = new(number);
         ExchangeResult result = await Exchange.RequestAsync(
             swarm, peer.PeerId!, request.ProtocolsOf(chain.ChainId), request.Write(), new ExchangeLimits(), cancellationToken);
-        if (result.Outcome == ExchangeOutcome.Unsupported) return OnlyGossips;
-        if (!result.IsOk) return $"failed to return block {number}";
+        if (result.Outcome == ExchangeOutcome.Unsupported) return new ProbeFailure(OnlyGossips);
+        if (!result.IsOk) return new ProbeFailure($"failed to return block {number}");
         using PooledResponse response = result.Response;
-        return request.Check(response.Memory.Span, chain).Value is null ? $"has no valid block {number}" : null;
+        bool isValid = request.Check(response.Memory.Span, chain).Value is not null;
+        return isValid ? null : new ProbeFailure($"has no valid block {number}");
     }
 }
+
+/// <summary>The reason why a data source served no block.</summary>
+/// <param name="Text">A phrase that completes a sentence whose subject is the data source.</param>
+/// <param name="Advice">The suggested action if the call failed; null if the data source only lacks a valid block.</param>
+internal sealed record ProbeFailure(string Text, string? Advice = null);

@@ -53,11 +53,17 @@ internal sealed class BlockSourceChecks(
 
         BlockSource[] sources = [.. ListSources(cancellationToken)];
         CheckResult? result = await CheckUnbatchedBlockAsync(sources);
-        if (!IsInService) result ??= Evaluate(await TryOldBlockAsync(sources));
 
         // The status shows that an endpoint responds, but not that it has old blocks. The list begins with the endpoints.
-        CheckResult? endpoints = IsInService ? FindFailures(await TryOldBlockAsync(sources.Take(chain.Endpoints.Count))) : null;
+        Attempt[] attempts = await TryOldBlockAsync(IsInService ? sources.Take(chain.Endpoints.Count) : sources);
+        if (!IsInService) result ??= Evaluate(attempts);
+        CheckResult? endpoints = FindFailures([.. attempts.Take(chain.Endpoints.Count).Where(IsUnreported)]);
         return [.. new[] { result, endpoints, await CheckLowestClientAsync(sources, tip) }.OfType<CheckResult>()];
+
+        // Without a service, lacking a block matters only if no data source has it. An endpoint's own check reports its outage.
+        bool IsUnreported(Attempt attempt) => IsInService
+            || (attempt is { Failure.Advice: not null, Source.Head: not null }
+                && result?.Text.Contains(attempt.Text, StringComparison.Ordinal) != true);
 
         Task<Attempt[]> TryOldBlockAsync(IEnumerable<BlockSource> some) =>
             Task.WhenAll(some.Select(s => s.TryAsync(OldHeight(s.Head ?? tip))));
@@ -88,14 +94,14 @@ internal sealed class BlockSourceChecks(
             About, mayRecover ? Severity.Notice : Severity.Warning,
             "No data source outside the fleet served a block that is not batched yet. If OpSync misses one while it drives every "
                 + $"client, for example during a restart, they stall until the next batch.{Describe(attempts)}",
-            "Add an RPC provider, or another execution client that follows the tip without OpSync, to chains[].endpoints.");
+            FindAdvice(attempts) ?? "Add an RPC provider, or another execution client that follows the tip without OpSync, "
+                + "to chains[].endpoints.");
     }
 
     private CheckResult Evaluate(Attempt[] attempts)
     {
         FleetClient[] clients = [.. _clients.Select(ToClient)];
-        List<DataSource> sources =
-            [.. attempts.Select(static a => new DataSource(a.Serves, a.Text, a.Source.Client) { Host = a.Source.Host })];
+        List<DataSource> sources = [.. attempts.Select(static a => a.ToDataSource())];
         if (HasUncheckedPeers) sources.Add(new DataSource(Serves: null, UncheckedPeersText));
 
         // Only some clients were queried, and a group's canary has another driver than the group.
@@ -110,8 +116,13 @@ internal sealed class BlockSourceChecks(
         string[] failures = [.. attempts.Where(static a => a.Failure is not null).Select(static a => a.Text)];
         return failures is [] ? null : new CheckResult(
             $"endpoints of {chain.Name}", Severity.Notice, string.Join(' ', failures),
-            "Use an endpoint that keeps old blocks, or restored replicas and old ranges depend on other data sources.");
+            FindAdvice(attempts)
+                ?? "Use an endpoint that keeps old blocks, or restored replicas and old ranges depend on other data sources.");
     }
+
+    /// <summary>Returns the advice for the first RPC endpoint whose call failed, or null.</summary>
+    private static string? FindAdvice(Attempt[] attempts) =>
+        attempts.Select(static a => a.Advice).FirstOrDefault(static a => a is not null);
 
     private static FleetClient ToClient((string Name, NodeSetup Setup) node) =>
         new(node.Name, node.Setup.Driver, node.Setup.SyncMode, node.Setup.Rpc is null ? new Uri(node.Setup.Url).IdnHost : null);
@@ -135,7 +146,8 @@ internal sealed class BlockSourceChecks(
         return new CheckResult(
             $"catch-up of {lowest.Name}", isStuck ? Severity.Warning : Severity.Notice,
             $"The node needs block {lowest.Next}, and no data source served it.{Describe(attempts)}",
-            "Add an RPC endpoint that has this block to chains[].endpoints, or restore a newer snapshot on the node.");
+            FindAdvice(attempts)
+                ?? "Add an RPC endpoint that has this block to chains[].endpoints, or restore a newer snapshot on the node.");
     }
 
     private string Describe(IEnumerable<Attempt> failures) => string.Concat(failures.Select(static a => $" {a.Text}"))
@@ -184,7 +196,7 @@ internal sealed class BlockSourceChecks(
 
     /// <param name="Client">The fleet's client that responds at its address, or null.</param>
     /// <param name="Fetch">Fetches a block by number. Returns the reason for a failure, or null.</param>
-    private sealed record BlockSource(string Name, FleetClient? Client, ulong? Head, Func<ulong, Task<string?>> Fetch)
+    private sealed record BlockSource(string Name, FleetClient? Client, ulong? Head, Func<ulong, Task<ProbeFailure?>> Fetch)
     {
         /// <inheritdoc cref="DataSource.Host"/>
         public string? Host { get; init; }
@@ -194,18 +206,23 @@ internal sealed class BlockSourceChecks(
         public async Task<Attempt> TryAsync(ulong number) => new(this, number, await Fetch(number));
     }
 
-    private sealed record Attempt(BlockSource Source, ulong Number, string? Failure)
+    private sealed record Attempt(BlockSource Source, ulong Number, ProbeFailure? Failure)
     {
         /// <summary>A data source that lacks the old block may still serve a recent one.</summary>
         public bool? Serves => Failure switch
         {
             null => true,
-            BlockProbe.OnlyGossips => false,
+            { Text: BlockProbe.OnlyGossips } => false,
             _ => null,
         };
 
         public string Text => Failure is null
             ? $"Fetched block {Number} from {Source.Name} and verified its hash."
-            : $"The {Source.Name} {Failure}.";
+            : $"The {Source.Name} {Failure.Text}.";
+
+        /// <summary>The suggested action for an RPC endpoint whose call failed. A node has its own check.</summary>
+        public string? Advice => Source.Host is null ? null : Failure?.Advice;
+
+        public DataSource ToDataSource() => new(Serves, Text, Source.Client) { Host = Source.Host, Advice = Advice };
     }
 }

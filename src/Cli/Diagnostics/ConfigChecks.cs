@@ -325,6 +325,12 @@ internal sealed class ConfigChecks(
         string about, BlockEndpoint endpoint, ulong chain, Task sources, CancellationToken cancellationToken)
     {
         ProbedNode found = await prober.ProbeAsync(endpoint.Url, [], cancellationToken);
+
+        // A provider also responds with 401 or 403. Only an Engine API reports that the token is missing.
+        bool isEngine = found is { RequiresSecret: true, Error.Text: var text }
+            && text.Contains("missing", StringComparison.OrdinalIgnoreCase);
+        if (found.Error is { } error && !isEngine)
+            return new CheckResult(about, Severity.Critical, $"All calls fail: {error.Text}.", error.Advice);
         await sources;
         found = found.CompareWithSources(prober.Results.Values);
         return await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Peers;
 using OpSync.Devp2p.Records;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Multiaddrs;
@@ -177,20 +178,31 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri,
             }
 
             ProbedNode? other = await ProbeBehindProxyAsync(url, node) ?? await ProbeSupernodeRootAsync(url, node);
-            return other ?? new ProbedNode(url, ProbedNodeKind.None)
-            {
-                Fault = "The server is neither an op-node nor an execution client. Check the port: "
-                    + "op-node usually uses 9545, an execution client 8545, and its Engine API 8551.",
-            };
+            return other ?? ExplainUnidentified(url, failure?.Error);
         }
 
         bool wantsSecret = problem.Status == NodeStatusCode.Forbidden;
         return new ProbedNode(url, wantsSecret ? ProbedNodeKind.Engine : ProbedNodeKind.None)
         {
             RequiresSecret = wantsSecret,
+            Error = wantsSecret ? problem.Error : null,
             Fault = wantsSecret && secret is null
                 ? "This Engine API requires a JWT secret. Specify its file with --jwt-secret."
                 : NodeErrorMessages.Explain(NodeKind.Engine, problem, null).Text,
+        };
+    }
+
+    /// <summary>Only a missing method or a response that is not JSON-RPC suggests another kind of server.</summary>
+    /// <param name="error">The failure of <c>eth_chainId</c>; null if its result was not a number.</param>
+    private static ProbedNode ExplainUnidentified(Uri url, SourceError? error)
+    {
+        ProbedNode found = new(url, ProbedNodeKind.None);
+        if (error is { Kind: not (SourceErrorKind.Unsupported or SourceErrorKind.InvalidResponse) })
+            return found with { Error = error, Fault = $"All calls fail: {error.Text}. {error.Advice}" };
+        return found with
+        {
+            Fault = $"The server is neither an op-node nor an execution client{(error is null ? "" : $": {error.Text}")}. "
+                + "Check the port: op-node usually uses 9545, an execution client 8545, and its Engine API 8551.",
         };
     }
 

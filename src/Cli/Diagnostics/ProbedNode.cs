@@ -1,5 +1,6 @@
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Peers;
 
 namespace OpSync.Cli.Diagnostics;
 
@@ -98,6 +99,9 @@ internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
 
     /// <summary>Why the node is unusable and how to fix it, or null if it is usable.</summary>
     public string? Fault { get; init; }
+
+    /// <summary>The error with which the server rejects all calls, or null.</summary>
+    public SourceError? Error { get; init; }
 
     /// <summary>Sets <see cref="HasOnlyBatchedBlocks"/> if this node has the same head as such a source.</summary>
     public ProbedNode CompareWithSources(IEnumerable<ProbedNode> all) =>

@@ -25,9 +25,11 @@ internal static class ServiceChecks
         }
 
         List<CheckResult> checks = [.. Evaluate(status, nodes, chains)];
+        string[] failing = [.. (status.Verdict?.Troubles ?? []).Select(static t => t.Peer).OfType<string>()];
         foreach (ChainDetailJson chain in chains)
         {
-            if (await ServiceDataSources.CheckAsync(client, chain, nodes, cancellationToken) is { } check) checks.Add(check);
+            if (await ServiceDataSources.CheckAsync(client, chain, nodes, failing, cancellationToken) is { } check)
+                checks.Add(check);
         }
 
         return (checks, status.Verdict?.Text ?? "The health status is unavailable.");

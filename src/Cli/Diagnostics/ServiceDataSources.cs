@@ -9,18 +9,21 @@ namespace OpSync.Cli.Diagnostics;
 /// <summary>Lists a running service's data sources for <see cref="BackfillCheck"/>. A read token is enough for that.</summary>
 internal static class ServiceDataSources
 {
+    /// <param name="failing">The IDs of the data sources that have an incident.</param>
     /// <returns>Null if the chain has no nodes, or its status is unavailable.</returns>
     public static async Task<CheckResult?> CheckAsync(
-        GatewayClient client, ChainDetailJson detail, IEnumerable<NodeReport> fleet, CancellationToken cancellationToken)
+        GatewayClient client, ChainDetailJson detail, IEnumerable<NodeReport> fleet, IEnumerable<string> failing,
+        CancellationToken cancellationToken)
     {
         ChainJson chain = detail.Chain;
         NodeReport[] nodes = [.. fleet.Where(n => n.ChainId == chain.ChainId)];
         if (nodes.Length == 0 || chain.Problem is not null) return null;
 
         // A chain can have thousands of peers, so they are requested only if the usable ones are not enough.
-        CheckResult check = Check(chain.Name, nodes, detail.UsablePeers, []);
+        string[] usable = [.. detail.UsablePeers.Except(failing)];
+        CheckResult check = Check(chain.Name, nodes, usable, []);
         if (check.Level is null) return check;
-        return Check(chain.Name, nodes, detail.UsablePeers, await PeersCommand.AllAsync(client, chain.Name, cancellationToken));
+        return Check(chain.Name, nodes, usable, await PeersCommand.AllAsync(client, chain.Name, cancellationToken));
     }
 
     /// <param name="usable">The IDs of the peers and endpoints that take requests.</param>
@@ -41,6 +44,12 @@ internal static class ServiceDataSources
         // A report without chains could not be read, and a cooldown ends.
         FleetClient? client = FindClient(peer.PeerId, nodes);
         if (peer.Chains is []) return new DataSource(Serves: null, "", client);
+        if (peer.Advice is not null && EndpointKey.Is(peer.PeerId))
+        {
+            string text = $"The endpoint {peer.PeerId} {(peer.Connected ? "" : "is unusable: ")}{peer.Problem}.";
+            return new DataSource(peer.Connected ? null : false, text, client) { Advice = peer.Advice };
+        }
+
         bool isConnected = peer is { Connected: true, GossipOnly: false, BannedUntil: null }
             && (peer.Problem.Length == 0 || peer.RestingUntil is not null);
         if (!isConnected) return new DataSource(Serves: false, "", client);

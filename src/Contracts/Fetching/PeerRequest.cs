@@ -1,5 +1,6 @@
 using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Peers;
 
 namespace OpSync.Contracts.Fetching;
 
@@ -79,4 +80,8 @@ public readonly record struct ParsedResponse(
 public sealed record PeerResponse(
     [property: Id(0)] FetchOutcome Outcome, [property: Id(1)] object? Value = null,
     [property: Id(2)] TimeSpan RetryAfter = default, [property: Id(3)] TimeSpan Elapsed = default,
-    [property: Id(4)] string Problem = "");
+    [property: Id(4)] string Problem = "")
+{
+    /// <summary>The cause of a failure of the data source, if its transport knows it.</summary>
+    [Id(5)] public SourceError? Error { get; init; }
+}

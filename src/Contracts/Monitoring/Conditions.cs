@@ -268,7 +268,7 @@ public static class Conditions
         "Run 'opsync peers list' to see why each peer is unusable."));
 
     public static readonly Condition PeerUnreachable = Add(new(
-        "peerUnreachable", Warning, "A configured peer or RPC endpoint is unusable.",
+        "peerUnreachable", Warning, "A configured peer or RPC endpoint is unusable, or keeps failing for some blocks.",
         "Run 'opsync peers show ID' for details."));
 
     public static readonly Condition RangeStalled = Add(new(

@@ -234,6 +234,12 @@ public sealed record LinkState(
 {
     private const string BannedProblem = "banned";
 
+    /// <summary>The failed call that is the reason for being disconnected, or null.</summary>
+    [Id(10)] public SourceError? Error { get; init; }
+
+    /// <summary>The requests that the peer keeps failing, the most important first.</summary>
+    [Id(11)] public SourceFailure[] Failures { get; init; } = [];
+
     /// <summary>True if the connection was closed because the peer is banned or blocked.</summary>
     public bool IsBanned => Problem == BannedProblem;
 

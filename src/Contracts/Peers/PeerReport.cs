@@ -29,7 +29,7 @@ public sealed record PeerReport
     /// <summary>Learned rate limit in requests per second.</summary>
     [Id(23), JsonRequired] public double Rate { get; init => field = Math.Round(value, 1); }
 
-    /// <summary>Reason why the peer is disconnected or unusable.</summary>
+    /// <summary>Reason why the peer is disconnected, unusable or failing.</summary>
     [Id(5), JsonIgnore] public string Problem { get; init; } = "";
 
     /// <summary>
@@ -58,6 +58,9 @@ public sealed record PeerReport
             Problem = value is "ok" or "resting" or "banned" or "blocked" ? "" : value;
         }
     }
+
+    /// <summary>The suggested action for a data source whose requests fail. Otherwise absent.</summary>
+    [Id(28), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Advice { get; init; }
 
     /// <summary>User agent.</summary>
     [Id(6), JsonRequired] public string Agent { get; init; } = "";

@@ -162,6 +162,9 @@ public sealed record SiloList([property: Id(0)] string[] PeerIds);
 public readonly record struct PeerProblem(
     [property: Id(0)] string PeerId, [property: Id(1)] string Problem, [property: Id(2)] bool IsOperators)
 {
+    /// <summary>The requests that the peer keeps failing, or null.</summary>
+    [Id(20)] public SourceFailure? Failure { get; init; }
+
     /// <summary>True if the peer is connected but does not have this chain.</summary>
     public bool IsOtherChain => Problem == PeerAvailabilityUpdate.OtherChain;
 
@@ -216,4 +219,7 @@ public sealed record PeerAvailabilityUpdate(
 
     /// <summary>True if it is unusable only because of its misbehavior cooldown. Urgent ranges may still use it.</summary>
     [Id(12)] public bool IsLastResort { get; init; }
+
+    /// <inheritdoc cref="PeerProblem.Failure"/>
+    [Id(20)] public SourceFailure? Failure { get; init; }
 }

@@ -214,7 +214,8 @@ internal sealed class PeerGrain(
         // the same change.
         if (epoch != Epoch.Value) return Epoch.Value;
         bool sameHeaders = (_link.HeaderChains ?? []).AsSpan().SequenceEqual(link.HeaderChains ?? []);
-        bool sameProblem = link.Problem == _link.Problem && link.Limit == _link.Limit;
+        bool sameProblem = link.Problem == _link.Problem && link.Limit == _link.Limit
+            && link.Failures.SequenceEqual(_link.Failures);
         _link = _core.IsBanned ? link.AsBanned() : link;
         PeerCapabilities capabilities = new(link.MayGrantMore, ServesRuns: link.HeaderChains is [_, ..], link.Limit);
         await StepAsync(new PeerEvent.LinkChanged(capabilities, IsDescriptionChanged: !sameHeaders || !sameProblem));
@@ -321,7 +322,7 @@ internal sealed class PeerGrain(
         // Together, these calls close the connection and stop dialing without leaving the peer blocked.
         links.Block(Key, time.GetUtcNow(), []);
         links.Unblock(Key);
-        return _link with { Connected = false, Problem = "removed" };
+        return _link with { Connected = false, Problem = "removed", Error = null };
     }
 
     private async Task SaveAsync()

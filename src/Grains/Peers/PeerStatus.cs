@@ -10,7 +10,7 @@ namespace OpSync.Grains.Peers;
 internal sealed record PeerStatus(LinkState Link, PeerSnapshot Snapshot, ulong[] GossipOnly)
 {
     /// <summary>Maximum length of a problem description sent to chain grains.</summary>
-    private const int ProblemLengthMax = 160;
+    private const int ProblemLengthMax = 280;
 
     /// <summary>A peer that has not identified itself yet is assumed to serve every chain.</summary>
     public static bool Serves(LinkState link, ulong chainId) => !link.Identified || Array.IndexOf(link.Chains, chainId) >= 0;
@@ -28,8 +28,17 @@ internal sealed record PeerStatus(LinkState Link, PeerSnapshot Snapshot, ulong[]
         return text.Length <= ProblemLengthMax ? text : text[..ProblemLengthMax];
     }
 
+    /// <summary>Returns the requests of a chain that the peer keeps failing, or null.</summary>
+    public SourceFailure? FindFailure(ulong chain)
+    {
+        if (Snapshot.BannedUntil is not null) return null;
+        if (Link.Connected) return Array.Find(Link.Failures, f => f.ChainId == chain);
+        return Link.Error is { } error ? new SourceFailure(chain, FetchedData.Blocks, Heights: null, error) : null;
+    }
+
     public PeerReport ToReport(PeerKey key, PeerDocument document, int inFlight, PeerWork[] ranges)
     {
+        SourceFailure? failure = document.Chains.Select(FindFailure).FirstOrDefault(static f => f is not null);
         return new PeerReport
         {
             PeerId = key.Value,
@@ -39,7 +48,8 @@ internal sealed record PeerStatus(LinkState Link, PeerSnapshot Snapshot, ulong[]
             Found = document.Found,
             GossipOnly = GossipOnly.Length > 0,
             Connected = Link.Connected,
-            Problem = DescribeState(document.Chains),
+            Problem = Link.Connected && failure is not null ? failure.Describe() : DescribeState(document.Chains),
+            Advice = failure?.Error.Advice,
             Agent = Link.Agent,
             Score = Snapshot.Score,
             BannedUntil = Snapshot.BannedUntil,
@@ -71,9 +81,11 @@ internal sealed record PeerStatus(LinkState Link, PeerSnapshot Snapshot, ulong[]
 
     private string DescribeLink(ulong chain)
     {
+        if (Link is { Connected: false, Error: not null }) return $"is unusable: {Link.Problem}";
         if (!Link.Connected) return $"{(Link.Problem.Length > 0 ? Link.Problem : "is not connected")}, reconnecting";
         if (GossipOnly.Contains(chain)) return "";
         if (!Serves(Link, chain)) return PeerAvailabilityUpdate.OtherChain;
+        if (FindFailure(chain) is { } failure) return failure.Describe();
         return Limits.Length > 0 ? $"is {Limits}" : "";
     }
 

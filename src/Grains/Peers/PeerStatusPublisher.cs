@@ -66,6 +66,7 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider tim
                     Pardons: snapshot.Pardons,
                     Order: link.Order)
                 {
+                    Failure = status.FindFailure(chain),
                     IsGossipOnly = gossipOnly.Contains(chain),
                     IsLastResort = isLastResort && PeerStatus.Serves(link, chain),
                 });

@@ -1,3 +1,4 @@
+using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Sync.Peers;
 
@@ -70,8 +71,11 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
         document.Peers.Where(id => !_usable.ContainsKey(id) && !_unconfirmed.Contains(id) && !document.BannedPeers.Contains(id));
 
     /// <summary>The most important problems, starting with the operator's unusable peers. Nodes have their own status.</summary>
-    public IEnumerable<PeerProblem> Problems => _problems.Values.Where(static t => !NodeSourceKey.Is(t.PeerId))
-        .OrderByDescending(static t => t.IsOperators).ThenBy(t => _usable.ContainsKey(t.PeerId)).Take(ProblemsListedMax);
+    public IEnumerable<PeerProblem> Problems =>
+        ByImportance.Where(static t => !NodeSourceKey.Is(t.PeerId)).Take(ProblemsListedMax);
+
+    private IEnumerable<PeerProblem> ByImportance => _problems.Values
+        .OrderByDescending(static t => t.IsOperators).ThenBy(t => t.Failure is null && _usable.ContainsKey(t.PeerId));
 
     /// <summary>Applies a peer's update, unless it arrived out of order.</summary>
     public (bool IsDocumentChanged, bool IsContextChanged) Apply(PeerAvailabilityUpdate update)
@@ -141,8 +145,11 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     /// <param name="network">Name of the chain if it is a known network; otherwise null.</param>
     public string DescribeProblems(ulong chainId, string? network)
     {
-        string named = string.Join("; ", _problems.Values.Take(ProblemsListedMax).Select(static t => $"{t.PeerId} {t.Problem}"));
+        string named = string.Join("; ", ByImportance.Take(ProblemsListedMax).Select(static t => $"{t.PeerId} {t.Problem}"));
         if (_problems.Count > ProblemsListedMax) named += $"; and {_problems.Count - ProblemsListedMax} more";
+        SourceFailure? failure = _problems.Values.Where(static t => t.IsOperators).Select(static t => t.Failure)
+            .FirstOrDefault(static f => f is { Data: FetchedData.Blocks });
+        if (failure is not null) return $"{named}. {failure.Error.Advice.TrimEnd('.')}";
         if (_usable.Count + _unconfirmed.Count > 0) return named;
         if (_gossipOnly.Count > 0)
         {
@@ -169,7 +176,8 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     {
         if (update.Problem.Length == 0) return _problems.Remove(update.PeerId);
         bool isChanged = _problems.GetValueOrDefault(update.PeerId).Problem != update.Problem;
-        _problems[update.PeerId] = new PeerProblem(update.PeerId, update.Problem, update.IsOperators);
+        _problems[update.PeerId] =
+            new PeerProblem(update.PeerId, update.Problem, update.IsOperators) { Failure = update.Failure };
         return isChanged;
     }
 }

@@ -19,11 +19,19 @@ internal sealed class EndpointLink : SourceLink
     /// <summary>An endpoint with a longer cooldown is reported as disconnected.</summary>
     private static readonly TimeSpan CooldownMin = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// The same while its requests are backed off. It exceeds the rate controller's own backoff, so that the status of an
+    /// endpoint whose quota is used up does not flap with every probe.
+    /// </summary>
+    private static readonly TimeSpan FailingCooldownMin = TimeSpan.FromSeconds(15);
+
     private readonly BlockEndpoint _endpoint;
     private readonly IOptionsMonitor<ChainSpec> _spec;
     private readonly RpcSyncClient _client;
     private readonly RpcSyncClient _readers;
     private string _problem = "not checked yet";
+    private SourceError? _error;   // the cause of the problem
+    private SourceError? _rateLimit;   // the latest rate limit response
     private string _agent = "";
     private string? _proofProblem;
     private string? _loggedProblem;   // the status last logged
@@ -49,7 +57,12 @@ internal sealed class EndpointLink : SourceLink
     protected override LinkState State => new(
         _isReady, _isReady ? "" : _problem, Identified: true, [ChainId], _agent, MayGrantMore: true,
         _endpoint.Order == PeerPreference.Last || _client.Limit is not null ? [] : [ChainId], Order: _endpoint.Order,
-        Limit: _client.Limit);
+        Limit: _client.Limit)
+    {
+        Error = _isReady ? null : _error,
+    };
+
+    private bool IsInLongCooldown => _client.Cooldown > (Failures.Current is [] ? CooldownMin : FailingCooldownMin);
 
     private ulong ChainId => _spec.CurrentValue.ChainId;
 
@@ -64,6 +77,9 @@ internal sealed class EndpointLink : SourceLink
         using RpcBlocks blocks =
             await _client.GetAsync(first, count, isFull: true, reservation, cancellationToken).ConfigureAwait(false);
         if (blocks.Problem is { } problem) OnCallFailed(problem);
+
+        // With each probe, check whether the endpoint fails every call. That check continues when no blocks are needed.
+        if (_isReady && Failures.IsBackedOff(range.ChainId, first)) Wake();
         RpcBlockDecoder decoder = new(_client, _spec.CurrentValue, blocks.Results, reservation);
         IAsyncEnumerable<SpanPart> parts = RpcSpanReader.ReadAsync(blocks, first, count, decoder, Logger, cancellationToken);
         await foreach (SpanPart part in parts.ConfigureAwait(false)) yield return part;
@@ -85,22 +101,26 @@ internal sealed class EndpointLink : SourceLink
     private void OnCallFailed(CallProblem problem)
     {
         Log.EndpointReturnedNoBlock(Logger, _endpoint.Address, problem.ForLog());
-        bool isUnavailable = problem.Fault is CallFault.Unreachable or CallFault.Refused || _client.Cooldown > CooldownMin;
+        if (problem.Fault == CallFault.Limited) _rateLimit = problem.ToSourceError();
+        bool isUnavailable = problem.Fault is CallFault.Unreachable or CallFault.Refused || IsInLongCooldown;
         if (isUnavailable && _isReady) Wake();   // otherwise it is rechecked after the backoff, however many calls fail
     }
 
     protected override async Task<TimeSpan?> ReachAsync()
     {
-        while (_client.Cooldown is var cooldown && cooldown > CooldownMin)
+        while (IsInLongCooldown)
         {
-            _problem = $"rate limited, backing off for {cooldown.TotalSeconds:0} s";
+            TimeSpan cooldown = _client.Cooldown;
+            _error = _rateLimit;
+            _problem = $"rate limited, backing off for {cooldown.TotalSeconds:0} s{(_error is null ? "" : $": {_error.Text}")}";
             _isReady = false;   // last, because a concurrent report must find the reason
             NotifyChanged();
             await Task.Delay(cooldown, Time, Stopped).ConfigureAwait(false);
         }
 
         CallProblem? problem = await CheckAsync().ConfigureAwait(false);
-        _problem = problem?.Text ?? "";
+        _error = problem?.ToSourceError();
+        _problem = _error?.Text ?? "";
         _isReady = problem is null;
 
         // Log only on change. A cooldown is not logged as a failure.

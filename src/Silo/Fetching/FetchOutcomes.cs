@@ -1,6 +1,7 @@
 using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Peers;
 using OpSync.Devp2p.Eth;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Silo.Http;
@@ -63,6 +64,32 @@ internal static class FetchOutcomes
     /// <summary>Maps a failed call of a method that endpoints need not support.</summary>
     public static FetchOutcome FromOptionalMethod(CallFault fault) =>
         fault == CallFault.Unsupported ? FetchOutcome.Unsupported : From(fault);
+
+    /// <summary>Returns the cause of a failed call; null if the call was not sent, or the endpoint only lacks the data.</summary>
+    public static SourceError? ErrorOf(CallProblem problem) =>
+        problem.Fault is CallFault.Spared or CallFault.NotFound ? null : problem.ToSourceError();
+
+    /// <summary>Returns the response for a failed call of a method that endpoints need not support.</summary>
+    public static PeerResponse ToResponse(CallProblem problem) =>
+        new(FromOptionalMethod(problem.Fault), RetryAfter: problem.RetryAfter, Problem: ForCallers(problem.Describe()))
+        {
+            Error = ErrorOf(problem),
+        };
+
+    /// <summary>Returns the response to a request that was not sent, because such requests keep failing.</summary>
+    public static PeerResponse BackedOff(SourceError error, TimeSpan retryAfter) => new(
+        error.Kind switch
+        {
+            SourceErrorKind.RateLimited => FetchOutcome.RateLimited,
+            SourceErrorKind.Unsupported => FetchOutcome.Unsupported,
+            _ => FetchOutcome.Failed,
+        },
+        RetryAfter: retryAfter, Problem: ForCallers(error.Text));
+
+    /// <summary>An op-node takes these phrases in a JSON-RPC error to mean that this chain has no such block.</summary>
+    private static string ForCallers(string text) => text
+        .Replace("not found", "not-found", StringComparison.OrdinalIgnoreCase)
+        .Replace("unknown block", "unknown-block", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Maps a parsed response.</summary>
     /// <param name="isOwnForm">

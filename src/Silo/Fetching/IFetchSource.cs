@@ -15,6 +15,9 @@ internal interface IFetchSource
     /// <summary>Limits the concurrent exchanges for blocks; null if the limit on in-flight blocks is sufficient.</summary>
     ExchangeSlots? ExchangeSlots => null;
 
+    /// <summary>Tracks the requests that the source keeps failing; null if they are not backed off.</summary>
+    SourceFailureMonitor? Failures => null;
+
     /// <summary>Sends a request whose response is read in full.</summary>
     /// <param name="reservation">The bytes reserved for the response. Extended from the memory budget if needed.</param>
     /// <param name="cancellationToken">Cancels the request.</param>

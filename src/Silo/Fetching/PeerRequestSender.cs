@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Peers;
 using OpSync.Grains;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Fetching;
@@ -11,7 +12,8 @@ using OpSync.Sync.Peers;
 namespace OpSync.Silo.Fetching;
 
 /// <summary>
-/// Sends requests to data sources: reserves bytes from the memory budget, applies a deadline, and reports the outcome.
+/// Sends requests to data sources: reserves bytes from the memory budget, applies a deadline, and reports the outcome. Requests
+/// that a source keeps failing are backed off: see <see cref="SourceFailureMonitor"/>.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -38,6 +40,7 @@ internal sealed class PeerRequestSender(
     /// <summary>Sends a request. Does not throw on source or network failures.</summary>
     public async Task<PeerResponse> QueryAsync(IFetchSource source, ulong chainId, PeerRequest request)
     {
+        if (FindBackoff(source.Failures, chainId, request) is { } skipped) return skipped;
         ReadReservation reservation = new(budget, urgent: false, priority: 0, options.Value, time);
         using Deadline deadline = new(
             request.TimeLimit, time, request.Range is { } range ? source.TokenOf(range) : CancellationToken.None);
@@ -70,8 +73,28 @@ internal sealed class PeerRequestSender(
         }
 
         response = response with { Elapsed = time.GetElapsedTime(started) - reservation.Waited };
+        if (request is GetReceiptsRequest) RecordReceipts(source.Failures, chainId, request.Height, response);
         if (request.MustReport(response.Outcome)) reports.ReportEnded(source.Key, chainId, request, response);
         return response;
+    }
+
+    /// <summary>Returns the response to a request that is backed off; null if it may be sent.</summary>
+    /// <remarks>Other requests carry a caller's parameters or a hash, so their failure says little about the source.</remarks>
+    private static PeerResponse? FindBackoff(SourceFailureMonitor? failures, ulong chainId, PeerRequest request)
+    {
+        if (request is GetHeadersRequest && failures?.IsBackedOff(chainId, request.Height) == true)
+            return new PeerResponse(FetchOutcome.NotAsked);
+        if (request is not GetReceiptsRequest) return null;
+        return failures?.Admit(chainId, FetchedData.Receipts, request.Height) is var (error, retryAfter)
+            ? FetchOutcomes.BackedOff(error, retryAfter)
+            : null;
+    }
+
+    /// <summary>A response with a value shows that the source works, whatever its outcome.</summary>
+    private static void RecordReceipts(SourceFailureMonitor? failures, ulong chainId, ulong number, PeerResponse response)
+    {
+        if (response.Value is null) failures?.Record(chainId, FetchedData.Receipts, number, response.Outcome, response.Error);
+        else failures?.Record(chainId, FetchedData.Receipts, number, FetchOutcome.Good);
     }
 
     /// <summary>Starts the requests for one height, or for several consecutive heights, as one exchange.</summary>

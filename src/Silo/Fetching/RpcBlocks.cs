@@ -13,6 +13,7 @@ internal sealed class RpcBlocks : IDisposable
 
     private readonly UntrustedJsonDocument? _response;
     private readonly JsonElement[] _parts = [];
+    private readonly Uri? _url;
 
     /// <summary>Creates the result of a batch that failed entirely.</summary>
     /// <param name="count">Number of calls sent.</param>
@@ -26,8 +27,10 @@ internal sealed class RpcBlocks : IDisposable
     /// <param name="response">The response. This object disposes it.</param>
     /// <param name="count">Number of calls sent, with IDs starting at 0.</param>
     /// <param name="elapsed">The response time.</param>
-    public RpcBlocks(UntrustedJsonDocument response, int count, TimeSpan elapsed)
+    /// <param name="url">The called URL, which is masked in errors.</param>
+    public RpcBlocks(UntrustedJsonDocument response, int count, TimeSpan elapsed, Uri url)
     {
+        _url = url;
         _response = response;
         Elapsed = elapsed;
         _parts = new JsonElement[count];
@@ -46,7 +49,8 @@ internal sealed class RpcBlocks : IDisposable
 
         // A single response to several calls means that the endpoint did not process the batch.
         if (isList || count == 1) return;
-        Problem = first ?? new CallProblem("the endpoint returned a single response to a batch", Fault: CallFault.TooMany);
+        Problem = first?.WithoutPartsOf(url)
+            ?? new CallProblem("the endpoint returned a single response to a batch", Fault: CallFault.TooMany);
         if (Limited > 0) Limited = count;
     }
 
@@ -70,7 +74,7 @@ internal sealed class RpcBlocks : IDisposable
     public CallProblem? Read(int index, out JsonElement block)
     {
         block = _parts[index].Member("result");
-        return CallProblem.FromResponse(_parts[index]) ?? block.ValueKind switch
+        return CallProblem.FromResponse(_parts[index])?.WithoutPartsOf(_url!) ?? block.ValueKind switch
         {
             JsonValueKind.Undefined => MissingResponse,
             JsonValueKind.Null => NullResult,

@@ -135,6 +135,5 @@ internal static class RpcReceipts
 
     private static string Quantity(ulong number) => $"\"0x{number.ToString("x", CultureInfo.InvariantCulture)}\"";
 
-    private static PeerResponse ToFailure(CallProblem problem) => new(
-        FetchOutcomes.FromOptionalMethod(problem.Fault), RetryAfter: problem.RetryAfter, Problem: problem.Text);
+    private static PeerResponse ToFailure(CallProblem problem) => FetchOutcomes.ToResponse(problem);
 }

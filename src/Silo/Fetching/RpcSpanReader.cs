@@ -17,7 +17,9 @@ internal static class RpcSpanReader
         {
             // After a rejected batch, each block is requested individually.
             bool isForAll = count > 1 && problem.Fault is CallFault.TooMany or CallFault.Failed or CallFault.Unsupported;
-            yield return SpanPart.EndAll(isForAll ? null : FetchOutcomes.From(problem.Fault));
+            yield return isForAll
+                ? SpanPart.EndAll(null)
+                : SpanPart.EndAll(FetchOutcomes.From(problem.Fault)) with { Error = FetchOutcomes.ErrorOf(problem) };
             yield break;
         }
 
@@ -26,7 +28,7 @@ internal static class RpcSpanReader
         {
             if (blocks.Read(i, out JsonElement block) is { } fault)
             {
-                yield return SpanPart.Gap(FetchOutcomes.From(fault.Fault));
+                yield return SpanPart.Gap(FetchOutcomes.From(fault.Fault)) with { Error = FetchOutcomes.ErrorOf(fault) };
                 continue;
             }
 
@@ -39,7 +41,7 @@ internal static class RpcSpanReader
                 FetchOutcome outcome = FetchOutcomes.From(unreadable.Fault);
                 if (!isLogged && outcome != FetchOutcome.RateLimited) Log.BlockNotRead(log, first + (ulong)i, unreadable.Text);
                 isLogged = true;
-                yield return SpanPart.Gap(outcome);
+                yield return SpanPart.Gap(outcome) with { Error = FetchOutcomes.ErrorOf(unreadable) };
             }
             else
             {

@@ -108,7 +108,7 @@ internal sealed class RpcSyncClient(
     {
         (JsonElement result, CallProblem? problem) = await rpc.CallAsync(
             Authorize(), method, "[]", JsonValueKind.String, cancellationToken).ConfigureAwait(false);
-        return (problem is null ? result.GetString() : null, problem);
+        return (problem is null ? result.GetString() : null, problem?.WithoutPartsOf(endpoint.Url));
     }
 
     /// <summary>Checks that the endpoint responds and serves the expected chain.</summary>
@@ -411,7 +411,9 @@ internal sealed class RpcSyncClient(
                 problem = problem with { Fault = CallFault.TooMany };
             }
 
-            RpcBlocks blocks = response is null ? new RpcBlocks(problem!, count) : new RpcBlocks(response, count, Now - sentAt);
+            RpcBlocks blocks = response is null
+                ? new RpcBlocks(problem!.WithoutPartsOf(endpoint.Url), count)
+                : new RpcBlocks(response, count, Now - sentAt, endpoint.Url);
             UpdateRate(blocks, count, sentAt);
             return blocks;
         }

@@ -42,6 +42,7 @@ internal abstract class SourceLink : IFetchSource
         _context = context;
         _stop = CancellationTokenSource.CreateLinkedTokenSource(context.Stopping);
         Stopped = _stop.Token;
+        Failures = new SourceFailureMonitor(context.Time, OnFailuresChanged);
     }
 
     private sealed record ActiveRange(long Generation, CancellationTokenSource Source)
@@ -53,6 +54,8 @@ internal abstract class SourceLink : IFetchSource
     public int Open => Volatile.Read(ref _open);
 
     public PeerKey Key { get; }
+
+    public SourceFailureMonitor Failures { get; }
 
     public bool HasConnection => State.Connected;
 
@@ -239,6 +242,11 @@ internal abstract class SourceLink : IFetchSource
         }
     }
 
+    private void OnFailuresChanged()
+    {
+        if (!Stopped.IsCancellationRequested) NotifyChanged();
+    }
+
     private void LogFailure(Exception e) => SharedLog.Failed(Logger, $"The link to {Key.Value}", e);
 
     /// <summary>Waits for a signal. False if none came in the given time.</summary>
@@ -272,7 +280,8 @@ internal abstract class SourceLink : IFetchSource
 
             try
             {
-                long epoch = await _context.Grains.GetPeer(Key.Value).LinkChanged(State, Epoch).ConfigureAwait(false);
+                LinkState state = State with { Failures = Failures.Current };
+                long epoch = await _context.Grains.GetPeer(Key.Value).LinkChanged(state, Epoch).ConfigureAwait(false);
                 if (epoch > Epoch)
                 {
                     // The peer grain has moved to another silo, which connects to the peer itself, so this link stops.

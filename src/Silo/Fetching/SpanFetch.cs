@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Peers;
 using OpSync.Grains;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Sync.Fetching;
@@ -90,7 +91,25 @@ internal sealed class SpanFetch
     /// <summary>Runs the exchange to completion.</summary>
     /// <param name="stopping">Signals shutdown. Blocks read after that are not verified.</param>
     /// <returns>The heights that must be requested individually. They still count as in flight.</returns>
-    public async Task<List<BlockRequest>> RunAsync(CancellationToken stopping)
+    public Task<List<BlockRequest>> RunAsync(CancellationToken stopping)
+    {
+        if (FindBackoff() is not { } end) return ExchangeAsync(stopping);
+        _abort.Dispose();
+        return Task.FromResult(EndRemaining(0, end));
+    }
+
+    /// <summary>Returns the end of an exchange that must not start, because the source keeps failing at its heights.</summary>
+    /// <remarks>A span is split, so that its other heights are still requested and a probe is a single block.</remarks>
+    private SpanPart? FindBackoff()
+    {
+        if (_source.Failures is not { } failures) return null;
+        if (_items is not [var only])
+            return Array.Exists(_items, i => failures.IsBackedOff(_range.ChainId, i.Number)) ? SpanPart.EndAll(null) : null;
+        bool isAdmitted = failures.Admit(_range.ChainId, FetchedData.Blocks, only.Number) is null;
+        return isAdmitted ? null : SpanPart.EndAll(FetchOutcome.NotAsked);
+    }
+
+    private async Task<List<BlockRequest>> ExchangeAsync(CancellationToken stopping)
     {
         ReadReservation reservation = _reservation = new(_budget, _items[0].Urgent, _items[0].Priority, _options, _time);
         SpanPart end = SpanPart.EndAll(FetchOutcome.OurFault);
@@ -119,7 +138,7 @@ internal sealed class SpanFetch
                 if (part.IsGap)
                 {
                     if (TryEnd(next, out bool wasOverdue) && !wasOverdue)
-                        Report(next, part.Next!.Value, Elapsed, isReported: gaps++ > 0);
+                        Report(next, part.Next!.Value, Elapsed, isReported: gaps++ > 0, part.Error);
                     next++;
                     continue;
                 }
@@ -219,6 +238,7 @@ internal sealed class SpanFetch
     private async ValueTask SubmitAsync(int index, SpanPart part, CancellationToken stopping)
     {
         PooledResponse wire = part.Wire!;
+        _source.Failures?.Record(_range.ChainId, FetchedData.Blocks, _items[index].Number, FetchOutcome.Good);
         if (!TryEnd(index, out bool wasOverdue))
         {
             wire.Dispose();
@@ -256,7 +276,7 @@ internal sealed class SpanFetch
         {
             FetchOutcome? outcome = i == next ? end.Next : end.Others;
             if (!TryEnd(i, out bool wasOverdue)) continue;
-            if (!wasOverdue && outcome is { } known) Report(i, known, Elapsed, isReported);
+            if (!wasOverdue && outcome is { } known) Report(i, known, Elapsed, isReported, end.Error);
             else if (!wasOverdue) retrySingly.Add(_items[i]);
             isReported = true;
         }
@@ -271,8 +291,10 @@ internal sealed class SpanFetch
     /// True if this failure was already reported to the peer grain. A failed response counts once, however many blocks it
     /// covered.
     /// </param>
-    private void Report(int index, FetchOutcome outcome, TimeSpan elapsed, bool isReported = false)
+    /// <param name="error">The cause of a failure, if the transport knows it.</param>
+    private void Report(int index, FetchOutcome outcome, TimeSpan elapsed, bool isReported = false, SourceError? error = null)
     {
+        _source.Failures?.Record(_range.ChainId, FetchedData.Blocks, _items[index].Number, outcome, error);
         _source.Count(-1);
         _reports.ReportEnded(
             _source.Key, _range, _items[index], outcome, elapsed,

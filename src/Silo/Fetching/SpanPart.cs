@@ -1,4 +1,5 @@
 using OpSync.Codec.Bulk;
+using OpSync.Contracts.Peers;
 using OpSync.Libp2p.Protocols.RequestResponse;
 
 namespace OpSync.Silo.Fetching;
@@ -21,6 +22,9 @@ internal readonly record struct SpanPart(
     PooledResponse? Wire, TimeSpan FirstByteAfter, TimeSpan Elapsed, FetchOutcome? Next = null, FetchOutcome? Others = null,
     byte[]? Signature = null, bool IsGap = false, int PlainSize = 0)
 {
+    /// <summary>The cause of a failure of the data source, if its transport knows it.</summary>
+    public SourceError? Error { get; init; }
+
     /// <summary>One block is missing, and the response continues with the blocks after it.</summary>
     public static SpanPart Gap(FetchOutcome outcome) => new(null, default, default, outcome, IsGap: true);
 

@@ -11,6 +11,8 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
     /// <summary>Describes which peers are unavailable or throttled, and why; empty if none are.</summary>
     public string PeerProblems { get; set; } = "";
 
+    private string KnownProblems => PeerProblems.Length > 0 ? $" {PeerProblems}." : "";
+
     /// <summary>Explains why no peer at all can be used; null if one can.</summary>
     public (StallReason Reason, string Text)? ExplainNoPeers(long offset, TimeSpan now)
     {
@@ -22,10 +24,7 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
                     + "Retrying shortly.");
         }
 
-        if (peers.Count > 0) return null;
-        return (StallReason.NoPeers, PeerProblems.Length > 0
-            ? $"No peer is available for block {height}: {PeerProblems}."
-            : $"No peer is known that could serve block {height}. Add one that has it.");
+        return peers.Count > 0 ? null : ExplainUnavailable(height);
     }
 
     /// <summary>Explains why a height is waiting although peers exist.</summary>
@@ -42,7 +41,8 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
             }
 
             return (StallReason.NobodyHasHeight,
-                $"No peer served block {height}. Tried: {DescribeTried(offset)}. Retrying in {wait:0.#} s.{AdviseEndpoint()}");
+                $"No peer served block {height}. Tried: {DescribeTried(offset)}. Retrying in {wait:0.#} s."
+                    + KnownProblems + AdviseEndpoint());
         }
 
         return peers.AnyAvailable || !window.Wanted[offset] ? (StallReason.None, "") : ExplainCooldowns(height, now);
@@ -67,6 +67,10 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
         return more == 0 ? string.Join(", ", names) : $"{string.Join(", ", names)} and {more} more";
     }
 
+    private (StallReason Reason, string Text) ExplainUnavailable(ulong height) => (StallReason.NoPeers, PeerProblems.Length > 0
+        ? $"No peer is available for block {height}: {PeerProblems}."
+        : $"No peer is known that could serve block {height}. Add one that has it.");
+
     private (StallReason Reason, string Text) ExplainCooldowns(ulong height, TimeSpan now)
     {
         SortedSet<RefusalReason> reasons = peers.CooldownReasons(now);
@@ -76,20 +80,22 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
         string until = wait < TimeSpan.FromDays(1).TotalSeconds ? $" The next attempt is in {wait:0.#} s." : "";
         if (!reasons.Contains(RefusalReason.RateLimited) && !reasons.Contains(RefusalReason.InFlightFull))
         {
+            // A request that was backed off was not sent either, although its peer is connected.
+            if (PeerProblems.Length > 0 && reasons.Contains(RefusalReason.NotConnected)) return ExplainUnavailable(height);
             return (StallReason.NoPeers,
-                $"None of {peers.Count} peers is available for block {height} ({string.Join(", ", reasons)}).{until}");
+                $"None of {peers.Count} peers is available for block {height} ({string.Join(", ", reasons)}).{until}"
+                    + KnownProblems);
         }
 
         return (StallReason.RateLimited, (peers.Count == 1
             ? $"The only peer that could serve block {height} is at its limit."
-            : $"All {peers.Count} peers that could serve block {height} are at their limits.") + until + Known());
-
-        string Known() => PeerProblems.Length > 0 ? $" {PeerProblems}." : "";
+            : $"All {peers.Count} peers that could serve block {height} are at their limits.") + until + KnownProblems);
     }
 
     /// <summary>Clients that only OpSync drives cannot have a block that OpSync has missed.</summary>
     private string AdviseEndpoint()
     {
+        if (PeerProblems.Split(' ').Any(EndpointKey.Is)) return "";   // an endpoint is configured, but failing
         foreach (ref readonly PeerEntry peer in peers.Known)
         {
             if (peer.IsPresent && !NodeSourceKey.Is(peer.Key.Value)) return "";

@@ -67,7 +67,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
             _refusal = (429, 3);
             await AskAsync();
             LinkState state = await WhenToldAsync(isConnected: false);
-            Assert.Equal("rate limited, backing off for 3 s", state.Problem);
+            Assert.Equal("rate limited, backing off for 3 s: the server returned HTTP status 429: \"no\"", state.Problem);
 
             _refusal = null;
             await WhenPausedAsync();
@@ -90,6 +90,24 @@ public sealed class EndpointLinkTests : IAsyncDisposable
         _time.Advance(TimeSpan.FromSeconds(1.25));
         await WhenToldAsync(isConnected: false);
         Assert.Equal(before + 5 + 1, _endpoint.Requests);
+    }
+
+    [Theory]
+    [InlineData(400, SourceErrorKind.Rejected)]
+    [InlineData(402, SourceErrorKind.PaymentRequired)]
+    [InlineData(403, SourceErrorKind.AccessDenied)]
+    [InlineData(530, SourceErrorKind.ServerError)]
+    [InlineData(200, SourceErrorKind.InvalidResponse)]
+    public async Task Endpoint_that_fails_every_call_is_reported_with_the_cause(int status, SourceErrorKind kind)
+    {
+        _refusal = (status, 0);
+        _link.Connect([]);
+
+        LinkState state = await WhenToldAsync(isConnected: false);
+
+        Assert.Equal(kind, state.Error?.Kind);
+        string quote = $"the server returned HTTP status {status}: \"no\"";
+        Assert.Equal(status == 200 ? "the response is not valid JSON" : quote, state.Problem);
     }
 
     [Fact]

@@ -109,6 +109,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
         {
             IsConnectionRefused = problem is { Fault: CallFault.Unreachable, Text: ConnectionErrorMessages.Refused },
             IsUnanswered = isWrite && problem is { Fault: CallFault.Timeout, Text: ConnectionErrorMessages.Stalled },
+            Error = problem.WithoutPartsOf(node.Url).ToSourceError(),
             IsRateLimited = problem.Fault == CallFault.Limited,
             IsTransient = problem is { Fault: CallFault.Limited or CallFault.Unreachable or CallFault.Timeout }
                 or { Code: 408 or (>= 500 and < 600) },

@@ -1,3 +1,5 @@
+using OpSync.Contracts.Peers;
+
 namespace OpSync.Modules.Fleet.Driving;
 
 /// <summary>A node's response.</summary>
@@ -16,4 +18,7 @@ internal sealed record NodeRpcResponse(NodeStatusCode Status, string Text = "", 
 
     /// <summary>True if a rate limit, an HTTP server error or the network failed the call, so a retry may succeed.</summary>
     public bool IsTransient { get; init; }
+
+    /// <summary>The failure as it is reported for a data source; null if no call failed.</summary>
+    public SourceError? Error { get; init; }
 }

@@ -47,6 +47,9 @@ internal static class ChainHealthRules
         HealthFinding? peers = needsPeers && LacksUsablePeers(chain) && tip?.Condition != Conditions.ChainSilent
             ? new HealthFinding(
                 Conditions.NoPeers, $"Blocks are needed, but no peer is usable. {ExplainNoPeers(chain)}")
+            {
+                Advice = PeerHealthRules.FindAdvice(chain) ?? Conditions.NoPeers.Advice,
+            }
             : null;
 
         HealthFinding?[] all =
@@ -65,7 +68,8 @@ internal static class ChainHealthRules
             peers,
             .. RangeHealthRules.Evaluate(snapshot, chain, lacksPeers: peers is not null),
             .. StateHealthRules.Evaluate(snapshot.States, now),
-            .. tip?.Condition == Conditions.ChainSilent ? [] : CheckPeers(chain, isReported: peers is not null),
+            .. tip?.Condition == Conditions.ChainSilent
+                ? [] : PeerHealthRules.Evaluate(snapshot, chain, isReported: peers is not null),
         ];
         return all.OfType<HealthFinding>();
     }
@@ -198,21 +202,6 @@ internal static class ChainHealthRules
         },
         _ => null,
     };
-
-    /// <summary>
-    /// Reports unusable peers that the operator configured. Public peers are expected to come and go, and a rate-limited endpoint
-    /// is still usable. A client that OpSync itself disconnects has no fault to repair.
-    /// </summary>
-    private static IEnumerable<HealthFinding> CheckPeers(ChainReport chain, bool isReported) =>
-        chain.PeerProblems
-            .Where(t => t is { IsOperators: true, NeedsUnstoredBlocks: false } && !chain.UsablePeerIds.Contains(t.PeerId))
-            .Select(t => new HealthFinding(Conditions.PeerUnreachable, $"Peer {t.PeerId} {t.Problem}.")
-            {
-                Peer = t.PeerId,
-                GracePeriod = isReported ? HealthFinding.KeepOpenOnly : StallGracePeriod,
-                IsPlanned = isReported,
-                Advice = $"Run 'opsync peers show {t.PeerId}' for details.",
-            });
 
     /// <summary>A chain's new activation knows nothing about its peers until they report.</summary>
     private static bool LacksUsablePeers(ChainReport chain) =>

@@ -14,7 +14,10 @@ internal static class RangeHealthRules
         ILookup<bool, RangeReport> byMistake = snapshot.Ranges.Select(CountRetryAsStall).Where(IsStuck)
             .ExceptBy(chain.InternalRangeIds, static r => r.RangeId).ToLookup(r => IsMistake(r, snapshot));
         RangeReport[] faults =
-            [.. byMistake[false].Where(r => !IsQueued(r, snapshot) && !(lacksPeers && r.Stall == StallReason.NoPeers))];
+        [
+            .. byMistake[false].Where(r => !IsQueued(r, snapshot) && !(lacksPeers && r.Stall == StallReason.NoPeers))
+                .Where(r => !PeerHealthRules.ExplainsStall(r, snapshot)),
+        ];
         HealthFinding?[] stalls =
             [ReportStalls(Conditions.RangeStalled, faults), ReportStalls(Conditions.RangeUnverified, [.. byMistake[true]])];
         return stalls.OfType<HealthFinding>().Concat(chain.FailedRanges.Select(r => ReportFailure(chain.ChainId, r)));

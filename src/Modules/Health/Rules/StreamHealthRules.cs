@@ -55,7 +55,7 @@ internal sealed class StreamHealthRules
     private static Stall? FindChunkStall(RangeReport? chunk, Stall? known, ChainSnapshot snapshot, TimeSpan clock)
     {
         if (chunk is not { State: RangeState.Running }) return known;
-        if (RangeHealthRules.IsQueued(chunk, snapshot)) return null;
+        if (RangeHealthRules.IsQueued(chunk, snapshot) || PeerHealthRules.ExplainsStall(chunk, snapshot)) return null;
         if (RangeHealthRules.IsStuck(chunk))
             return new Stall(chunk.Missing is [var next, ..] ? next : chunk.First, chunk.StallText, clock);
 
