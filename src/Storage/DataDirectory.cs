@@ -219,13 +219,16 @@ public sealed class DataDirectory : IAsyncDisposable
     {
         _ = SqliteNative.Version;   // load SQLite before creating any file
         path = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(path));
-        if (StagingMarkers.IsPartlyRestored(path))
-        {
-            throw new DataDirectoryException(DataDirectoryReason.Damaged,
-                $"{path} contains an incomplete backup: the restore was interrupted. Run the same 'opsync restore' again.");
-        }
-
+        ThrowIfPartlyRestored(path);
+        ChainMove.ThrowIfInterrupted(path);
         return (path, options ?? new StorageOptions());
+    }
+
+    internal static void ThrowIfPartlyRestored(string path)
+    {
+        if (!StagingMarkers.IsPartlyRestored(path)) return;
+        throw new DataDirectoryException(DataDirectoryReason.Damaged,
+            $"{path} contains an incomplete backup: the restore was interrupted. Run the same 'opsync restore' again.");
     }
 
     /// <summary>Rejects a file that belongs to another chain or a newer version, without modifying anything.</summary>

@@ -21,6 +21,8 @@ public sealed class ChainDirectoryTests : IDisposable
 
     private readonly TempDirectory _temp = new();
 
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
     public void Dispose() => _temp.Dispose();
 
     [Theory]
@@ -132,6 +134,96 @@ public sealed class ChainDirectoryTests : IDisposable
 
         Assert.Equal((false, true), (Path.Exists(_temp[$"data/{Own}"]), DataDirectory.HasBlocks(_temp["data/10"])));
     }
+
+    [Theory]
+    [InlineData("ae2fa5ad", 0)]
+    [InlineData("69b92daa", 0)]
+    [InlineData("69b92daa", 2)]
+    [InlineData("69b92daa", 5)]
+    public async Task Service_keeps_the_blocks_of_a_released_sync_even_after_an_interrupted_move(string release, int moved)
+    {
+        await ReleasedFiles.Of(release).ExtractAsync("sync.tar.gz", _temp["data"], Token);
+        string[] verify = ["blocks", "verify", "--data-dir", _temp["data"]];
+        string before = (await Opsync.RunAsync(verify)).ExpectExit(0).Output;
+        if (moved > 0)
+        {
+            Directory.CreateDirectory(_temp["data/.moving"]);
+            File.Copy(_temp["data/chain.json"], _temp["data/.moving/chain.json"]);
+            string[] order = ["payloads", "state.db", "blocks.db-wal", "blocks.db-shm", "blocks.db"];
+            foreach (string name in order[..moved].Where(n => Path.Exists(_temp[$"data/{n}"])))
+                Directory.Move(_temp[$"data/{name}"], _temp[$"data/.moving/{name}"]);
+            Assert.Contains("was interrupted", (await Opsync.RunAsync(verify)).ExpectExit(1).Error, StringComparison.Ordinal);
+        }
+
+        await using (ServerStores stores = await ServerStores.OpenAsync(Plan(), Token))
+            Assert.Equal(Own, Assert.Single(stores.Chains).Spec.ChainId);
+
+        Assert.Contains("64", before, StringComparison.Ordinal);
+        Assert.Equal(before, (await Opsync.RunAsync(verify)).ExpectExit(0).Output);
+        Assert.Equal(_temp[$"data/{Own}"], ChainLocation.Find(_temp["data"], null, null).Directory);
+        Assert.Equal(_temp[$"data/{Own}"], Assert.Single(Plan().Chains).DataDir);
+    }
+
+    [Fact]
+    public async Task Service_moves_nothing_that_is_in_use_or_would_replace_other_blocks()
+    {
+        await using (ChainLocation.Find(_temp["data"], "op-mainnet", null).OpenWriter())
+            Assert.Equal(DataDirectoryReason.InUse, (await FailToStartAsync(_temp["data"])).Reason);
+
+        await ChainLocation.Find(_temp["data/10"], "op-mainnet", null).OpenWriter().DisposeAsync();
+
+        Assert.Contains("not empty", (await FailToStartAsync(_temp["data"])).Message, StringComparison.Ordinal);
+        Assert.Throws<UsageException>(() => ChainLocation.Find(_temp["data"], "op-mainnet", null));
+        Assert.True(DataDirectory.HasBlocks(_temp["data"]));
+    }
+
+    [Fact]
+    public async Task Directory_of_one_chain_is_not_taken_from_its_service()
+    {
+        await MakeServiceAsync();
+
+        Assert.Contains("one chain of a service", (await FailToStartAsync(_temp["data/10"])).Message, StringComparison.Ordinal);
+        (await Opsync.RunAsync("chains", "delete", "10", "--yes", "--data-dir", _temp["data/10"])).ExpectExit(2);
+        Assert.True(DataDirectory.HasBlocks(_temp["data/10"]));
+    }
+
+    [Theory]
+    [InlineData("data")]
+    [InlineData("data/10")]
+    public async Task Commands_find_a_chain_in_either_layout_before_any_service_has_run(string directory)
+    {
+        await ChainLocation.Find(_temp[directory], "op-mainnet", null).OpenWriter().DisposeAsync();
+
+        Assert.Equal(_temp[directory], ChainDirectory.Find(_temp["data"], OpMainnet, isConfigured: true));
+        Assert.Equal(_temp[directory], ChainDirectory.Find(_temp["data"], OpMainnet, isConfigured: false));
+        (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["data"])).ExpectExit(0);
+        (await Opsync.RunAsync("chains", "delete", "8453", "--yes", "--data-dir", _temp["data"])).ExpectExit(1);
+        (await Opsync.RunAsync("chains", "delete", "10", "--yes", "--data-dir", _temp["data"])).ExpectExit(0);
+        Assert.False(DataDirectory.HasBlocks(_temp[directory]));
+    }
+
+    [Fact]
+    public async Task Second_chain_does_not_hide_one_in_a_subdirectory()
+    {
+        await ChainLocation.Find(_temp["data/10"], "op-mainnet", null).OpenWriter().DisposeAsync();
+
+        Assert.Equal(_temp[$"data/{Own}"], ChainLocation.Find(_temp["data"], null, Rollup).Directory);
+    }
+
+    [Fact]
+    public async Task Commands_find_a_chain_that_has_its_own_directory_and_never_replace_it_with_an_empty_one()
+    {
+        ServiceConfig config = Plan(("chains[0].network", "op-mainnet"), ("chains[0].dataDir", _temp["disk"]));
+        await (await ServerStores.OpenAsync(config, Token)).DisposeAsync();
+
+        Assert.Equal(_temp["disk"], ChainLocation.Find(_temp["data"], "op-mainnet", null).Directory);
+        Assert.Equal(_temp["disk"], ChainLocation.Find(_temp["data"], null, null).Directory);
+        Directory.Move(_temp["disk"], _temp["unmounted"]);
+        Assert.Throws<IOException>(() => ChainLocation.Find(_temp["data"], "op-mainnet", null));
+    }
+
+    private Task<DataDirectoryException> FailToStartAsync(string dataDir) => Assert.ThrowsAsync<DataDirectoryException>(
+        () => ServerStores.OpenAsync(Plan(("chains[0].network", "op-mainnet")) with { DataDir = dataDir }, Token));
 
     /// <summary>Creates the data directory of a service with two chains.</summary>
     private async Task MakeServiceAsync()

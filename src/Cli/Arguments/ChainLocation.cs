@@ -25,7 +25,7 @@ internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnly
         }
 
         ChainSpec chain = CommonOptions.ChainToRun(network, rollup, out ReadOnlyMemory<byte>? json);
-        directory ??= dataDir is null ? ChainDirectory.Of(root, chain.ChainId) : ChainDirectory.Find(root, chain.ChainId);
+        directory ??= ChainDirectory.Find(root, chain.ChainId, isConfigured: dataDir is null);
         FileOwnership.Track(directory);
         return new ChainLocation(chain, directory, rollup is null ? null : json);
     }

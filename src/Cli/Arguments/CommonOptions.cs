@@ -22,7 +22,7 @@ internal static class CommonOptions
 
     public static Option<string> DataDir() => new("--data-dir")
     {
-        Description = "Directory of the stored blocks; defaults to that of the locally configured service, or opsync-data",
+        Description = "Data directory, or that of one chain; defaults to that of the locally configured service, or opsync-data",
         HelpName = "DIR"
     };
 

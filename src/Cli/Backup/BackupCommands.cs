@@ -160,7 +160,8 @@ internal static class BackupCommands
                 + $"Run it again, or move the files in '{Path.Combine(directory, StagingMarkers.Partial)}' up one level.");
         }
 
-        return DataDirectory.HasBlocks(directory) || StateDirectory.Exists(directory);
+        ChainMove.ThrowIfInterrupted(directory);
+        return ChainDirectory.HasData(directory);
     }
 
     private static long DatabaseBytes(string directory) => Files(directory).Where(static f => Path.GetExtension(f) == ".db")

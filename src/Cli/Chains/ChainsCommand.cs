@@ -84,7 +84,11 @@ internal static class ChainsCommand
         string root, ulong chainId, bool isConfirmed, CancellationToken cancellationToken)
     {
         if (!StateDirectory.Exists(root))
-            throw new UsageException($"'{root}' is not the data directory of a service. Specify that with --data-dir.");
+        {
+            await DeleteWithoutServiceAsync(root, chainId, isConfirmed, cancellationToken);
+            return;
+        }
+
         if (StateDirectory.IsInUse(root))
             throw new CommandFailedException($"Chain {chainId} was not deleted, because OpSync is running. Stop it first.");
 
@@ -105,6 +109,20 @@ internal static class ChainsCommand
         if (hasBlocks) ChainDirectory.Delete(directory);
         else Terminal.WriteError($"No blocks found in {directory}. If the chain had its own dataDir, delete that too.");
         File.Delete(marker);
+    }
+
+    /// <summary>Deletes a chain from a data directory in which no service has run, and which therefore has no heads.</summary>
+    private static async Task DeleteWithoutServiceAsync(
+        string root, ulong chainId, bool isConfirmed, CancellationToken cancellationToken)
+    {
+        string parent = Path.GetFullPath(Path.Combine(root, ".."));
+        if (!ChainDirectory.HasData(root) || StateDirectory.Exists(parent))
+            throw new UsageException($"'{root}' is not a data directory. Specify that of the service with --data-dir.");
+        string directory = ChainDirectory.Find(root, chainId);
+        if (DataDirectory.Identify(directory)?.ChainId != chainId)
+            throw new CommandFailedException($"Chain {chainId} was not found in {root}.");
+        if (!isConfirmed) await ConfirmAsync($"chain {chainId} from {directory}", cancellationToken);
+        ChainDirectory.Delete(directory);
     }
 
     private static ChainIdentity? FindOtherChain(string directory, ulong chainId)

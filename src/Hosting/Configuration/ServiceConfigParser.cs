@@ -274,7 +274,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
             return;
         }
 
-        IReadOnlyList<string> known = ChainDirectory.In(dataDir);
+        List<string> known = [.. ChainDirectory.In(dataDir)];
+        if (ChainMove.FindUnmoved(dataDir) is { } unmoved) known.Add(unmoved);
         if (entries.Count == 1 && known.Count > 1) return;
         for (int i = 0; i < known.Count; i++)
         {

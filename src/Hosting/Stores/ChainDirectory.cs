@@ -10,7 +10,7 @@ namespace OpSync.Hosting.Stores;
 /// <remarks><code>
 /// opsync-data/            the data directory of a service: state.db, and a directory for each chain
 ///   10/                   the directory of one chain: blocks.db, state.db, and trie.db once a state is requested;
-///                         'opsync sync --data-dir' creates a standalone one
+///                         'opsync sync --data-dir' creates these files directly in a new directory, and 'opsync up' moves them
 ///     chain.json          copy of the most recently specified rollup file, unless the chain is a known network
 ///     chain.from          path of the original rollup file
 /// </code></remarks>
@@ -20,21 +20,22 @@ internal static class ChainDirectory
     private const string FromName = "chain.from";
 
     /// <summary>
-    /// Returns a chain's directory: <paramref name="root"/> itself, or a subdirectory if it is a service's data directory.
+    /// Returns a chain's directory: <paramref name="root"/> itself, its subdirectory, or the one that its service recorded.
     /// </summary>
     /// <param name="chainId">The chain, if known. Its directory may not exist yet.</param>
-    /// <exception cref="UsageException">The directory holds several chains and none was specified.</exception>
-    public static string Find(string root, ulong? chainId)
+    /// <param name="isConfigured">True for the configured service's root, in which a new chain gets a subdirectory.</param>
+    /// <exception cref="UsageException">Several directories match.</exception>
+    /// <exception cref="IOException">The chain's files are incomplete, or its disk is not mounted.</exception>
+    public static string Find(string root, ulong? chainId, bool isConfigured = false)
     {
-        if (DataDirectory.HasBlocks(root)) return root;
-        if (chainId is { } id)
-        {
-            string own = Of(root, id);
-            return DataDirectory.HasBlocks(own) || StateDirectory.Exists(root) ? own : root;
-        }
+        ChainMove.ThrowIfInterrupted(root);
+        if (DataDirectory.HasBlocks(root)) return chainId is null ? root : FindBesideRoot(root, chainId.Value, isConfigured);
+        if (chainId is not null) return isConfigured || HasData(root) ? FindBelow(root, chainId.Value) : root;
 
-        IReadOnlyList<string> chains = In(root);
-        return chains.Count switch
+        ulong[] recorded = [.. DataPaths.Read(root).Chains.Keys];
+        string[] chains =
+            [.. In(root).Except(recorded.Select(id => Of(root, id))), .. recorded.Select(id => FindBelow(root, id))];
+        return chains.Length switch
         {
             0 => root,
             1 => chains[0],
@@ -43,6 +44,14 @@ internal static class ChainDirectory
                 + $"{string.Join(", ", chains)}."),
         };
     }
+
+    /// <summary>True if a data directory holds a chain or a service's state, in either layout.</summary>
+    public static bool HasData(string root) =>
+        ChainMove.FindUnmoved(root) is not null || StateDirectory.Exists(root) || In(root).Count > 0;
+
+    /// <summary>Prepares a data directory for a service, by moving a chain that is stored directly in it.</summary>
+    /// <returns>The chain's new directory, or null if there was nothing to move.</returns>
+    public static string? MoveToSubdirectory(string root) => ChainMove.Run(root, [RollupName, FromName]);
 
     /// <summary>True for the metadata files that identify a directory's chain.</summary>
     public static bool IsMetadataFile(string file) => Path.GetFileName(file) is RollupName or FromName;
@@ -133,6 +142,28 @@ internal static class ChainDirectory
         {
             // It has no data of OpSync any more.
         }
+    }
+
+    /// <summary>Returns a chain's directory in a root that has a directory for each chain.</summary>
+    private static string FindBelow(string root, ulong chainId)
+    {
+        string own = Of(root, chainId);
+        if (!DataPaths.Read(root).Chains.TryGetValue(chainId, out string? recorded)) return own;
+        return Array.Find([recorded, own], DataDirectory.HasBlocks)
+            ?? throw new IOException($"No blocks of chain {chainId} found in {recorded}. Is its disk mounted?");
+    }
+
+    /// <summary>Returns a chain's directory in a root that itself stores a chain, possibly another one.</summary>
+    private static string FindBesideRoot(string root, ulong chainId, bool isConfigured)
+    {
+        string own = Of(root, chainId);
+        bool hasOwn = DataDirectory.HasBlocks(own);
+        if (!hasOwn && !isConfigured) return root;
+        if (DataDirectory.Identify(root)?.ChainId != chainId) return own;
+        return hasOwn
+            ? throw new UsageException(
+                $"Both '{root}' and '{own}' hold chain {chainId}. Move '{own}' away, or use it as --data-dir.")
+            : root;
     }
 
     private static void WriteIfChanged(string file, ReadOnlySpan<byte> text)

@@ -90,6 +90,8 @@ internal sealed class ServerStores : IAsyncDisposable
         ServiceConfig config, MountCheck disks, TimeSpan gracePeriod, CancellationToken cancellationToken)
     {
         DiskBallast.ReleaseIfDiskFull(config.DataDir);
+        if (ChainDirectory.MoveToSubdirectory(config.DataDir) is { } moved)
+            Warn($"Moved the blocks in {config.DataDir} to {moved}, because a service has a directory for each chain.");
         StateDirectory state = Own(StateDirectory.Open(config.DataDir));
         State = state.State;
         config.Paths.Save();
