@@ -1,10 +1,13 @@
 namespace OpSync.Client;
 
 /// <summary>Splits received bytes into lines of a bounded length.</summary>
-internal sealed class LineBuffer
+internal sealed class LineBuffer(int lineBytesMax)
 {
-    /// <summary>The largest block has 20 MiB, and takes twice that as JSON.</summary>
-    public const int LineBytesMax = 64 << 20;
+    /// <summary>
+    /// The largest block takes 40 MiB as JSON, and 60 million gas buy 50 MB of logs. A record can have each of them twice: the
+    /// block also as transactions, and the logs also in receipts.
+    /// </summary>
+    public const int LineBytesMax = 256 << 20;
 
     private byte[] _bytes = new byte[64 << 10];
     private int _start;
@@ -40,8 +43,8 @@ internal sealed class LineBuffer
             _start = 0;
         }
 
-        if (_end == LineBytesMax) throw OpSyncException.InvalidResponse($"a line is longer than {LineBytesMax >> 20} MiB");
-        if (_end == _bytes.Length) Array.Resize(ref _bytes, Math.Min(2 * _end, LineBytesMax));
+        if (_end == lineBytesMax) throw OpSyncException.InvalidResponse($"a line is longer than {lineBytesMax >> 20} MiB");
+        if (_end == _bytes.Length) Array.Resize(ref _bytes, Math.Min(2 * _end, lineBytesMax));
         return _bytes.AsMemory(_end);
     }
 

@@ -39,6 +39,8 @@ public sealed class OpSyncClient : IDisposable
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
+    internal int LineBytesMax { get; init; } = LineBuffer.LineBytesMax;
+
     /// <summary>
     /// Returns each block once and in order, and announces reorgs. OpSync fetches the blocks that it lacks. After a temporary
     /// error, the enumeration reconnects and continues. It completes only at <see cref="StreamOptions.To"/>.
@@ -50,25 +52,45 @@ public sealed class OpSyncClient : IDisposable
     /// The error is permanent, or lasted for <see cref="StreamOptions.RetryTimeout"/>. With the code <c>unknown-parent</c>, the
     /// caller's last block was reorged out, and only the caller knows the one before it: drop it, and stream again.
     /// </exception>
-    public async IAsyncEnumerable<ChainEvent> StreamAsync(
-        string chain, StreamOptions options, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<ChainEvent> StreamAsync(
+        string chain, StreamOptions options, CancellationToken cancellationToken = default) =>
+        ReadAsync(chain, options, includesHeads: false, cancellationToken).OfType<ChainEvent>();
+
+    /// <summary>
+    /// Like <see cref="StreamAsync"/>, but also returns a <see cref="HeadsEvent"/> at the start of each connection, and when
+    /// blocks have become safe or finalized, or the stream has caught up.
+    /// </summary>
+    /// <inheritdoc cref="StreamAsync"/>
+    public IAsyncEnumerable<StreamEvent> StreamWithHeadsAsync(
+        string chain, StreamOptions options, CancellationToken cancellationToken = default) =>
+        ReadAsync(chain, options, includesHeads: true, cancellationToken);
+
+    /// <summary>Closes the client's own connections.</summary>
+    public void Dispose()
+    {
+        if (_ownsHttp) _http.Dispose();
+    }
+
+    private async IAsyncEnumerable<StreamEvent> ReadAsync(
+        string chain, StreamOptions options, bool includesHeads, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(chain);
         ArgumentNullException.ThrowIfNull(options);
         StreamPosition position = new(options);
+        string content = ContentQuery.Of(options, includesHeads);
         RetrySchedule retries = new(options.RetryTimeout, Time);
         while (true)
         {
-            Uri url = new(_gateway, $"v1/chains/{Uri.EscapeDataString(chain)}/stream?{position.ToQuery()}");
+            Uri url = new(_gateway, $"v1/chains/{Uri.EscapeDataString(chain)}/stream?{position.ToQuery()}&{content}");
             WireRecord record;
-            using (StreamConnection connection = new(_http, url, Time, cancellationToken))
+            using (StreamConnection connection = new(_http, url, LineBytesMax, Time, cancellationToken))
             {
                 while (true)
                 {
                     record = await connection.ReadAsync().ConfigureAwait(false);
                     if (record is WireRecord.End or WireRecord.Failure) break;
                     if (record is WireRecord.Block || connection.Age >= StableConnectionAge) retries.Reset();
-                    foreach (ChainEvent change in Apply(record, position, options)) yield return change;
+                    foreach (StreamEvent change in Apply(record, position, options)) yield return change;
                     cancellationToken.ThrowIfCancellationRequested();
                 }
             }
@@ -91,28 +113,40 @@ public sealed class OpSyncClient : IDisposable
         }
     }
 
-    /// <summary>Closes the client's own connections.</summary>
-    public void Dispose()
-    {
-        if (_ownsHttp) _http.Dispose();
-    }
-
     /// <summary>Moves the position, and returns the events for the caller.</summary>
-    private static ChainEvent[] Apply(WireRecord record, StreamPosition position, StreamOptions options) => record switch
+    private static IReadOnlyList<StreamEvent> Apply(WireRecord record, StreamPosition position, StreamOptions options) => record switch
     {
-        WireRecord.Block block => position.Add(block.Event),
+        WireRecord.Block block => position.Add(RequireParts(block.Event, options.Include)),
         WireRecord.Reorg reorg => ApplyReorg(reorg.Event, position),
+        WireRecord.Heads heads => ApplyHeads(heads.Event, position),
         WireRecord.Progress progress => ApplyProgress(progress, position, options),
         WireRecord.End or WireRecord.Failure or WireRecord.Unknown => [],
     };
 
-    private static ChainEvent[] ApplyReorg(ReorgEvent reorg, StreamPosition position)
+    /// <summary>Rejects a block without a requested part, so that missing logs never appear as a block that has none.</summary>
+    private static BlockEvent RequireParts(BlockEvent block, BlockParts missing)
+    {
+        if (block.Transactions is not null) missing &= ~BlockParts.Transactions;
+        if (block.Receipts is not null) missing &= ~BlockParts.Receipts;
+        if (block.Logs is not null) missing &= ~BlockParts.Logs;
+        return missing == BlockParts.None
+            ? block
+            : throw OpSyncException.InvalidResponse($"block {block.Number} lacks its {missing.ToString().ToLowerInvariant()}");
+    }
+
+    private static StreamEvent[] ApplyHeads(HeadsEvent heads, StreamPosition position)
+    {
+        position.Check(heads);
+        return [heads];
+    }
+
+    private static StreamEvent[] ApplyReorg(ReorgEvent reorg, StreamPosition position)
     {
         position.Rewind(reorg);
         return [reorg];
     }
 
-    private static ChainEvent[] ApplyProgress(WireRecord.Progress progress, StreamPosition position, StreamOptions options)
+    private static StreamEvent[] ApplyProgress(WireRecord.Progress progress, StreamPosition position, StreamOptions options)
     {
         position.Resolve(progress);
         options.OnStatus?.Invoke(new StreamStatus(position.Next, position.To, progress.WaitsFor, Error: null));

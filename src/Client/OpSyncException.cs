@@ -3,6 +3,9 @@ namespace OpSync.Client;
 /// <summary>A stream failed. The message is the gateway's, if it sent one.</summary>
 public sealed class OpSyncException : Exception
 {
+    /// <summary>The code of a failure for which the gateway sent no error.</summary>
+    internal const string ConnectionFailedCode = "connection-failed";
+
     internal OpSyncException(string code, string message, bool canRetry, int? status = null, Exception? cause = null)
         : base(message, cause)
     {
@@ -26,9 +29,14 @@ public sealed class OpSyncException : Exception
     /// <summary>The delay that the server asked for.</summary>
     internal TimeSpan? RetryAfter { get; set; }
 
+    /// <summary>Describes an error status: OpSync's own, or that of a load balancer without a backend, for example.</summary>
+    internal static OpSyncException OfResponse(int status, ReadOnlySpan<byte> body) => WireRecord.ParseProblem(body) ?? new(
+        ConnectionFailedCode, $"The server returned HTTP {status} without an error message from OpSync.",
+        TemporaryErrors.IsTemporary(status), status);
+
     internal static OpSyncException InvalidResponse(string reason, Exception? cause = null) =>
         new("invalid-response", $"Invalid response from the gateway: {reason}.", canRetry: false, cause: cause);
 
     internal static OpSyncException ConnectionFailed(string reason, bool canRetry = true, Exception? cause = null) =>
-        new("connection-failed", $"The connection to the gateway failed: {reason.TrimEnd('.')}.", canRetry, cause: cause);
+        new(ConnectionFailedCode, $"The connection to the gateway failed: {reason.TrimEnd('.')}.", canRetry, cause: cause);
 }

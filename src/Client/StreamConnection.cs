@@ -1,12 +1,11 @@
 using System.Net;
-using System.Security.Authentication;
 using System.Text;
 
 namespace OpSync.Client;
 
 /// <summary>One HTTP request for a stream. It reads only on demand, so a slow caller slows the gateway down.</summary>
-internal sealed class StreamConnection(HttpClient http, Uri url, TimeProvider time, CancellationToken cancellationToken)
-    : IDisposable
+internal sealed class StreamConnection(
+    HttpClient http, Uri url, int lineBytesMax, TimeProvider time, CancellationToken cancellationToken) : IDisposable
 {
     /// <summary>The gateway sends a record at least every 15 s.</summary>
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
@@ -14,7 +13,7 @@ internal sealed class StreamConnection(HttpClient http, Uri url, TimeProvider ti
     private const string MediaType = "application/x-ndjson";
     private const int ProblemBytesMax = 64 << 10;
 
-    private readonly LineBuffer _lines = new();
+    private readonly LineBuffer _lines = new(lineBytesMax);
     private readonly long _openedAt = time.GetTimestamp();
     private HttpResponseMessage? _response;
     private Stream? _body;
@@ -53,10 +52,8 @@ internal sealed class StreamConnection(HttpClient http, Uri url, TimeProvider ti
     private static OpSyncException Explain(Exception e) => e switch
     {
         OperationCanceledException => OpSyncException.ConnectionFailed("timed out waiting for data", cause: e),
-
-        // Retrying does not repair a certificate. A handshake that a restart interrupts fails with an IOException.
-        { InnerException: AuthenticationException tls } =>
-            OpSyncException.ConnectionFailed(tls.GetBaseException().Message, canRetry: false, e),
+        _ when !TemporaryErrors.IsTemporary(e) =>
+            OpSyncException.ConnectionFailed(e.GetBaseException().Message, canRetry: false, e),
         HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
             OpSyncException.ConnectionFailed(e.GetBaseException().Message, cause: e),
         _ => OpSyncException.ConnectionFailed(e.Message, cause: e),
@@ -92,13 +89,8 @@ internal sealed class StreamConnection(HttpClient http, Uri url, TimeProvider ti
 
         byte[] problem = new byte[ProblemBytesMax];
         int length = await body.ReadAtLeastAsync(problem, problem.Length, throwOnEndOfStream: false, token).ConfigureAwait(false);
-        OpSyncException error = WireRecord.ParseProblem(problem.AsSpan(0, length)) ?? ExplainStatus((int)_response.StatusCode);
+        OpSyncException error = OpSyncException.OfResponse((int)_response.StatusCode, problem.AsSpan(0, length));
         error.RetryAfter = _response.Headers.RetryAfter?.Delta;
         throw error;
     }
-
-    /// <summary>Describes a response without a problem document, such as that of a load balancer without a backend.</summary>
-    private static OpSyncException ExplainStatus(int status) => new(
-        "connection-failed", $"The server returned HTTP {status} without an error message from OpSync.",
-        canRetry: status is 408 or 429 or 502 or 503 or 504, status);
 }

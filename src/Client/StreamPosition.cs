@@ -26,7 +26,7 @@ internal sealed class StreamPosition
         _to = options.To;
         if (options.Parent is null) return;
         if (Next is null or 0) throw new ArgumentException("Parent requires that From is a height above 0.", nameof(options));
-        _hashes.AddLast(BlockHash.Normalize(options.Parent)
+        _hashes.AddLast(HexText.NormalizeHash(options.Parent)
             ?? throw new ArgumentException("Invalid Parent. Expected 0x and 64 hexadecimal digits.", nameof(options)));
         _callerHasOldest = true;
     }
@@ -37,16 +37,15 @@ internal sealed class StreamPosition
 
     private string? Parent => _hashes.Last?.Value;
 
-    /// <summary>Returns the query string that requests the rest of the stream.</summary>
+    /// <summary>Returns the part of the query string that selects the remaining blocks.</summary>
     public string ToQuery()
     {
-        string to = _to is null ? "" : $"&to={_to}";
+        string to = _to is { } last ? $"&to={Uri.EscapeDataString(last.ToString())}" : "";
         string parent = Parent is null ? "" : $"&parent={Parent}";
-        string format = _options.HeadersOnly ? "header" : "json";
-        return $"from={_from}{to}{parent}&head={(StreamBound)_options.Head}&format={format}";
+        return $"from={Uri.EscapeDataString(_from.ToString())}{to}{parent}";
     }
 
-    /// <summary>Replaces heads by their heights, because they would resolve to other blocks after a reconnect.</summary>
+    /// <summary>Replaces heads and times by their heights, so that a reconnect continues the same range.</summary>
     public void Resolve(WireRecord.Progress progress)
     {
         if (Next is null && progress.Next is { } next) _from = next;
@@ -87,6 +86,17 @@ internal sealed class StreamPosition
             throw OpSyncException.InvalidResponse($"a reorg keeps block {reorg.Number} as {reorg.Hash}, not {kept}");
         if (_hashes.Count == 0) _hashes.AddLast(reorg.Hash);
         _from = reorg.Number + 1;
+    }
+
+    /// <summary>Checks that the heads are blocks of the caller, which treats everything up to them as safe or final.</summary>
+    public void Check(HeadsEvent heads)
+    {
+        foreach (BlockReference head in new[] { heads.Safe, heads.Finalized }.OfType<BlockReference>())
+        {
+            bool isOtherBlock = head.Number + 1 == Next && Parent is not null && Parent != head.Hash;
+            if (head.Number >= Next || isOtherBlock)
+                throw OpSyncException.InvalidResponse($"the head {head.Number}:{head.Hash} was not received");
+        }
     }
 
     /// <summary>Drops the last block, which the gateway does not have on its chain.</summary>

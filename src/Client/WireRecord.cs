@@ -14,7 +14,14 @@ internal closed record WireRecord
             JsonElement json = JsonElement.Parse(line);
             return json.GetProperty("type").GetString() switch
             {
-                "block" => new Block(ReadBlock(json.GetProperty("block"))),
+                "block" => new Block(ReadBlock(json.GetProperty("block")) with
+                {
+                    Transactions = Find(json, "transactions"),
+                    Receipts = Find(json, "receipts"),
+                    Logs = Find(json, "logs")?.EnumerateArray().Select(ReadLog).ToArray(),
+                }),
+                "heads" => new Heads(new HeadsEvent(
+                    ReadHead(json, "safe"), ReadHead(json, "finalized"), json.GetProperty("caughtUp").GetBoolean())),
                 "reorg" => new Reorg(new ReorgEvent(json.GetProperty("number").GetUInt64(), ReadHash(json, "hash"))),
                 "progress" => new Progress(
                     Find(json, "next")?.GetUInt64(), Find(json, "to")?.GetUInt64(), Find(json, "waitsFor")?.ToString()),
@@ -53,18 +60,37 @@ internal closed record WireRecord
                 block.GetProperty("number").GetUInt64(), ReadHash(block, "hash"), ReadHash(block, "parentHash"), block);
         }
 
-        ulong number = ReadText(payload, "blockNumber") is ['0', 'x', .. var digits]
-            ? ulong.Parse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
-            : throw new FormatException("blockNumber is not hexadecimal.");
-        return new BlockEvent(number, ReadHash(payload, "blockHash"), ReadHash(payload, "parentHash"), block);
+        return new BlockEvent(
+            ReadQuantity(payload, "blockNumber"), ReadHash(payload, "blockHash"), ReadHash(payload, "parentHash"), block);
     }
+
+    private static BlockLog ReadLog(JsonElement log) => new(
+        HexText.NormalizeAddress(ReadText(log, "address")) ?? throw new FormatException("address is not an address."),
+        log.GetProperty("topics").EnumerateArray().Select(ReadTopic).ToArray(),
+        Convert.FromHexString(ReadDigits(log, "data")),
+        ReadHash(log, "transactionHash"),
+        checked((int)ReadQuantity(log, "transactionIndex")),
+        checked((int)ReadQuantity(log, "logIndex")),
+        log);
+
+    private static string ReadTopic(JsonElement topic) =>
+        HexText.NormalizeHash(topic.GetString() ?? "") ?? throw new FormatException("A topic does not have 32 bytes.");
+
+    private static BlockReference? ReadHead(JsonElement heads, string name) =>
+        Find(heads, name) is { } head ? new BlockReference(head.GetProperty("number").GetUInt64(), ReadHash(head, "hash")) : null;
+
+    private static ulong ReadQuantity(JsonElement json, string name) =>
+        ulong.Parse(ReadDigits(json, name), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+
+    private static string ReadDigits(JsonElement json, string name) =>
+        ReadText(json, name) is ['0', 'x', .. var digits] ? digits : throw new FormatException($"{name} is not hexadecimal.");
 
     private static OpSyncException ReadProblem(JsonElement problem) => new(
         ReadText(problem, "code"), ReadText(problem, "detail"), Find(problem, "retry")?.GetBoolean() ?? false,
         Find(problem, "status")?.GetInt32());
 
     private static string ReadHash(JsonElement json, string name) =>
-        BlockHash.Normalize(ReadText(json, name)) ?? throw new FormatException($"{name} is not a hash.");
+        HexText.NormalizeHash(ReadText(json, name)) ?? throw new FormatException($"{name} is not a hash.");
 
     private static string ReadText(JsonElement json, string name) =>
         Find(json, name)?.GetString() ?? throw new FormatException($"{name} is missing.");
@@ -75,6 +101,8 @@ internal closed record WireRecord
     public sealed record Block(BlockEvent Event) : WireRecord;
 
     public sealed record Reorg(ReorgEvent Event) : WireRecord;
+
+    public sealed record Heads(HeadsEvent Event) : WireRecord;
 
     public sealed record Progress(ulong? Next, ulong? To, string? WaitsFor) : WireRecord;
 

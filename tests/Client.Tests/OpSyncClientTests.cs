@@ -8,6 +8,8 @@ namespace OpSync.Client.Tests;
 /// <summary>The client against a scripted gateway. An event is written as its height and branch, such as "5a".</summary>
 public sealed class OpSyncClientTests
 {
+    private const int LineBytesMax = 4 << 20;
+
     private static readonly string UnknownParent = Refusal(409, "unknown-parent", retry: false);
 
     private readonly SkippingTime _time = new();
@@ -24,6 +26,9 @@ public sealed class OpSyncClientTests
         Reorg(6),
         Reorg(5, 'b'),
         Reorg(4, 'b'),
+        Heads(safe: 6),
+        Heads(safe: 5, finalized: 6),
+        Heads(safe: 5, branch: 'b'),
         End(5),
         End(7),
         "{",
@@ -94,6 +99,33 @@ public sealed class OpSyncClientTests
         await ReadAsync(gateway, new() { From = ChainHead.Finalized, To = ChainHead.Safe });
 
         Assert.Equal(["from=finalized&to=safe", "from=finalized&to=safe", "from=5&to=6"], gateway.Queries);
+    }
+
+    [Fact]
+    public async Task Times_are_sent_in_UTC_and_resolved_only_once()
+    {
+        await using ScriptedGateway gateway = new("", Ok(Progress(5, 6)), Ok(Block(5)), Ok(Block(6), End(6)));
+        DateTimeOffset to = new(2026, 2, 1, 2, 30, 0, 500, TimeSpan.FromHours(2));
+
+        await ReadAsync(gateway, new() { From = new DateOnly(2026, 1, 31), To = to });
+
+        const string times = "from=2026-01-31T00:00:00Z&to=2026-02-01T00:30:00.5Z";
+        Assert.Equal(
+            [times, times, "from=5&to=6", $"from=6&to=6&parent={Hash(5)}"],
+            gateway.Queries.Select(static q => Uri.UnescapeDataString(q)));
+    }
+
+    [Theory]
+    [InlineData(500)]
+    [InlineData(521)]
+    [InlineData(530)]
+    public async Task Error_of_a_proxy_is_retried(int status)
+    {
+        await using ScriptedGateway gateway = new(Response(status, "text/html", "<html>"), Ok(Block(5), End(5)));
+
+        await ReadAsync(gateway, new() { From = 5, To = 5 });
+
+        Assert.Equal(["5a"], _events);
     }
 
     [Fact]
@@ -213,9 +245,9 @@ public sealed class OpSyncClientTests
     public async Task Large_block_arrives_and_an_endless_line_is_thrown()
     {
         await using ScriptedGateway gateway = new(
-            Ok(Block(5, transaction: new string('0', 1 << 20)), Block(6)) + new string('0', LineBuffer.LineBytesMax) + KeepOpen);
+            Ok(Block(5, transaction: new string('0', 1 << 20)), Block(6)) + new string('0', LineBytesMax) + KeepOpen);
 
-        Assert.Contains("longer than 64 MiB", (await FailAsync(gateway, new() { From = 5 })).Message, StringComparison.Ordinal);
+        Assert.Contains("longer than 4 MiB", (await FailAsync(gateway, new() { From = 5 })).Message, StringComparison.Ordinal);
         Assert.Equal(["5a", "6a"], _events);
     }
 
@@ -293,7 +325,7 @@ public sealed class OpSyncClientTests
 
     private async Task ReadAsync(ScriptedGateway gateway, StreamOptions options)
     {
-        using OpSyncClient client = new(gateway.Url) { Time = _time };
+        using OpSyncClient client = new(gateway.Url) { Time = _time, LineBytesMax = LineBytesMax };
         await foreach (ChainEvent change in client.StreamAsync("c", options with { OnStatus = _statuses.Add }, Token))
             _events.Add($"{(change is ReorgEvent ? "reorg " : "")}{change.Number}{change.Hash[2]}");
     }

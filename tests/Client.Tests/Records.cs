@@ -25,6 +25,12 @@ internal static class Records
     public static string Header(int number) =>
         Line(new { type = "block", block = new { number, hash = Hash(number), parentHash = Hash(number - 1) } });
 
+    /// <summary>Returns a header with further members, such as <c>"logs":[]</c>.</summary>
+    public static string Header(int number, string members) => $"{Header(number)[..^1]},{members}}}";
+
+    public static string Heads(int? safe = null, int? finalized = null, bool caughtUp = false, char branch = 'a') =>
+        Line(new { type = "heads", safe = Head(safe, branch), finalized = Head(finalized, branch), caughtUp });
+
     public static string Reorg(int number, char branch = 'a') =>
         Line(new { type = "reorg", number, hash = Hash(number, branch) });
 
@@ -38,6 +44,9 @@ internal static class Records
     /// <summary>Returns a whole response with an error status.</summary>
     public static string Refusal(int status, string code, bool? retry, string headers = "") =>
         ScriptedGateway.Response(status, "application/problem+json", Line(Problem(status, code, retry)), headers);
+
+    private static object? Head(int? number, char branch) =>
+        number is null ? null : new { number, hash = Hash(number.Value, branch) };
 
     private static object Problem(int status, string code, bool? retry) =>
         new { status, code, detail = $"Text of {code}.", retry };

@@ -47,6 +47,7 @@ internal static class Examples
         ["stream"] =
         [
             "opsync stream --from finalized --format header",
+            "opsync stream --from 2026-01-31 --to 2026-02-01 --format header --include logs,heads",
             "opsync stream --gateway http://127.0.0.1:8645 --chain op-mainnet --from 109279674 --to 109279679 > blocks.jsonl",
         ],
         ["streams"] = ["opsync streams", "opsync streams end 01a2e5be41c07"],

@@ -25,7 +25,7 @@ internal sealed class RollingRestartRunner(GatewayClient client, RestartScript s
     private readonly Dictionary<string, RollingRestartStage> _reportedStages = [];
     private readonly HashSet<string> _started = [];
     private readonly LiveLine _live = new();
-    private string? _note;
+    private readonly WaitReasons _notes = new();
 
     /// <summary>Runs until all nodes have recovered, one fails to recover, or the user cancels.</summary>
     /// <returns>The last progress report.</returns>
@@ -77,6 +77,7 @@ internal sealed class RollingRestartRunner(GatewayClient client, RestartScript s
     /// <summary>Retries until the service responds. Scripts keep running while OpSync restarts.</summary>
     private async Task<RollingRestartReport> StepAsync(string command, CancellationToken cancellationToken)
     {
+        WaitReasons reasons = new();
         for (bool isReported = false; ; isReported = true)
         {
             try
@@ -85,9 +86,9 @@ internal sealed class RollingRestartRunner(GatewayClient client, RestartScript s
                 if (isReported) _live.Note("The service is reachable again.");
                 return report;
             }
-            catch (Exception e) when (e is RemoteException { IsTransient: true } or HttpRequestException or TimeoutException)
+            catch (Exception e) when (GatewayClient.IsTemporary(e))
             {
-                if (!isReported) _live.Note($"{e.Message.TrimEnd('.')}. Retrying until the service responds.");
+                if (reasons.Add(e.Message)) _live.Note($"{e.Message.TrimEnd('.')}. Retrying until the service responds.");
                 await Task.Delay(PollInterval, cancellationToken);
             }
         }
@@ -193,8 +194,7 @@ internal sealed class RollingRestartRunner(GatewayClient client, RestartScript s
             if (update is not null) _live.Note($"{node.Name}: {update}");
         }
 
-        string? note = report.Note is null ? null : DisplayFormat.WithoutDigits(report.Note);
-        if (note is not null && note != _note) _live.Note(report.Note!);
-        _note = note;
+        if (report.Note is null) _notes.Clear();
+        else if (_notes.Add(report.Note)) _live.Note(report.Note);
     }
 }

@@ -5,14 +5,12 @@ namespace OpSync.Cli.Output;
 /// <summary>A status line on stderr that is updated in place on a terminal and omitted otherwise.</summary>
 internal sealed class LiveLine : IDisposable
 {
-    private const int ReasonsMax = 8;
-
     /// <summary>Shorter waits are not explained.</summary>
     private static readonly TimeSpan ExplainDelay = TimeSpan.FromSeconds(2);
 
     private bool _isShown;
     private long? _waitsSince;
-    private readonly HashSet<string> _explained = [];
+    private readonly WaitReasons _explained = new();
 
     /// <summary>True if stderr is a terminal that can show the line.</summary>
     public static bool IsVisible => Terminal.ErrorWidth is not null && Terminal.SupportsCursorControl;
@@ -31,15 +29,19 @@ internal sealed class LiveLine : IDisposable
         Terminal.WriteError(text);
     }
 
-    /// <summary>
-    /// Prints the full reason for a wait, which would not fit in the line. Each reason is printed once, ignoring numbers.
-    /// </summary>
+    /// <summary>Prints the full reason for a wait, also to pipes and files, unless it was printed before.</summary>
+    public void NoteOnce(string reason)
+    {
+        if (_explained.Add(reason)) Note(Terminal.Clean(reason));
+    }
+
+    /// <summary>Like <see cref="NoteOnce"/>, for a caller that polls. It ignores a wait until that has lasted.</summary>
     /// <param name="text">The reason, or null if not waiting.</param>
     public void Explain(string? text)
     {
         _waitsSince = text is null ? null : _waitsSince ?? Stopwatch.GetTimestamp();
         if (text is null || Stopwatch.GetElapsedTime(_waitsSince!.Value) < ExplainDelay) return;
-        if (IsVisible && _explained.Count < ReasonsMax && _explained.Add(DisplayFormat.WithoutDigits(text))) Note(text);
+        NoteOnce(text);
     }
 
     /// <summary>Clears the line for subsequent output.</summary>

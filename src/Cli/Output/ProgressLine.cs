@@ -17,6 +17,7 @@ internal sealed class ProgressLine : IDisposable
 
     public void Show(RangeReport report, TimeSpan elapsed)
     {
+        _line.Explain(report.IsStalled ? report.StallText : null);
         if (!LiveLine.IsVisible || (_drawnAt != TimeSpan.MinValue && elapsed - _drawnAt < RedrawPeriod)) return;
         _drawnAt = elapsed;
         ulong all = report.Last - report.First + 1;
@@ -29,7 +30,6 @@ internal sealed class ProgressLine : IDisposable
 
         _sampled = report.Stored;
         _sampledAt = elapsed;
-        _line.Explain(report.IsStalled ? Terminal.Clean(report.StallText) : null);
         double share = all == 0 ? 1 : (double)report.Stored / all;
         int filled = (int)(share * BarWidth);
         string estimate = report.Stored < all && _rate > 0.01 ? Left((all - report.Stored) / _rate) : "";

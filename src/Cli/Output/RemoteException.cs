@@ -10,8 +10,8 @@ internal sealed class RemoteException(string message, HttpStatusCode status = de
     /// <summary>Problem code for an unknown chain.</summary>
     public const string NoSuchChain = "no-such-chain";
 
-    /// <summary>True if the same request may succeed in a moment.</summary>
-    public bool IsTransient => status is HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout;
+    /// <summary>True if the same request can succeed later.</summary>
+    public bool CanRetry { get; init; }
 
     /// <summary>True if the error was caused by invalid command-line arguments.</summary>
     public bool IsUsage => status == HttpStatusCode.BadRequest || code == NoSuchChain;

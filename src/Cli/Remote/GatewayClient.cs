@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using OpSync.Cli.Output;
+using OpSync.Client;
 using OpSync.Codec.Json;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
@@ -87,40 +88,55 @@ internal sealed class GatewayClient : IDisposable
     public Task<T> GetAsync<T>(string path, CancellationToken cancellationToken) =>
         SendAsync<T>(HttpMethod.Get, path, null, cancellationToken);
 
+    /// <summary>Returns true if a failed request can succeed later. <see cref="OpSyncClient"/> uses the same rule.</summary>
+    public static bool IsTemporary(Exception failure) => failure switch
+    {
+        RemoteException response => response.CanRetry,
+        HttpRequestException or TimeoutException => TemporaryErrors.IsTemporary(failure),
+        _ => false,
+    };
+
     /// <summary>
-    /// Like <see cref="GetAsync"/>, but retries transient failures: if a silo or gateway stops, another one soon takes over.
+    /// Like <see cref="GetAsync"/>, but retries temporary failures: if a silo or gateway stops, another one soon takes over.
     /// </summary>
     /// <param name="live">Shows a message if the service is unresponsive for more than a moment.</param>
     public async Task<T> WatchAsync<T>(string path, LiveLine live, CancellationToken cancellationToken)
     {
-        long started = Stopwatch.GetTimestamp();
-        string? outageReason = null;
-        while (true)
+        WaitReasons reasons = new();
+        bool isReported = false;
+        T content = await RetryAsync(PollAsync, IsTemporary, ReportOutage, cancellationToken);
+        if (isReported) live.Note("The service is reachable again.");
+        return content;
+
+        async Task<T> PollAsync()
         {
             Task<T> pending = GetAsync<T>(path, cancellationToken);
-            try
-            {
-                await Task.WhenAny(pending, Task.Delay(SlowResponseThreshold, cancellationToken));
-                if (!pending.IsCompleted && !cancellationToken.IsCancellationRequested) ReportOutage("the response is slow");
-                T content = await pending;
-                if (outageReason is not null) live.Note("The service is reachable again.");
-                return content;
-            }
-            catch (Exception e) when (
-                e is RemoteException { IsTransient: true } or HttpRequestException
-                    && Stopwatch.GetElapsedTime(started) < _http.Timeout)   // long enough for a restart
-            {
-                if (Stopwatch.GetElapsedTime(started) > SlowResponseThreshold)
-                    ReportOutage(e.InnerException?.Message ?? e.Message);
-                await Task.Delay(RetryAfter, cancellationToken);
-            }
+            await Task.WhenAny(pending, Task.Delay(SlowResponseThreshold, cancellationToken));
+            if (!pending.IsCompleted && !cancellationToken.IsCancellationRequested) ReportOutage("the response is slow");
+            return await pending;
         }
 
         void ReportOutage(string reason)
         {
-            if (outageReason is not null) return;
-            outageReason = reason;
-            live.Note($"The service at {Address} is not responding: {reason.TrimEnd('.')}. Retrying for a minute.");
+            isReported = true;
+            if (reasons.Add(reason)) live.Note($"The service at {Address} is not responding: {DescribeRetry(reason)}");
+        }
+    }
+
+    /// <summary>
+    /// Sends an idempotent request with which a command begins its work, and retries after temporary error responses. A failed
+    /// connection is not retried, because at this point it usually means a wrong address.
+    /// </summary>
+    public Task<T> BeginAsync<T>(HttpMethod method, string path, object? body, CancellationToken cancellationToken)
+    {
+        WaitReasons reasons = new();
+        return RetryAsync(
+            () => SendAsync<T>(method, path, body, cancellationToken), static e => e is RemoteException { CanRetry: true },
+            Report, cancellationToken);
+
+        void Report(string reason)
+        {
+            if (reasons.Add(reason)) Terminal.WriteError(DescribeRetry(reason));
         }
     }
 
@@ -189,8 +205,8 @@ internal sealed class GatewayClient : IDisposable
     };
 
     /// <summary>Adds advice for the command line to an error from the streaming client.</summary>
-    public static RemoteException Explain(string detail, int? status, string code) =>
-        Explain((HttpStatusCode)(status ?? 0), detail, code, lacksLocalToken: false);
+    public static RemoteException Explain(OpSyncException error) =>
+        Explain((HttpStatusCode)(error.Status ?? 0), error, lacksLocalToken: false);
 
     public void Dispose() => _http.Dispose();
 
@@ -209,6 +225,28 @@ internal sealed class GatewayClient : IDisposable
             throw;
         }
     }
+
+    /// <summary>Repeats a request for as long as one may take, which is enough for a restart of the service.</summary>
+    /// <param name="report">Gets the reason of each failure, once the failures have lasted for more than a moment.</param>
+    private async Task<T> RetryAsync<T>(
+        Func<Task<T>> send, Func<Exception, bool> canRetry, Action<string> report, CancellationToken cancellationToken)
+    {
+        long started = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return await send();
+            }
+            catch (Exception e) when (canRetry(e) && Stopwatch.GetElapsedTime(started) < _http.Timeout)
+            {
+                if (Stopwatch.GetElapsedTime(started) > SlowResponseThreshold) report(e.InnerException?.Message ?? e.Message);
+                await Task.Delay(RetryAfter, cancellationToken);
+            }
+        }
+    }
+
+    private string DescribeRetry(string reason) => $"{reason.TrimEnd('.')}. Retrying for up to {_http.Timeout.TotalSeconds:0} s.";
 
     /// <returns>The generated token, if the request uses it.</returns>
     private AdminTokenFile? AddCredentials(HttpRequestMessage request)
@@ -273,30 +311,26 @@ internal sealed class GatewayClient : IDisposable
 
     private static RemoteException Explain(HttpMethod method, HttpStatusCode status, byte[] content, bool lacksLocalToken)
     {
-        try
-        {
-            ProblemJson? problem = (ProblemJson?)JsonSerializer.Deserialize(content, Lenient.GetTypeInfo(typeof(ProblemJson)));
-            string detail = problem?.Detail ?? $"The gateway returned HTTP {(int)status}.";
-            return Explain(status, detail, problem?.Code, lacksLocalToken);
-        }
-        catch (JsonException)
-        {
-            // A reverse proxy may have forwarded the request before it failed.
-            string outcome = status >= HttpStatusCode.BadGateway ? DescribeLostResponse(method) : "";
-            return new RemoteException($"The gateway returned HTTP {(int)status}; is it an OpSync gateway?{outcome}", status);
-        }
+        OpSyncException error = OpSyncException.OfResponse((int)status, content);
+        if (error.Code != OpSyncException.ConnectionFailedCode) return Explain(status, error, lacksLocalToken);
+
+        // A reverse proxy may have forwarded the request before it failed.
+        string outcome = status >= HttpStatusCode.InternalServerError ? DescribeLostResponse(method) : "";
+        string text = error.CanRetry ? error.Message : $"The gateway returned HTTP {(int)status}; is it an OpSync gateway?";
+        return new RemoteException(text + outcome, status) { CanRetry = error.CanRetry };
     }
 
-    private static RemoteException Explain(HttpStatusCode status, string detail, string? code, bool lacksLocalToken)
+    private static RemoteException Explain(HttpStatusCode status, OpSyncException error, bool lacksLocalToken)
     {
+        string detail = error.Message;
         if (status == HttpStatusCode.Unauthorized) detail += " Provide a token with --token-file or OPSYNC_TOKEN.";
         if (status == HttpStatusCode.Forbidden && lacksLocalToken)
             detail += " To administer, run the command as the service's user; under systemd, use sudo.";
-        return new RemoteException(Advise(detail, code), status, code ?? "");
+        return new RemoteException(Advise(detail, error.Code), status, error.Code) { CanRetry = error.CanRetry };
     }
 
     /// <summary>Replaces the API hint after the last semicolon of an error with the equivalent CLI command.</summary>
-    private static string Advise(string detail, string? code)
+    private static string Advise(string detail, string code)
     {
         string? advice = code switch
         {

@@ -31,7 +31,7 @@ internal static class RemoteChain
     {
         if (rollup is not null) return ValueParser.Chain(network, rollup).ChainId.ToString(CultureInfo.InvariantCulture);
         if (network is not null) return network;
-        ChainJson[] chains = (await client.GetAsync<StatusJson>("/v1/status", cancellationToken)).Chains;
+        ChainJson[] chains = (await client.BeginAsync<StatusJson>(HttpMethod.Get, "/v1/status", null, cancellationToken)).Chains;
         return chains is [{ } only]
             ? only.ChainId.ToString(CultureInfo.InvariantCulture)
             : throw new UsageException(

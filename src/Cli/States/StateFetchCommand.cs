@@ -71,7 +71,7 @@ internal static class StateFetchCommand
             using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
             using LiveLine live = new();
             StateReport report = await new SyncSession(location.Chain, store, identity, plan).FetchStateAsync(
-                wanted.Value, r => live.Show(StatePrinter.Describe(r)), cancellationToken);
+                wanted.Value, r => ShowProgress(r, live), cancellationToken);
             live.Clear();
             return StatePrinter.Print(report, json);
         });
@@ -83,10 +83,11 @@ internal static class StateFetchCommand
         GatewayClient client, string chain, string block, double timeout, bool json, CancellationToken cancellationToken)
     {
         string path = $"/v1/chains/{Uri.EscapeDataString(chain)}/states";
-        StateReport state = await client.PostAsync<StateReport>(path, new StatePostJson { Block = block }, cancellationToken);
+        StatePostJson post = new() { Block = block };
+        StateReport state = await client.BeginAsync<StateReport>(HttpMethod.Post, path, post, cancellationToken);
         state = await RemoteSync.WaitAsync(
             client, $"{path}/{state.Hash}", state, static s => s.State == StateSyncState.Running,
-            static (s, live) => live.Show(StatePrinter.Describe(s)), timeout, cancellationToken);
+            ShowProgress, timeout, cancellationToken);
         if (state.State == StateSyncState.Running)
         {
             Terminal.WriteError(
@@ -94,5 +95,11 @@ internal static class StateFetchCommand
         }
 
         return StatePrinter.Print(state, json);
+    }
+
+    private static void ShowProgress(StateReport state, LiveLine live)
+    {
+        live.Explain(state.Note);
+        live.Show(StatePrinter.Describe(state));
     }
 }

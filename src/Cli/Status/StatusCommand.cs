@@ -50,21 +50,23 @@ internal static class StatusCommand
         GatewayClient client, Snapshot snapshot, bool isJson, bool isWide, CancellationToken cancellationToken)
     {
         LiveScreen screen = new();
+        WaitReasons errors = new();
         while (true)
         {
             if (!isJson) screen.Show(Draw(snapshot, isWide, LiveScreen.Height));
-            else if (snapshot.Error is { } error) Terminal.WriteError(error);
-            else Console.Out.WriteLine(GatewayClient.ToJson(snapshot.Status));
+            else if (snapshot.Error is null) Console.Out.WriteLine(GatewayClient.ToJson(snapshot.Status));
+            else if (errors.Add(snapshot.Error)) Terminal.WriteError(snapshot.Error);
             try
             {
                 if (await QuitKey.WaitAsync(WatchPeriod, cancellationToken)) return snapshot;
                 snapshot = await PollAsync(client, snapshot.Chain, isJson, cancellationToken);
+                errors.Clear();
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
                 return snapshot;
             }
-            catch (Exception e) when (e is HttpRequestException or TimeoutException or RemoteException { IsTransient: true })
+            catch (Exception e) when (GatewayClient.IsTemporary(e))
             {
                 snapshot = snapshot with
                 {

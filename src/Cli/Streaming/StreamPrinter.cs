@@ -1,8 +1,6 @@
 using System.Buffers;
 using System.Diagnostics;
 using System.Globalization;
-using System.Runtime.InteropServices;
-using System.Text.Json;
 using OpSync.Cli.Output;
 using OpSync.Client;
 
@@ -18,29 +16,33 @@ internal sealed class StreamPrinter(Stream output) : IDisposable
 
     private readonly LiveLine _line = new();
     private readonly ArrayBufferWriter<byte> _record = new();
+    private readonly WaitReasons _errors = new();
     private ChainEvent? _last;
     private ulong? _to;
     private long _blocks;
     private long _drawnAt;
-    private string? _lastError;
 
     /// <returns>False if the program that reads the output has exited, as <c>head</c> does.</returns>
-    public bool TryPrint(ChainEvent change)
+    public bool TryPrint(StreamEvent change)
     {
         if (!Console.IsOutputRedirected) _line.Clear();
+        _record.ResetWrittenCount();
+        StreamRecords.Write(change, _record);
         try
         {
-            output.Write(Format(change));
+            output.Write(_record.WrittenSpan);
         }
         catch (IOException e) when (e.HResult == BrokenPipe)
         {
             return false;
         }
 
-        _last = change;
-        _lastError = null;
+        // A failing gateway sends heads before each error, so they do not end an outage.
+        if (change is not ChainEvent last) return true;
+        _last = last;
+        _errors.Clear();
         if (change is BlockEvent) _blocks++;
-        if (Stopwatch.GetElapsedTime(_drawnAt) >= RedrawPeriod) Draw(change.Number + 1, waitsFor: null);
+        if (Stopwatch.GetElapsedTime(_drawnAt) >= RedrawPeriod) Draw(last.Number + 1, waitsFor: null);
         return true;
     }
 
@@ -49,46 +51,22 @@ internal sealed class StreamPrinter(Stream output) : IDisposable
         _to = status.To;
         if (status.Error is not { Message: var error })
         {
+            if (status.WaitsFor is { } reason) _line.NoteOnce(reason);
             Draw(status.Next, status.WaitsFor);
             return;
         }
 
-        if (error != _lastError) _line.Note($"{Terminal.Clean(error)} Retrying.");
-        _lastError = error;
+        if (_errors.Add(error)) _line.Note($"{Terminal.Clean(error)} Retrying.");
     }
 
     public void ShowHowToResume()
     {
-        if (_last is not null) _line.Note($"To resume, use --from {_last.Number + 1} --parent {_last.Hash}");
+        // A tag in --to would resolve to another block in the next run.
+        string to = _to is null ? "" : $" --to {_to}";
+        if (_last is not null) _line.Note($"To resume, use --from {_last.Number + 1} --parent {_last.Hash}{to}");
     }
 
     public void Dispose() => _line.Dispose();
-
-    private ReadOnlySpan<byte> Format(ChainEvent change)
-    {
-        _record.ResetWrittenCount();
-        using (Utf8JsonWriter json = new(_record))
-        {
-            json.WriteStartObject();
-            if (change is BlockEvent block)
-            {
-                json.WriteString("type", "block");
-                json.WritePropertyName("block");
-                json.WriteRawValue(JsonMarshal.GetRawUtf8Value(block.Json), skipInputValidation: true);
-            }
-            else
-            {
-                json.WriteString("type", "reorg");
-                json.WriteNumber("number", change.Number);
-                json.WriteString("hash", change.Hash);
-            }
-
-            json.WriteEndObject();
-        }
-
-        _record.Write("\n"u8);
-        return _record.WrittenSpan;
-    }
 
     private void Draw(ulong? next, string? waitsFor)
     {

@@ -22,7 +22,7 @@ internal static class RemoteSync
         foreach (string peer in peers)
         {
             PeerPostJson post = new() { Chain = chain, Address = peer };
-            await client.PostAsync<PeerReport>("/v1/peers", post, cancellationToken);
+            await client.BeginAsync<PeerReport>(HttpMethod.Post, "/v1/peers", post, cancellationToken);
         }
     }
 
@@ -37,7 +37,7 @@ internal static class RemoteSync
             Last = last,
             Anchor = anchor is { } block ? new BlockIdJson { Number = block.Number, Hash = block.Hash.ToString() } : null,
         };
-        return client.PostAsync<RangeReport>("/v1/ranges", post, cancellationToken);
+        return client.BeginAsync<RangeReport>(HttpMethod.Post, "/v1/ranges", post, cancellationToken);
     }
 
     /// <summary>Waits until a range ends or the timeout expires, then prints its status.</summary>
@@ -49,7 +49,7 @@ internal static class RemoteSync
             client, $"/v1/ranges/{range.Id}", range, static r => r.State < RangeState.Complete,
             static (r, live) =>
             {
-                live.Explain(r.IsStalled ? Terminal.Clean(r.StallText) : null);
+                live.Explain(r.IsStalled ? r.StallText : null);
                 live.Show(Describe(r, isShort: true));
             }, timeout, cancellationToken);
         if (range.State < RangeState.Complete)
@@ -76,10 +76,14 @@ internal static class RemoteSync
         DateTimeOffset? deadline = timeout > 0 ? TimeProvider.System.GetUtcNow().AddSeconds(timeout) : null;
         TargetPostJson post = new() { To = to, First = first, Deadline = deadline };
         string path = $"/v1/chains/{Uri.EscapeDataString(chain)}/targets";
-        TargetJson target = await client.PostAsync<TargetJson>(path, post, cancellationToken);
+        TargetJson target = await client.BeginAsync<TargetJson>(HttpMethod.Post, path, post, cancellationToken);
         target = await WaitAsync(
             client, $"{path}/{target.Hash}", target, static t => t.State == "running",
-            static (t, live) => live.Show(TargetPrinter.Describe(t)), timeout: 0, cancellationToken);
+            static (t, live) =>
+            {
+                live.Explain(t.Note);
+                live.Show(TargetPrinter.Describe(t));
+            }, timeout: 0, cancellationToken);
         return TargetPrinter.Print(target, json);
     }
 
