@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using OpSync.Cli.Arguments;
 using OpSync.Cli.Backup;
 using OpSync.Cli.Blocks;
 using OpSync.Cli.Chains;
@@ -80,25 +81,9 @@ public static class Program
         using FileOwnership ownership = FileOwnership.Begin();
         NativeLibraries.Provide();
         HttpClient.DefaultProxy = new InternetOnlyProxy(HttpClient.DefaultProxy);
-        ParseResult parsed = CreateRoot().Parse(BlockArgumentParser.JoinAnchors(args));
-        if (parsed is { Errors.Count: > 0, UnmatchedTokens.Count: 0, CommandResult.Command.Action: null })
-        {
-            // The subcommand is missing, and the help lists the choices.
-            InvocationConfiguration toStderr = new() { Output = Console.Error };
-            await CreateRoot().Parse([.. args, "--help"]).InvokeAsync(toStderr, signals.StopRequested);
-            return ExitCode.Usage;
-        }
-
-        if (parsed.Errors.Count > 0)
-        {
-            foreach (string error in ParseErrorMessages.Format(parsed)) Terminal.WriteError(error);
-            return ExitCode.Usage;
-        }
-
         try
         {
-            InvocationConfiguration own = new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null };
-            return await await Task.WhenAny(parsed.InvokeAsync(own, signals.StopRequested), signals.Ended);
+            return await InvokeAsync(args, signals);
         }
         catch (OperationCanceledException)
         {
@@ -124,5 +109,27 @@ public static class Program
 
             return exitCode;
         }
+    }
+
+    private static async Task<int> InvokeAsync(string[] args, StopSignals signals)
+    {
+        ParseResult parsed = CreateRoot().Parse(BlockArgumentParser.JoinAnchors(args));
+        if (parsed is { Errors.Count: > 0, UnmatchedTokens.Count: 0, CommandResult.Command.Action: null })
+        {
+            // The subcommand is missing, and the help lists the choices.
+            InvocationConfiguration toStderr = new() { Output = Console.Error };
+            await CreateRoot().Parse([.. args, "--help"]).InvokeAsync(toStderr, signals.StopRequested);
+            return ExitCode.Usage;
+        }
+
+        if (parsed.Errors.Count > 0)
+        {
+            foreach (string error in ParseErrorMessages.Format(parsed)) Terminal.WriteError(error);
+            return ExitCode.Usage;
+        }
+
+        EmptyArguments.Check(parsed);
+        InvocationConfiguration own = new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null };
+        return await await Task.WhenAny(parsed.InvokeAsync(own, signals.StopRequested), signals.Ended);
     }
 }

@@ -15,12 +15,15 @@ internal static class AmbientConfig
     public const string ConfigVariable = "OPSYNC_CONFIG";
 
     /// <summary>True if a local configuration file exists or is specified.</summary>
-    public static bool HasFile => Variables.Get(ConfigVariable) is not null || Path.Exists(DefaultFile);
+    public static bool HasFile => FileInVariable is not null || Path.Exists(DefaultFile);
+
+    /// <summary>An empty variable counts as unset, as those of the settings do.</summary>
+    private static string? FileInVariable => Variables.Get(ConfigVariable) is { Length: > 0 } file ? file : null;
 
     public static SettingValues Read(string? file = null)
     {
         SettingValues values = new();
-        file ??= Variables.Get(ConfigVariable);
+        file ??= FileInVariable;
         if (file is null && Path.Exists(DefaultFile))
         {
             // The file was not specified explicitly, so report that it is used.

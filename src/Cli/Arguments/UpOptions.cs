@@ -8,12 +8,14 @@ namespace OpSync.Cli.Arguments;
 /// <summary>The flags of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>, generated from the settings table.</summary>
 internal sealed class UpOptions
 {
+    private const string SetFlag = "--set";
+
     private readonly Option<string?> _config = new("--config")
     {
         Description = "Configuration file; defaults to opsync.json in the current directory, if it exists",
         HelpName = "FILE"
     };
-    private readonly Option<string[]> _set = new("--set")
+    private readonly Option<string[]> _set = new(SetFlag)
     {
         Description = "Any setting by its path, for example --set chains[1].network=op-sepolia",
         HelpName = "PATH=VALUE"
@@ -61,13 +63,16 @@ internal sealed class UpOptions
                     HelpName = setting.Kind switch
                     {
                         SettingKind.Whole or SettingKind.Decimal => "N",
-                        SettingKind.Path => "FILE",
+                        SettingKind.Path => setting == Settings.DataDir ? "DIR" : "FILE",
                         _ => "TEXT",
                     },
                 },
             }));
         }
     }
+
+    /// <summary>Returns true if a command has these flags.</summary>
+    public static bool BelongTo(Command command) => command.Options.Any(static o => o.Name == SetFlag);
 
     public void AddTo(Command command)
     {

@@ -3,6 +3,7 @@ using System.Globalization;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
 using OpSync.Contracts.Peers;
+using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Peers;
@@ -21,13 +22,15 @@ internal static class BlockCommands
     {
         RemoteCommands<BlockedJson> blocked = Blocked(remote);
         Argument<string> subjectArgument =
-            new("id") { Description = "Peer id, IP address, or subnet such as 192.0.2.0/24" };
+            new("id") { Description = "Peer id, node:NAME, IP address, or subnet such as 192.0.2.0/24" };
         return new Command(name, description) { subjectArgument }
             .WithRemoteAction(remote, (parsed, client, isJson, cancellationToken) =>
             {
                 string subject = parsed.GetValue(subjectArgument)!;
                 string escaped = Uri.EscapeDataString(subject);
-                if (!subject.AsSpan().ContainsAny('.', ':'))   // a peer id has neither
+
+                // An address has a dot or a colon, which the prefix of a peer id never has.
+                if (PeerAddress.IsName(subject) || !subject.AsSpan().ContainsAny('.', ':'))
                 {
                     return peers.FindAsync(client, subject, found => peers.SendAsync(
                         client, HttpMethod.Post, $"/{Uri.EscapeDataString(found)}/{name}", null, isJson, cancellationToken),
