@@ -28,12 +28,12 @@ public sealed class SidecarTokenTests
         SidecarGateways gateways = new(settings, null!, http, new SidecarLog(TimeProvider.System), TimeProvider.System);
         http.Timeout = TestTime.Max;   // the constructor sets a timeout that a busy machine can exceed
 
-        GatewayObservation? withoutFile = await gateways.ReadHealthAsync(stop);
+        GatewayObservation? withoutFile = await gateways.ReadHealthAsync(readyHead: null, stop);
         Assert.Equal("/v1/nodes/b/health", gateway.LastPath);
         await File.WriteAllTextAsync(temp["token"], "new\n", stop);
 
         Assert.True(withoutFile?.IsDenied);
-        Assert.Equal(ServingStatus.Drained, (await gateways.ReadHealthAsync(stop))?.Status);
+        Assert.Equal(ServingStatus.Drained, (await gateways.ReadHealthAsync(readyHead: null, stop))?.Status);
     }
 
     private sealed class StubGateway : HttpMessageHandler

@@ -39,7 +39,8 @@ internal sealed class SidecarGateways
     }
 
     /// <summary>Returns the node's health; null if no gateway responds.</summary>
-    public async Task<GatewayObservation?> ReadHealthAsync(CancellationToken cancellationToken)
+    /// <param name="readyHead">The client's height if it is ready, so that stale replicas do not fail open beside it.</param>
+    public async Task<GatewayObservation?> ReadHealthAsync(ulong? readyHead, CancellationToken cancellationToken)
     {
         GatewayObservation?[] all = await ReadAllAsync();
 
@@ -48,13 +49,13 @@ internal sealed class SidecarGateways
         return GatewayObservation.Best(all);
 
         Task<GatewayObservation?[]> ReadAllAsync() =>
-            Task.WhenAll(_settings.Gateways.Select(g => ReadHealthAsync(g, cancellationToken)));
+            Task.WhenAll(_settings.Gateways.Select(g => ReadHealthAsync(g, readyHead, cancellationToken)));
     }
 
     /// <summary>True only if OpSync requests a restart. A proxy in front of a stopped gateway also returns 503.</summary>
     public async Task<bool> MustRestartAsync(CancellationToken cancellationToken)
     {
-        var all = await Task.WhenAll(_settings.Gateways.Select(g => GetAsync(g, "alive", cancellationToken)));
+        var all = await Task.WhenAll(_settings.Gateways.Select(g => GetAsync(g, "alive", readyHead: null, cancellationToken)));
         return all.Any(static r => r.Status == HttpStatusCode.ServiceUnavailable
             && r.Text.StartsWith(NodeHealthEndpoint.RestartRequest, StringComparison.Ordinal));
     }
@@ -73,11 +74,11 @@ internal sealed class SidecarGateways
         return problem is null ? result : null;
     }
 
-    private async Task<GatewayObservation?> ReadHealthAsync(Uri gateway, CancellationToken cancellationToken)
+    private async Task<GatewayObservation?> ReadHealthAsync(Uri gateway, ulong? readyHead, CancellationToken cancellationToken)
     {
         string limit = _settings.MaxLagSeconds is { } seconds ? $"&maxLag={seconds}" : "";
         (HttpStatusCode? status, string text) =
-            await GetAsync(gateway, $"health?format=json&failOpen=true{limit}", cancellationToken);
+            await GetAsync(gateway, $"health?format=json&failOpen=true{limit}", readyHead, cancellationToken);
         GatewayObservation? health = status switch
         {
             HttpStatusCode.OK or HttpStatusCode.ServiceUnavailable => ParseHealth(text),
@@ -126,7 +127,10 @@ internal sealed class SidecarGateways
             bool isKeptBehind = json.Member("keptAt").Text() is not null;
             return isOutdated
                 ? GatewayObservation.Outdated(status, isKeptBehind)
-                : new GatewayObservation(status, isKeptBehind, BestHead: ParseBestHead(json));
+                : new GatewayObservation(status, isKeptBehind, BestHead: ParseBestHead(json))
+                {
+                    ReadyHeadAt = ParseTime(json.Member("readyLag")),
+                };
         }
         catch (JsonException)
         {
@@ -136,14 +140,20 @@ internal sealed class SidecarGateways
 
     private TimedHead? ParseBestHead(JsonElement json) =>
         json.Member("bestHead") is { ValueKind: JsonValueKind.Number } head && head.TryGetUInt64(out ulong number)
-        && json.Member("bestLag") is { ValueKind: JsonValueKind.Number } lag && lag.TryGetDouble(out double seconds)
-            ? new TimedHead(number, _time.GetUtcNow().AddSeconds(-Math.Clamp(seconds, 0, uint.MaxValue)))
+        && ParseTime(json.Member("bestLag")) is { } time
+            ? new TimedHead(number, time)
+            : null;
+
+    /// <summary>Converts an age in seconds to a time on the sidecar's own clock.</summary>
+    private DateTimeOffset? ParseTime(JsonElement lag) =>
+        lag.ValueKind == JsonValueKind.Number && lag.TryGetDouble(out double seconds)
+            ? _time.GetUtcNow().AddSeconds(-Math.Clamp(seconds, 0, uint.MaxValue))
             : null;
 
     /// <summary>Requests a route of the node, under the first of its names that the gateway knows.</summary>
     /// <returns>The status and the body, or null and the error.</returns>
     private async Task<(HttpStatusCode? Status, string Text)> GetAsync(
-        Uri gateway, string route, CancellationToken cancellationToken)
+        Uri gateway, string route, ulong? readyHead, CancellationToken cancellationToken)
     {
         try
         {
@@ -152,6 +162,7 @@ internal sealed class SidecarGateways
             {
                 using HttpRequestMessage request = new(HttpMethod.Get, new Uri(gateway, $"v1/nodes/{node}/{route}"));
                 if (_token is { } token) request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
+                if (readyHead is not null) request.Headers.Add(NodeHealthEndpoint.ReadyHeadHeader, $"{readyHead}");
                 using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
                 status = response.StatusCode;
 

@@ -55,7 +55,9 @@ internal sealed class SidecarProbes(
 
     public async Task PollGatewaysAsync(CancellationToken cancellationToken)
     {
-        GatewayObservation? health = await gateways.ReadHealthAsync(cancellationToken);
+        ulong? readyHead;
+        lock (_lock) readyHead = _readiness.FindReadyHead(_verdict.Status);
+        GatewayObservation? health = await gateways.ReadHealthAsync(readyHead, cancellationToken);
         if (health is not null && _readiness.NeedsChainHead)
             health = health with { ChainHead = await ReadChainHeadAsync(cancellationToken) };
         lock (_lock) _readiness.OnGateway(health, time.GetElapsedTime(0));

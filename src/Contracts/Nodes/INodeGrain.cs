@@ -66,6 +66,10 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("poke")]
     Task Poke();
 
+    /// <summary>Records the head with which the node's sidecar is ready, while OpSync cannot read a head itself.</summary>
+    [Alias("sidecar-head"), OneWay, AlwaysInterleave]
+    Task OnSidecarHead(ulong number);
+
     /// <summary>Returns a status snapshot; null if there is no such node.</summary>
     [Alias("get"), AlwaysInterleave]
     Task<NodeReport?> GetReport();

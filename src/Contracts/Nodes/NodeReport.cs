@@ -226,6 +226,9 @@ public sealed record NodeReport
     /// <summary>The head that the RPC port reports while the Engine API cannot be read; or null.</summary>
     [Id(47), JsonIgnore] public RpcHeadReport? RpcHead { get; init; }
 
+    /// <summary>Age in seconds of the head that the node's sidecar has just reported; or null.</summary>
+    [Id(231), JsonIgnore] public double? SidecarLagSeconds { get; init; }
+
     /// <summary>True if the node's head is on a non-canonical branch.</summary>
     [Id(48), JsonIgnore] public bool IsOnExcludedBranch { get; init; }
 

@@ -16,6 +16,9 @@ internal static class NodeHealthEndpoint
     /// <summary>The body of a failed liveness check. Sidecars of any version compare it, so it must not change.</summary>
     public const string RestartRequest = "The client is stuck on a block that others have passed: restart it.";
 
+    /// <summary>The request header in which a ready sidecar reports its client's height.</summary>
+    public const string ReadyHeadHeader = "OpSync-Ready-Head";
+
     private const double LagMax = 86_400;
 
     public static void Map(IEndpointRouteBuilder routes)
@@ -46,14 +49,17 @@ internal static class NodeHealthEndpoint
 
     private static async Task<IResult> ShowAsync(
         string node, [Range(0, LagMax)] double? maxLag, [Range(0, long.MaxValue)] long? maxBehind, bool? failOpen,
-        [AllowedValues("text", "json")] string? format, NodeHealthChecker checker, FailOpenTracker failOpenUse)
+        [AllowedValues("text", "json")] string? format, HttpRequest request, NodeHealthChecker checker,
+        FailOpenTracker failOpenUse)
     {
         if (maxLag is < 0 or > LagMax or double.NaN)
             return Problem.Bad("bad-lag", $"maxLag must be a number of seconds from 0 to {LagMax}.");
         if (maxBehind < 0) return Problem.Bad("bad-behind", "maxBehind must not be negative.");
         if (format is not (null or "text" or "json")) return Problem.Bad("bad-format", "format must be text or json.");
         ServingLimits limits = new(maxLag, (ulong?)maxBehind);
-        if (await checker.CheckAsync(node, limits, failOpen == true) is not { } health) return NodeEndpoints.NoNode(node);
+        ulong? readyHead = ulong.TryParse(request.Headers[ReadyHeadHeader], out ulong number) ? number : null;
+        if (await checker.CheckAsync(node, limits, failOpen == true, readyHead) is not { } health)
+            return NodeEndpoints.NoNode(node);
         if (failOpen is null) failOpenUse.OnOmitted(node);
         return format == "json"
             ? TypedResults.Json(health, GatewayJson.Default.NodeHealthJson, statusCode: StatusOf(health.Passes))

@@ -34,4 +34,11 @@ internal sealed record NodeHealthJson
 
     /// <summary>Age of that head in seconds.</summary>
     public double? BestLag { get; init; }
+
+    /// <summary>
+    /// With fail-open: the age in seconds of the latest head with which the sidecar of another node is ready, although OpSync
+    /// cannot reach that node. Omitted if there is none.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public double? ReadyLag { get; init; }
 }

@@ -15,13 +15,15 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
     private static readonly TimeSpan OthersTimeout = TimeSpan.FromMilliseconds(700);
 
     /// <summary>Returns null if there is no such node.</summary>
-    public async Task<NodeHealthJson?> CheckAsync(string name, ServingLimits limits, bool failsOpen)
+    /// <param name="readyHead">The height with which the node's sidecar is ready; null for any other caller.</param>
+    public async Task<NodeHealthJson?> CheckAsync(string name, ServingLimits limits, bool failsOpen, ulong? readyHead = null)
     {
         Task<RollingRestartReport?> readingFleet = cache.FindFleetAsync();
         Task<string[]> names = cache.ListNamesAsync();
         names.Ignore();
         Observed? observed = await ObserveAsync(name, limits);
         if (observed is { Report: null }) return null;
+        if (readyHead is { } head && observed?.Report is { IsSilent: true, RpcHead: null }) cache.ReportSidecarHead(name, head);
 
         RollingRestartReport? fleet = await readingFleet;
         NodeReport[] others = [];
@@ -45,6 +47,7 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
             StaleFor = observed?.StaleFor is { } age ? Math.Round(age.TotalSeconds, 1) : null,
             BestHead = best?.Number,
             BestLag = best?.LagSeconds,
+            ReadyLag = failsOpen ? others.Where(static r => !r.TakesNoTraffic).Min(static r => r.SidecarLagSeconds) : null,
         };
     }
 

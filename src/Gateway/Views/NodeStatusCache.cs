@@ -57,6 +57,9 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
 
     public async Task<string[]> ListNamesAsync() => (await _names.GetAsync(() => grains.GetNodeRegistry().List())).Value;
 
+    /// <summary>The node's grain keeps the head, because the other nodes' sidecars may call other gateways.</summary>
+    public void ReportSidecarHead(string name, ulong number) => grains.GetNode(name).OnSidecarHead(number).Ignore();
+
     /// <summary>True if the client's supervisor should restart it. Queries the grain only for a stuck client.</summary>
     public async Task<bool> MustRestartAsync(NodeReport node)
     {

@@ -197,7 +197,9 @@ internal sealed class Instance
         {
             Request("the fail-open check", replica, async () =>
             {
-                view.FailOpenCheck = await checker.CheckAsync(replica.Name, default, _world.Plan.Sabotage != Sabotage.G5);
+                ulong? readyHead = _world.Sidecars.GetValueOrDefault(replica)?.ReadyHead;
+                view.FailOpenCheck =
+                    await checker.CheckAsync(replica.Name, default, _world.Plan.Sabotage != Sabotage.G5, readyHead);
                 view.HasResponse = true;
             });
             Request(

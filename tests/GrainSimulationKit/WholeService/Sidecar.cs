@@ -14,6 +14,9 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
 
     public bool IsReady { get; private set; }
 
+    /// <summary>The height that its requests report to the gateways.</summary>
+    public ulong? ReadyHead => replica.Has(ServiceEventKind.WrongToken) ? null : _readiness.FindReadyHead(Status);
+
     /// <summary>Polls the gateways and the client once.</summary>
     public void Poll()
     {
@@ -43,7 +46,10 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
         bool isOutdated = health is { StaleFor: not null, Status: not (ServingStatus.Drained or ServingStatus.Restarting) };
         return isOutdated
             ? GatewayObservation.Outdated(health.Status)
-            : new GatewayObservation(health.Status, BestHead: BestHeadOf(health));
+            : new GatewayObservation(health.Status, BestHead: BestHeadOf(health))
+            {
+                ReadyHeadAt = health.ReadyLag is { } lag ? world.Scheduler.Wall.AddSeconds(-lag) : null,
+            };
     }
 
     /// <summary>A wrong token is the sidecar's usual one, which the gateway no longer accepts.</summary>

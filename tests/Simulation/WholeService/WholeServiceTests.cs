@@ -46,6 +46,11 @@ public sealed class WholeServiceTests
             new ServiceEvent(124, ObserveService, 38)),
         ["lost Engine API beside a stale replica"] = Short(
             [new(Driver: null), Driven], new ServiceEvent(30, Pause, 220, Replica: 1), new ServiceEvent(100, EngineLost, 140, 0)),
+        ["stale sidecar beside a current replica that OpSync cannot reach"] = Short(
+            [Observed with { HasRpc = false }, Driven], new ServiceEvent(60, EngineLost, 150)) with
+        {
+            HasSidecars = true,
+        },
         ["rotated token of the sidecars"] = Short([Driven, Driven], new ServiceEvent(60, WrongToken, 200)) with
         {
             HasSidecars = true,
@@ -183,6 +188,15 @@ public sealed class WholeServiceTests
             Seed = 110_899,
             HasGossip = false,
             Seconds = 360,
+        },
+        ["reorg of the last replica just after a poll of its port"] = Pair(
+            [Added with { Driver = null, HasOpNode = true }, new(Driver: null) { IsCached = true }],
+            new ServiceEvent(434, Maintenance, 166, 1, Size: 47), new ServiceEvent(461, EngineLost, 107, 0),
+            new ServiceEvent(513, L1Reorg, 0, Size: 596)) with
+        {
+            Seed = 991_013,
+            HasGossip = false,
+            Seconds = 540,
         },
         ["return of the Engine API"] = Short([Driven with { HasRpc = false }, Driven], new ServiceEvent(60, EngineLost, 172)),
         ["crash in a partition"] = Pair(

@@ -16,6 +16,9 @@ internal sealed record GatewayObservation(
     /// <summary>True if the gateway rejected the sidecar's token. Unlike an outage, that does not end by itself.</summary>
     public bool IsDenied { get; init; }
 
+    /// <summary>Time of the latest head with which the sidecar of an unreachable replica is ready; or null.</summary>
+    public DateTimeOffset? ReadyHeadAt { get; init; }
+
     /// <summary>True if the status is unknown, and the gateway's last one was that the node's branch is excluded.</summary>
     public bool WasExcluded { get; init; }
 
@@ -58,6 +61,9 @@ internal sealed class SidecarReadiness(double? maxLag)
 
     /// <summary>The height whose block the next call of <see cref="OnBranch"/> needs; or null.</summary>
     public ulong? BranchHeight => _exclusion.Block?.Number;
+
+    /// <summary>Returns the height to report to the gateways; null unless the replica serves without failing open.</summary>
+    public ulong? FindReadyHead(ServingStatus status) => status == ServingStatus.Serving ? _head?.Number : null;
 
     /// <inheritdoc cref="SidecarExclusion.OnBranch"/>
     public void OnBranch(BlockId head, BlockId? atBranchHeight) => _exclusion.OnBranch(head, atBranchHeight);
@@ -117,7 +123,7 @@ internal sealed class SidecarReadiness(double? maxLag)
         };
         ServingStatus local = ServingPolicy.Evaluate(replica, _limits).Status;
         if (local == ServingStatus.Serving && _gateway is null && !_hasAdvanced) return null;
-        if (local != ServingStatus.Behind) return local;
+        if (local != ServingStatus.Behind || HasReadyRival(head)) return local;
 
         // Only a gateway knows the other replicas, and the head at which this one is held. While it starts or stops, it may
         // miss the better replicas, so its fail-open returns a replica to service only after a complete comparison.
@@ -140,6 +146,10 @@ internal sealed class SidecarReadiness(double? maxLag)
         if ((_gateway.BestHead ?? _gateway.ChainHead) is not { } best || best.Number < head.Number) return null;
         return ServingPolicy.Decide(replica, [Observe(best, now)], _limits, failsOpen: true).Status;
     }
+
+    /// <summary>A gateway's fail-open disregards a replica that it cannot reach, although its sidecar passes it.</summary>
+    private bool HasReadyRival(TimedHead head) =>
+        !_isKeptBehind && (_gateway?.ReadyHeadAt - head.Time)?.TotalSeconds > (maxLag ?? ServingPolicy.LateSecondsMax);
 
     private static ReplicaObservation Observe(TimedHead head, DateTimeOffset now)
     {

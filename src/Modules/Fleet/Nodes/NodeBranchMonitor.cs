@@ -12,6 +12,9 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
     /// <summary>In an ordinary reorg, all nodes differ from fork choice for a moment. That must not drain the fleet.</summary>
     private static readonly TimeSpan ReorgGracePeriod = TimeSpan.FromSeconds(3);
 
+    /// <summary>A port's head can be this old: a proxy may cache it, and its poll waits for an unreachable Engine API.</summary>
+    private static readonly TimeSpan PolledHeadAgeMax = TimeSpan.FromSeconds(10);
+
     /// <summary>If its latest stored block is older, OpSync may be the one that has missed a reorg.</summary>
     private static readonly TimeSpan StoredAgeMax = TimeSpan.FromSeconds(10);
 
@@ -67,10 +70,10 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
         if (hasDiverged == false || (hasDiverged is null && await HasLeftWrongBlockAsync(port, block, stop))) Clear();
         if (hasDiverged != true) return;   // a failed call changes nothing
 
-        RecordDivergence(port.ChainId, block, heads, hasExcludedBlock: hasExcluded == true);
+        RecordDivergence(port.ChainId, chain, block, heads, hasExcludedBlock: hasExcluded == true);
     }
 
-    private void RecordDivergence(ulong chainId, BlockId block, HeadsReport heads, bool hasExcludedBlock)
+    private void RecordDivergence(ulong chainId, ChainSpec chain, BlockId block, HeadsReport heads, bool hasExcludedBlock)
     {
         // The stored branch disproves another one only if it is still growing.
         _divergence ??= (silo.Time.GetTimestamp(), heads.Stored);
@@ -79,9 +82,17 @@ internal sealed class NodeBranchMonitor(NodeServices silo)
 
         // Fork choice also excludes a reorged branch once it has finalized a block beside it, which shows no fault in its blocks.
         bool isSuperseded = (IsReorgedOut || block == ReorgedOutHead) && _wrongBlock?.Number <= heads.Finalized?.Id.Number;
+        if (IsPolledLate(chain.TimeOf(block.Number), _divergence.Value.At)) _stoppedAt = block;
         TrackBranchEnd(chainId, block, isRejected: hasExcludedBlock && !isSuperseded);
         if (IsReorgedOut) ReorgedOutHead = block;
         else if (IsExcluded && heads.Finalized is not null) ReorgedOutHead = null;
+    }
+
+    /// <summary>True if the node may have had a block before its branch diverged, although no poll showed it.</summary>
+    private bool IsPolledLate(DateTimeOffset blockTime, long divergedAt)
+    {
+        TimeSpan elapsed = silo.Time.GetElapsedTime(divergedAt);
+        return !_isRestored && elapsed < PolledHeadAgeMax && blockTime <= silo.Time.GetUtcNow() - elapsed;
     }
 
     private void TrackBranchEnd(ulong chainId, BlockId block, bool isRejected)

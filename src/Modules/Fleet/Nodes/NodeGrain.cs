@@ -244,6 +244,12 @@ internal sealed class NodeGrain
 
     public Task Poke() => Task.CompletedTask;   // activation starts the session
 
+    public Task OnSidecarHead(ulong number)
+    {
+        _session.OnSidecarHead(number);
+        return Task.CompletedTask;
+    }
+
     public Task ReceiveReminder(string reminderName, TickStatus status) => OnReminderAsync();
 
     public async Task<NodeReport?> GetReport()

@@ -21,7 +21,7 @@ internal sealed class NodeReaderGrain(NodeSnapshotCache snapshots, NodeServices 
         Task<RpcPortStatus> rpc = ReadRpcPortAsync(node, last.RpcPort);
         (BlockId? head, NodeRpcResponse? error) = await silo.ReadHeadAsync(node, checksChain: false, CancellationToken.None);
         NodeReport report = last with { RpcPort = await rpc, RpcHead = null, IsUnauthorized = false, HasSlowCall = false };
-        report = report with { IsRpcFailing = false };   // one poll cannot confirm it
+        report = report with { IsRpcFailing = false, SidecarLagSeconds = null };   // one poll cannot confirm them
         if (head is { } block) return WithHead(report, block, chain);
 
         // Any other failure may only mean that this silo has no route to the node.

@@ -77,7 +77,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
 
         if (spec is not null && head is { } block) report = WithHeadAge(report, block.Number, spec, chain, now);
         if (IsFallingBehind(report)) report = report with { State = NodeState.Syncing };
-        if (spec is not null) report = WithRpcHead(report, spec, chain, now);
+        if (spec is not null) report = WithSidecarHead(WithRpcHead(report, spec, chain, now), spec, chain, now);
         return session.Driver is { } driver ? WithObservations(report, driver) : report;
     }
 
@@ -118,6 +118,13 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         if (session.RpcHead is not { } head) return report;
         NodeReport aged = WithHeadAge(report, head.Number, spec, chain, now);
         return report with { RpcHead = new RpcHeadReport(head, aged.LagSeconds, aged.LateSeconds) };
+    }
+
+    /// <summary>Any read token can report a head, so it counts only up to the chain's own.</summary>
+    private NodeReport WithSidecarHead(NodeReport report, ChainSpec spec, ChainPosition chain, DateTimeOffset now)
+    {
+        if (session.SidecarHead is not { } head || chain.Newest is not { } newest) return report;
+        return report with { SidecarLagSeconds = WithHeadAge(report, Math.Min(head, newest), spec, chain, now).LagSeconds };
     }
 
     private NodeReport WithObservations(NodeReport report, NodeDriver driver)

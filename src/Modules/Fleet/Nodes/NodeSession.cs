@@ -18,6 +18,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 {
     private static readonly TimeSpan MonitorInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>A sidecar reports once a second, and the report of a deleted pod must not keep others out of service.</summary>
+    private static readonly TimeSpan SidecarHeadLifetime = TimeSpan.FromSeconds(3);
+
     private readonly NodeBranchMonitor _branch = new(silo);
     private readonly NodeBackfill _backfill = new(name, silo.Grains, silo.Time);
     private readonly ClientHeadReporter _reporter = new(silo.Grains, log);
@@ -33,6 +36,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private CancellationTokenSource _stop = new();
     private Action? _abandonCall;
     private ulong? _opNodeTip;
+    private (ulong Number, Instant At)? _sidecarHead;
     private ExecutionTimeAverage _executionTime;
 
     public string Name => name;
@@ -63,6 +67,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     /// </summary>
     public BlockId? RpcHead =>
         HasNoOtherDriver && !_ownership.HasOtherInstance && (Progress.Head is not null || Rpc.IsHeadAdvancing) ? null : Rpc.Head;
+
+    /// <summary>The height that the node's sidecar has just reported; or null.</summary>
+    public ulong? SidecarHead => _sidecarHead is { } head && Now - head.At < SidecarHeadLifetime ? head.Number : null;
 
     public bool IsOnExcludedBranch => _branch.IsExcluded;
 
@@ -162,6 +169,8 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     }
 
     /// <summary>Ends the runner if the activation is discarded without a regular deactivation.</summary>
+    public void OnSidecarHead(ulong number) => _sidecarHead = (number, Now);
+
     public void Dispose() => Cancel();
 
     async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken stop)
