@@ -44,4 +44,7 @@ public sealed record SourceReport(
 
     /// <summary>The position in its last response; null if the last poll failed.</summary>
     [Id(14)] public SourcePosition? Position { get; init; }
+
+    /// <summary>True if fork choice has just started, and its first poll of the source has not ended.</summary>
+    [Id(15)] public bool AwaitsFirstPoll { get; init; }
 }

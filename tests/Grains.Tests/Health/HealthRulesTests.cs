@@ -193,6 +193,17 @@ public sealed class HealthRulesTests
     }
 
     [Fact]
+    public void Source_that_awaits_its_first_poll_opens_no_incident()
+    {
+        SourceReport unpolled = new(SourceKind.OpNode, "n:9545", "It was not polled.", null, null, "sourceSilent");
+        HeadsReport heads = Live with { Sources = [unpolled with { AwaitsFirstPoll = true }] };
+
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(Well with { Heads = heads }, Now));
+
+        Assert.Equal(HealthFinding.KeepOpenOnly, found.GracePeriod);
+    }
+
+    [Fact]
     public void Stalled_range_is_reported_unless_it_waits_for_another_range()
     {
         RangeReport lacking = Stalled with { Stall = StallReason.NobodyHasHeight, StallText = "No peer has it." };

@@ -20,6 +20,10 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     /// <summary>A little more than the longest poll interval.</summary>
     private static readonly TimeSpan FreshAge = TimeSpan.FromSeconds(5);
 
+    /// <summary>A poll ends well within this time, also if it times out.</summary>
+    private static readonly TimeSpan FirstPollTimeMax = TimeSpan.FromSeconds(30);
+
+    private readonly Instant _startedAt = steady.Now;
     private readonly Dictionary<string, Response> _responses = new(StringComparer.Ordinal);
     private readonly SourceAddressTracker _addresses = new();
     private readonly SyncStatusComposer _status = new();
@@ -143,7 +147,8 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         SourceReport report = new(
             endpoint.Kind ?? SourceKind.OpNode, endpoint.DisplayAddress, problem, null, null, code,
             HealthOf(endpoint) == SourceHealth.Unresponsive ? ReceivedAt(response) : null);
-        if (response?.Last is not { } last) return report;
+        if (response is null) return report with { AwaitsFirstPoll = steady.Now - _startedAt < FirstPollTimeMax };
+        if (response.Last is not { } last) return report;
         return report with
         {
             Kind = last.Kind ?? report.Kind,

@@ -147,7 +147,9 @@ internal static class ChainHealthRules
                 Advice = g.Key == "sourceSilent" ? AdviseOnSilentSource(heads) : null,
             };
 
-            if (isReported) return found with { GracePeriod = HealthFinding.KeepOpenOnly };
+            // A failing store can restart fork choice before each evaluation, which shows nothing about the sources.
+            if (isReported || g.All(static s => s.AwaitsFirstPoll))
+                return found with { GracePeriod = HealthFinding.KeepOpenOnly };
 
             // The outage started at the last response, not when it was detected.
             DateTimeOffset? since = g.Min(static s => s.SilentSince);
