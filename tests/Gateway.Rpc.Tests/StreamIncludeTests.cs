@@ -106,10 +106,12 @@ public sealed class StreamIncludeTests
     public async Task Heads_records_follow_the_blocks_that_they_name_and_precede_the_end()
     {
         LoggedChain chain = LoggedChain.Make(20);
-        await using LogHost host = new(chain, chain, splitAt: 21);
-        await host.StartAsync(20);
-        host.Heads.Update(r => r with { Unsafe = HeadAt(20), Safe = HeadAt(15), Finalized = HeadAt(5) });
-        await using StreamHost gateway = await StreamHost.StartAsync(host.Rpc, chain);
+        FakeHeads heads = new(Chain);
+        heads.Update(r => r with { State = FollowState.Live, Unsafe = HeadAt(20), Safe = HeadAt(15), Finalized = HeadAt(5) });
+        await using RpcHost silo =
+            await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(chain.Spec)] }, over: heads.Over);
+        await chain.StoreAsync(silo.Directory.Blocks, Token);
+        await using StreamHost gateway = await StreamHost.StartAsync(silo, chain);
 
         JsonNode[] records = await gateway.ReadAsync("from=11&to=20&include=heads");
         JsonNode[] resumed = await gateway.ReadAsync($"from=5&to=4&parent={chain.Blocks[3].Facts.Hash}&include=heads");

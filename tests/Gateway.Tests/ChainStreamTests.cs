@@ -66,6 +66,7 @@ public sealed class ChainStreamTests
     [InlineData("from=1&include=logs&address=", "bad-filter")]
     [InlineData("from=1&include=logs&address=HASH", "bad-filter")]
     [InlineData("from=1&include=logs&topic3=HASH,0x12", "bad-filter")]
+    [InlineData("from=1&include=logs&topic1=HASH&topic1=", "bad-filter")]
     [InlineData("from=1&parent=0x12", "bad-hash")]
     [InlineData("from=0&parent=HASH", "bad-parent")]
     [InlineData("from=safe&parent=HASH", "bad-parent")]

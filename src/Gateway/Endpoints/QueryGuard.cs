@@ -35,7 +35,7 @@ internal sealed class QueryGuard(RequestDelegate next)
     }
 
     /// <summary>
-    /// Records a route's query parameters: the handler's string and primitive parameters that are not in the path.
+    /// Records a route's query parameters: the handler's strings, lists and primitives that are not in the path.
     /// </summary>
     public static void Describe(EndpointBuilder built)
     {
@@ -44,7 +44,7 @@ internal sealed class QueryGuard(RequestDelegate next)
         string[] names =
         [
             .. handler.GetParameters()
-                .Where(p => p.ParameterType == typeof(string)
+                .Where(p => p.ParameterType == typeof(string) || p.ParameterType == typeof(string[])
                     || (Nullable.GetUnderlyingType(p.ParameterType) ?? p.ParameterType).IsPrimitive)
                 .Select(p => p.Name!).Where(n => route.RoutePattern.GetParameter(n) is null),
         ];

@@ -2,6 +2,7 @@ using System.ComponentModel.DataAnnotations;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Timeouts;
+using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Receipts;
@@ -35,9 +36,10 @@ internal static class StreamEndpoints
 
     private static async Task<IResult> StreamAsync(
         string chain, string from, string? to, string? parent, [AllowedValues("unsafe", "safe", "finalized")] string? head,
-        [AllowedValues("json", "header", "ssz")] string? format, string? include, string? address, string? topic0,
-        string? topic1, string? topic2, string? topic3, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        ChainStream stream, OnDemandBlocks onDemand)
+        [AllowedValues("json", "header", "ssz")] string? format, [FromQuery] string[]? include,
+        [FromQuery] string[]? address, [FromQuery] string[]? topic0, [FromQuery] string[]? topic1, [FromQuery] string[]? topic2,
+        [FromQuery] string[]? topic3, HttpContext context, GatewayChains chains, IGrainFactory grains, ChainStream stream,
+        OnDemandBlocks onDemand)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format ?? "json", stream: true) is not { } blockFormat || format == "wire")
@@ -48,7 +50,6 @@ internal static class StreamEndpoints
         if (parent is not null && !Hash32.TryParse(parent, out parentHash))
             return Problem.Bad("bad-hash", "parent must be 0x and 64 hex digits.");
 
-        // The binding joins the values of a repeated parameter with commas.
         (StreamIncludes? includes, IResult? invalid) =
             StreamIncludeParser.Parse(blockFormat, include, address, [topic0, topic1, topic2, topic3]);
         if (includes is null) return invalid!;

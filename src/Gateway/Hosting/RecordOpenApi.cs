@@ -26,7 +26,7 @@ internal static class RecordOpenApi
         foreach (OpenApiParameter parameter in operation.Parameters!.OfType<OpenApiParameter>()) DescribeList(parameter);
     }
 
-    /// <summary>Declares a parameter as a comma-separated list, if it is one. The handler takes it as a string.</summary>
+    /// <summary>Declares a parameter as a comma-separated list, if it is one.</summary>
     private static void DescribeList(OpenApiParameter parameter)
     {
         string filterText = "It needs include=logs. A log must match one value of each filter parameter, as in eth_getLogs. "

@@ -8,7 +8,10 @@ using OpSync.Gateway.Streaming.Rules;
 namespace OpSync.Gateway.Streaming;
 
 /// <summary>Parses a stream's parameters <c>include</c>, <c>address</c> and <c>topic0</c> to <c>topic3</c>.</summary>
-/// <remarks>Each is a comma-separated list. An empty value is invalid: as a wildcard, it would hide an unset variable.</remarks>
+/// <remarks>
+/// Each is a comma-separated list, and may be repeated. An empty value is invalid, because ignoring it would hide an unset
+/// variable in the caller's script.
+/// </remarks>
 internal static class StreamIncludeParser
 {
     /// <summary>Maximum number of addresses and topics in total. With these, a request line stays below 4 KiB.</summary>
@@ -22,16 +25,16 @@ internal static class StreamIncludeParser
     /// <summary>Valid values of <c>include</c>.</summary>
     public static IReadOnlyList<string> Names { get; } = [Transactions, Receipts, Logs, Heads];
 
-    /// <param name="topics">The list of each position; null if it is absent.</param>
+    /// <param name="topics">The occurrences of the parameter for each position.</param>
     /// <returns>The result, or else the problem.</returns>
     public static (StreamIncludes? Includes, IResult? Fault) Parse(
-        BlockFormat format, string? include, string? address, string?[] topics)
+        BlockFormat format, string[]? include, string[]? address, string[]?[] topics)
     {
         string[] names = Split(include);
         if (names.FirstOrDefault(static n => !Names.Contains(n)) is { } unknown)
         {
             return (null, Problem.Bad(
-                "bad-include", $"Invalid value '{CallerText.Short(unknown)}' in include. Expected {string.Join(", ", Names)}."));
+                "bad-include", $"include must be a list of {string.Join(", ", Names)}, not '{CallerText.Short(unknown)}'."));
         }
 
         if (format == BlockFormat.Ssz && names.FirstOrDefault(static n => n != Heads) is { } member)
@@ -41,7 +44,7 @@ internal static class StreamIncludeParser
         if (FindFilterFault(hasLogs, address, topics) is { } fault) return (null, Problem.Bad("bad-filter", fault));
 
         // As in eth_getLogs, a trailing wildcard would require a topic at its position.
-        int positions = Array.FindLastIndex(topics, static t => t is not null) + 1;
+        int positions = Array.FindLastIndex(topics, static t => t is [_, ..]) + 1;
         StreamIncludes includes = new()
         {
             HasTransactions = names.Contains(Transactions),
@@ -52,27 +55,27 @@ internal static class StreamIncludeParser
         return (includes, null);
     }
 
-    private static string? FindFilterFault(bool hasLogs, string? address, string?[] topics)
+    private static string? FindFilterFault(bool hasLogs, string[]? address, string[]?[] topics)
     {
         (string Name, string Value, int Size)[] values =
         [
             .. Split(address).Select(static value => ("address", value, Address.Size)),
             .. topics.SelectMany(static (list, i) => Split(list).Select(value => ($"topic{i}", value, Hash32.Size))),
         ];
-        if (values is [var first, ..] && !hasLogs) return $"{first.Name} filters logs, so it needs include=logs.";
         if (values.Length > FilterValuesMax)
             return $"The filter has {values.Length} addresses and topics. The limit is {FilterValuesMax} in total.";
         foreach ((string name, string value, int size) in values)
         {
             if (!Hex.TryDecode(value, out byte[]? bytes) || bytes.Length != size)
-                return $"Invalid {name} '{CallerText.Short(value)}'. Expected 0x and {2 * size} hex digits.";
+                return $"{name} must be 0x and {2 * size} hex digits, or a list of these, not '{CallerText.Short(value)}'.";
         }
 
-        return null;
+        return values is [var first, ..] && !hasLogs ? $"{first.Name} filters logs, so it needs include=logs." : null;
     }
 
-    private static byte[][] Decode(string? list) =>
+    private static byte[][] Decode(string[]? list) =>
         [.. Split(list).Select(static value => Hex.TryDecode(value, out byte[]? bytes) ? bytes : [])];
 
-    private static string[] Split(string? list) => list?.Split(',') ?? [];
+    private static string[] Split(string[]? occurrences) =>
+        occurrences is [_, ..] ? string.Join(',', occurrences).Split(',') : [];
 }

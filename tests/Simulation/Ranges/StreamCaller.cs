@@ -1,20 +1,24 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
+using OpSync.Contracts.Receipts;
 using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Receipts;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Views;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>A caller that reads a stream as the manual describes, and checks each step against G15 and G1.</summary>
+/// <summary>A caller that reads a stream as the manual describes, and checks each step against G15, G16 and G1.</summary>
 internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQuery query)
 {
     private readonly List<BlockId> _blocks = query.Parent is { } parent ? [new BlockId(query.From - 1, parent)] : [];
     private ChunkFetcher? _connection;
     private int _connections;
+    private bool _hasParent;
+    private ulong _lowestSent;   // on this connection, including its parent
 
     public ChainStreamQuery Query => query;
 
@@ -31,6 +35,13 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
 
     /// <summary>The reason of the latest wait.</summary>
     public string WaitsFor { get; private set; } = "";
+
+    /// <summary>The values of the latest heads record.</summary>
+    public StreamHeads Heads { get; private set; } = StreamHeads.None;
+
+    /// <summary>True if the latest heads record has the values of a stream that is at its head.</summary>
+    public bool HasCurrentHeads =>
+        !query.Includes.HasHeads || Heads == new StreamHeads(HighestUpTo(world.Safe), HighestUpTo(world.Finalized), true);
 
     public int Reorgs { get; private set; }
 
@@ -59,12 +70,19 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
 
         // Each connection has its own gateway, because all but one waiter of a shared task would continue on the thread pool.
         IGrainFactory grains = world.World.Silo.Grains;
+        if (query.Includes.NeedsReceipts) grains = world.Receipts.Over(grains);
         PayloadSource payloads = new(new GrainPayloadReader(grains), new Outages(Time), Time);
         ChainFollower follower = new(query.ChainId, grains, payloads, Time);
         ChunkFetcher fetcher = new(resumed, $"{name}/{++_connections}", follower, grains, Time);
+        ReceiptFetcher? receipts = query.Includes.NeedsReceipts
+            ? new ReceiptFetcher(resumed, world.Truth.Spec, world.ReceiptBudget, default, follower, grains, Time) : null;
         _connection = fetcher;
+        _hasParent = resumed.Parent is not null;
+        _lowestSent = _hasParent ? Next - 1 : Next;
+        Failure = null;
+        Heads = StreamHeads.None;
         _ = RenewAsync(fetcher);
-        _ = ReadAsync(fetcher, new StreamCursor(resumed, fetcher, follower, payloads, grains, Time));
+        _ = ReadAsync(fetcher, new StreamCursor(resumed, fetcher, follower, payloads, grains, Time, receipts), receipts);
     }
 
     public void Disconnect()
@@ -77,7 +95,8 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
     public void Abandon() => _connection = null;
 
     public override string ToString() =>
-        $"{name} ({query.Head}, {query.From} to {query.To}) at {Next}: {Failure?.Detail ?? WaitsFor}";
+        $"{name} ({query.Head}, {query.From} to {query.To}) at {Next}: {Failure?.Detail ?? WaitsFor}"
+        + (HasEnded || HasCurrentHeads ? "" : $" {Heads}");
 
     private async Task RenewAsync(ChunkFetcher connection)
     {
@@ -88,15 +107,17 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
         }
     }
 
-    private async Task ReadAsync(ChunkFetcher connection, StreamCursor cursor)
+    private async Task ReadAsync(ChunkFetcher connection, StreamCursor cursor, ReceiptFetcher? receipts)
     {
         try
         {
             while (_connection == connection && Violation is null)
             {
                 StreamStep step = await cursor.StepAsync(PageSize.Smallest, CancellationToken.None);
+                if (step is StreamStep.End) await ReadHeadsAsync(connection, cursor);
                 if (_connection != connection) return;
                 Apply(step);
+                await ReadHeadsAsync(connection, cursor);
                 if (step is StreamStep.Wait) await cursor.WaitAsync();
                 if (step is StreamStep.Send send) await Task.Delay(BlockTime * send.Blocks.Length, Time);
             }
@@ -110,7 +131,33 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
         {
             Violation = e.ToString();
         }
+        finally
+        {
+            receipts?.Dispose();
+        }
     }
+
+    private async Task ReadHeadsAsync(ChunkFetcher connection, StreamCursor cursor)
+    {
+        if (!query.Includes.HasHeads || _connection != connection) return;
+        StreamHeads heads = await cursor.FindHeadsAsync();
+        if (_connection != connection) return;
+        Heads = heads;
+        CheckHead(heads.Safe, HeadTag.Safe);
+        CheckHead(heads.Finalized, HeadTag.Finalized);
+    }
+
+    private void CheckHead(BlockId? head, HeadTag tag)
+    {
+        if (head is not { } block) return;
+        Check(block == HighestUpTo(block.Number), $"the {tag} block {block} was not sent");
+        Check(block == world.Truth.IdAt(block.Number) && block.Number <= world.HeightOf(tag), $"{block} is not {tag}");
+    }
+
+    /// <summary>Returns the highest block of this connection that is not above a height.</summary>
+    private BlockId? HighestUpTo(ulong number) =>
+        _blocks.FindLastIndex(b => b.Number <= number) is >= 0 and var index && _blocks[index].Number >= _lowestSent
+            ? _blocks[index] : null;
 
     private void Reconnect()
     {
@@ -142,6 +189,10 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
                 DropLast();
                 break;
             case StreamStep.Fail failure:
+                bool isPruned = Next <= world.Finalized && world.Receipts.Denied.Contains(Next);
+                Check(
+                    failure.Code != "no-receipts" || isPruned || world.Receipts.Fault == ReceiptsFault.NoSource,
+                    "it gave up on receipts that may still arrive");
                 Failure = failure;
                 Disconnect();
                 break;
@@ -158,6 +209,10 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
 
         // The simulated chain reorgs only above its safe head.
         Check(query.Head == HeadTag.Unsafe || block == world.Truth.IdAt(block.Number), $"{block} is not canonical");
+        Check(
+            !query.Includes.NeedsReceipts
+                || payload.Receipts.AsSpan().SequenceEqual(world.Receipts.ExpectedOf(block, query.Includes)),
+            $"{block} does not have its receipts");
         _blocks.Add(block);
         Next = block.Number + 1;
     }
@@ -170,6 +225,7 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
         Check(ancestor == (Last ?? ancestor), $"the caller does not have the common ancestor {ancestor}");
         if (Last is null) _blocks.Add(ancestor);
         Next = ancestor.Number + 1;
+        _lowestSent = Math.Min(_lowestSent, _hasParent ? ancestor.Number : Next);
         Reorgs++;
     }
 

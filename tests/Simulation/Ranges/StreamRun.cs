@@ -6,12 +6,16 @@ using static OpSync.Simulation.Service;
 namespace OpSync.Simulation.Ranges;
 
 /// <summary>
-/// One seed of G15: callers stream pruned history and the tip, while the chain reorgs, a source diverges, silos are lost, and
-/// another caller stores a dead branch. <see cref="StreamCaller"/> checks every step, and all must end on the true chain.
+/// One seed of G15 and G16: callers stream pruned history and the tip, while the chain reorgs, a source diverges, silos are lost,
+/// another caller stores a dead branch, and receipts are late, pruned or wrong. <see cref="StreamCaller"/> checks every step,
+/// and all must end on the true chain.
 /// </summary>
 internal sealed class StreamRun
 {
     private static readonly string[] LostGrains = ["chain", "syncrange", "storekeeper", "heads"];
+    private static readonly StreamIncludes[] Includes =
+        [StreamIncludes.None, new() { HasHeads = true }, StreamReceiptSource.All, StreamReceiptSource.TokenLogs];
+
     private static readonly TimeSpan Length = TimeSpan.FromMinutes(20);
 
     private readonly Random _random;
@@ -28,18 +32,22 @@ internal sealed class StreamRun
 
     public GrainWorld World => _world.World;
 
-    /// <exception cref="SimulationKit.SimulationException">G15 or G1 was violated.</exception>
+    /// <exception cref="SimulationKit.SimulationException">G15, G16 or G1 was violated.</exception>
     public void Run()
     {
         foreach (HeadTag head in Enum.GetValues<HeadTag>()) Open(_world.Head - 100, to: null, head);
         while (World.Elapsed < Length)
         {
             Act();
+            DisturbReceipts();
+            ResumeEnded();
             _world.Grow((ulong)_random.Next(4));
             _world.Pass(_random.NextDouble() * 20);
         }
 
         _world.IsSourceDiverged = false;
+        _world.Receipts.Repair();
+        _world.Receipts.Latency = TimeSpan.FromMilliseconds(20);
         foreach (StreamCaller caller in _callers.Where(static c => c is { IsConnected: false, HasEnded: false, Failure: null }))
             caller.Connect();
 
@@ -47,13 +55,37 @@ internal sealed class StreamRun
         _world.Until(() => _callers.TrueForAll(HasArrived), minutes: 20);
         foreach (StreamCaller caller in _callers) caller.Disconnect();
         _world.Until(() => World.ChainReport.OpenStreams == 0 && _world.Unpruned < 60);
+        _world.Pass(60);
+        Require(_world.ReceiptBudget.Used == 0, $"closed streams still reserve {_world.ReceiptBudget.Used} bytes for receipts");
     }
 
     private bool HasArrived(StreamCaller caller)
     {
+        if (caller.Failure is { Code: "no-receipts" }) caller.Connect();
         Require(caller.Failure is null, $"{caller} has failed");
         if (caller.Query.To is not null) return caller.HasEnded;
-        return caller.Next == _world.HeightOf(caller.Query.Head) + 1 && caller.IsOnTrueChain;
+        return caller.Next == _world.HeightOf(caller.Query.Head) + 1 && caller.IsOnTrueChain && caller.HasCurrentHeads;
+    }
+
+    private void DisturbReceipts()
+    {
+        StreamReceiptSource source = _world.Receipts;
+        switch (_random.Next(12))
+        {
+            case 0 or 1: source.ExecutedTo = _world.Head - (ulong)_random.Next(10); break;
+            case 2: source.PrunedBelow = _random.Next(2) == 0 ? 2_000 : _world.Head; break;
+            case 3: source.IsWrong = true; break;
+            case 4: source.IsSiloDown = true; break;
+            case 5: source.Latency = TimeSpan.FromMilliseconds(Math.Pow(10, 4 * _random.NextDouble())); break;
+            case 6: source.PageLength = _random.Next(10, 200); break;
+            default: source.Repair(); break;
+        }
+    }
+
+    /// <summary>Resumes the streams that pruned receipts have ended, as after the operator has added an archive node.</summary>
+    private void ResumeEnded()
+    {
+        foreach (StreamCaller caller in _callers.Where(static c => c.Failure is { Code: "no-receipts" })) caller.Connect();
     }
 
     private void Act()
@@ -84,7 +116,8 @@ internal sealed class StreamRun
 
     private StreamCaller Open(ulong from, ulong? to, HeadTag head, ulong? parentFork = null)
     {
-        _callers.Add(_world.Open(from, to, head, parentFork, name: $"token{_random.Next(3)}"));
+        StreamIncludes includes = Includes[_random.Next(Includes.Length)];
+        _callers.Add(_world.Open(from, to, head, parentFork, name: $"token{_random.Next(3)}", includes: includes));
         return _callers[^1];
     }
 

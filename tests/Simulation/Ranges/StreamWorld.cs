@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.SimulationKit;
 using OpSync.Sync.Chains;
@@ -21,6 +22,9 @@ internal sealed class StreamWorld
 
     public const string HistoryUrl = "http://history.example/";
 
+    /// <summary>A caller's budget for receipts, which has room for about 500 blocks.</summary>
+    public const long CallerReceiptBytes = 32 << 10;
+
     private const string Healthy = "http://healthy.example/", Stalled = "http://stalled.example/";
     private const ulong SafeDistance = 30, FinalizedDistance = 60;
 
@@ -33,6 +37,7 @@ internal sealed class StreamWorld
     public StreamWorld(Func<WorldPlan, WorldPlan>? change = null, ulong tip = Tip)
     {
         Head = tip;
+        Receipts = new StreamReceiptSource(this);
         Truth = new SimChain(Scenario.ChainId, static _ => BlockSize, Common) { CanonicalBranch = BranchAt };
         WorldPlan plan = Plan with
         {
@@ -57,6 +62,11 @@ internal sealed class StreamWorld
 
     public SimChain Truth { get; }
 
+    public StreamReceiptSource Receipts { get; }
+
+    /// <summary>All streams share it as one caller.</summary>
+    public CallerBudget ReceiptBudget { get; private set; } = NewBudget();
+
     public ulong Head { get; private set; }
 
     public ulong Safe => Head - SafeDistance;
@@ -78,10 +88,15 @@ internal sealed class StreamWorld
     /// <param name="parentFork">The branch of the block below <paramref name="from"/> that the caller has; null for none.</param>
     public StreamCaller Open(
         ulong from, ulong? to = null, HeadTag head = HeadTag.Unsafe, ulong? parentFork = null, string name = "caller",
-        bool mayFetch = true)
+        bool mayFetch = true, StreamIncludes? includes = null)
     {
         Hash32? parent = parentFork is { } fork ? Truth.Hash(from - 1, fork) : null;
-        ChainStreamQuery query = new(Truth.Id, Truth.IdAt(0), from, to, parent, head) { Caller = name, MayFetch = mayFetch };
+        ChainStreamQuery query = new(Truth.Id, Truth.IdAt(0), from, to, parent, head)
+        {
+            Caller = name,
+            MayFetch = mayFetch,
+            Includes = includes ?? StreamIncludes.None,
+        };
         StreamCaller caller = new(this, $"{name}-{_callers.Count}", query);
         _callers.Add(caller);
         caller.Connect();
@@ -103,10 +118,11 @@ internal sealed class StreamWorld
     public void Restart()
     {
         World.Restart();
+        ReceiptBudget = NewBudget();
         foreach (StreamCaller caller in _callers.Where(static c => c.IsConnected)) caller.Connect();
     }
 
-    /// <exception cref="SimulationException">A stream has violated G15 or G1.</exception>
+    /// <exception cref="SimulationException">A stream has violated G15, G16 or G1.</exception>
     public void Pass(double seconds)
     {
         World.Pass(seconds);
@@ -126,6 +142,8 @@ internal sealed class StreamWorld
 
     /// <summary>Runs until streams have sent their end record.</summary>
     public void Complete(params StreamCaller[] callers) => Until(() => callers.All(static c => c.HasEnded));
+
+    private static CallerBudget NewBudget() => new(4 * CallerReceiptBytes, CallerReceiptBytes);
 
     private ulong BranchAt(ulong number) => 100 * (ulong)(_reorgs.FindLastIndex(first => first <= number) + 1);
 
