@@ -39,9 +39,9 @@ internal sealed class SourceFailureMonitor(TimeProvider time, Action onChanged)
     }
 
     /// <inheritdoc cref="FailureBackoff{TError}.Admit"/>
-    public (SourceError Error, TimeSpan RetryAfter)? Admit(ulong chainId, FetchedData data, ulong number)
+    public (SourceError Error, TimeSpan RetryAfter)? Admit(ulong chainId, FetchedData data, ulong number, bool isForFleet = false)
     {
-        lock (_lock) return _backoffs.GetValueOrDefault((chainId, data))?.Admit(number, Now);
+        lock (_lock) return _backoffs.GetValueOrDefault((chainId, data))?.Admit(number, Now, isForFleet);
     }
 
     /// <summary>Records an outcome. Local faults are ignored, and misbehavior is left to the peer's policy.</summary>

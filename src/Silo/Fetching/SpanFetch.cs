@@ -105,7 +105,8 @@ internal sealed class SpanFetch
         if (_source.Failures is not { } failures) return null;
         if (_items is not [var only])
             return Array.Exists(_items, i => failures.IsBackedOff(_range.ChainId, i.Number)) ? SpanPart.EndAll(null) : null;
-        bool isAdmitted = failures.Admit(_range.ChainId, FetchedData.Blocks, only.Number) is null;
+        bool isForFleet = RangePriority.IsFleet(only.Priority);
+        bool isAdmitted = failures.Admit(_range.ChainId, FetchedData.Blocks, only.Number, isForFleet) is null;
         return isAdmitted ? null : SpanPart.EndAll(FetchOutcome.NotAsked);
     }
 

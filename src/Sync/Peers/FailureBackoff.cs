@@ -69,7 +69,7 @@ public sealed class FailureBackoff<TError>
         foreach (Run run in _runs)
         {
             // A probe below the run has succeeded, so the cause may have ended.
-            if (run.Covers(height)) run.ProbeAt = now;
+            if (run.Covers(height)) run.ProbeAt = run.FleetProbeAt = now;
             if (height < run.Low) run.Floor = Math.Max(run.Floor, height + 1);
             else run.Ceiling = Math.Min(run.Ceiling, height - 1);
         }
@@ -79,14 +79,18 @@ public sealed class FailureBackoff<TError>
     public bool IsBackedOff(ulong height, TimeSpan now) => FindBackedOff(height, now) is not null;
 
     /// <summary>Admits a request, as a probe if its height is backed off.</summary>
+    /// <param name="isForFleet">True for a gap of the fleet, which has its own probes so that no caller takes them.</param>
     /// <returns>Null if the request may be sent; otherwise the latest error and the time until the next probe.</returns>
-    public (TError Error, TimeSpan RetryAfter)? Admit(ulong height, TimeSpan now)
+    public (TError Error, TimeSpan RetryAfter)? Admit(ulong height, TimeSpan now, bool isForFleet = false)
     {
         if (FindBackedOff(height, now) is not { } run) return null;
-        if (now < run.ProbeAt) return (run.Error, run.ProbeAt - now);
+        TimeSpan probeAt = isForFleet ? run.FleetProbeAt : run.ProbeAt;
+        if (now < probeAt) return (run.Error, probeAt - now);
 
         // Half of the run's age makes the delays grow exponentially.
-        run.ProbeAt = now + TimeSpan.FromTicks(Math.Clamp((now - run.FirstAt).Ticks / 2, DelayMin.Ticks, DelayMax.Ticks));
+        TimeSpan delay = TimeSpan.FromTicks(Math.Clamp((now - run.FirstAt).Ticks / 2, DelayMin.Ticks, DelayMax.Ticks));
+        if (isForFleet) run.FleetProbeAt = now + delay;
+        else run.ProbeAt = now + delay;
         return null;
     }
 
@@ -139,6 +143,8 @@ public sealed class FailureBackoff<TError>
         public long Failures { get; set; }
 
         public TimeSpan ProbeAt { get; set; }
+
+        public TimeSpan FleetProbeAt { get; set; }
 
         public TimeSpan Duration => LastAt - FirstAt;
 

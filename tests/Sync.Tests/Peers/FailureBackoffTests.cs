@@ -42,6 +42,21 @@ public sealed class FailureBackoffTests
         Assert.False(_backoff.IsBackedOff(7_000, _now));
     }
 
+    /// <summary>A caller's range is above the tip, and the provider returns an error for blocks that do not exist yet.</summary>
+    [Fact]
+    public void Gap_of_the_fleet_has_its_own_probe_while_a_caller_takes_all_others()
+    {
+        Drive(seconds: 30, 5_000, 5_100, static _ => false);
+        _backoff.Admit(5_100, _now);
+        Assert.NotNull(_backoff.Admit(4_990, _now));
+
+        Assert.Null(_backoff.Admit(4_990, _now, isForFleet: true));
+        Assert.NotNull(_backoff.Admit(4_991, _now, isForFleet: true));
+
+        _backoff.OnResponse(4_990, _now);
+        Assert.Null(_backoff.Admit(4_991, _now, isForFleet: true));
+    }
+
     [Fact]
     public void One_failing_block_is_backed_off_without_its_neighbors()
     {

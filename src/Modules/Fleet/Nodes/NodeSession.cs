@@ -168,9 +168,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         _reporter.Flush();
     }
 
-    /// <summary>Ends the runner if the activation is discarded without a regular deactivation.</summary>
     public void OnSidecarHead(ulong number) => _sidecarHead = (number, Now);
 
+    /// <summary>Ends the runner if the activation is discarded without a regular deactivation.</summary>
     public void Dispose() => Cancel();
 
     async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken stop)
