@@ -38,7 +38,8 @@ internal static class OpenStreamEndpoints
 
         // One more than the largest page shows whether another page follows.
         StreamReport[] page = await streams.ListAsync(new StreamListQuery(found?.ChainId, cursor, Paging.LimitMax + 1));
-        return await Paging.PageAsync(page, static s => s.Id, IsId, cursor, limit, Task.FromResult<StreamReport?>);
+        return await Paging.PageAsync(
+            page, static s => s.Id, IsId, cursor, limit, Task.FromResult<StreamReport?>, isComplete: false);
     }
 
     private static async Task<IResult> EndAsync(string id, IStreamDirectory streams) =>

@@ -17,9 +17,10 @@ internal static class Paging
     /// <param name="key">Returns an item's key, which is compared ordinally.</param>
     /// <param name="isKey">Validates a cursor's format. The item itself may no longer exist.</param>
     /// <param name="show">Maps an item to its representation; null omits it.</param>
+    /// <param name="isComplete">False if <paramref name="all"/> has only the items near the cursor.</param>
     public static async Task<IResult> PageAsync<T, TShown>(
         IEnumerable<T> all, Func<T, string> key, Func<string, bool> isKey,
-        string? cursor, int? limit, Func<T, Task<TShown?>> show)
+        string? cursor, int? limit, Func<T, Task<TShown?>> show, bool isComplete = true)
         where TShown : class
     {
         int count = limit ?? LimitDefault;
@@ -30,9 +31,10 @@ internal static class Paging
                 "bad-cursor", $"cursor must be the 'next' value of the previous page, not '{CallerText.Short(cursor)}'.");
         }
 
+        T[] items = [.. all];
         List<(string Key, T Item)> rest =
         [
-            .. all.Select(i => (key(i), i)).Where(p => cursor is null || string.CompareOrdinal(p.Item1, cursor) < 0)
+            .. items.Select(i => (key(i), i)).Where(p => cursor is null || string.CompareOrdinal(p.Item1, cursor) < 0)
                 .OrderByDescending(p => p.Item1, StringComparer.Ordinal).Take(count + 1),
         ];
         List<TShown> shown = [];
@@ -41,6 +43,7 @@ internal static class Paging
             if (await show(item) is { } one) shown.Add(one);
         }
 
-        return TypedResults.Ok(new PageJson<TShown>([.. shown], rest.Count > count ? rest[count - 1].Key : null));
+        string? next = rest.Count > count ? rest[count - 1].Key : null;
+        return TypedResults.Ok(new PageJson<TShown>([.. shown], next) { Total = isComplete ? items.Length : null });
     }
 }

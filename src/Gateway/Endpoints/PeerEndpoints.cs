@@ -27,7 +27,8 @@ internal static class PeerEndpoints
             .WithName("addPeer").WithSummary("Adds a peer and connects to it.");
         group.MapDelete("/{peer}", RemoveAsync).RequireAuthorization(Policies.Admin)
             .Produces(StatusCodes.Status204NoContent).WithProblems(404, 409)
-            .WithName("removePeer").WithSummary("Removes a peer from every chain. An existing ban remains.");
+            .WithName("removePeer").WithSummary("Removes a peer from every chain. An existing ban remains.")
+            .WithDescription("A banned or blocked peer loses its addresses, but stays listed so that it can be unblocked.");
         group.MapPost("/{peer}/block", BlockAsync).RequireAuthorization(Policies.Admin)
             .Produces<PeerReport>().WithProblems(400, 404)
             .WithName("blockPeer").WithSummary("Blocks a peer for a number of seconds, or until it is unblocked.");
@@ -76,13 +77,22 @@ internal static class PeerEndpoints
     private static async Task<IResult> RemoveAsync(string peer, GatewayChains chains, IGrainFactory grains)
     {
         if (!await IsKnownAsync(peer, chains, grains)) return NoPeer(peer);
-        if (!await grains.GetPeer(peer).Forget())
-        {
-            return Problem.Conflict("peer-configured", "This peer is defined in the configuration. Remove it there.");
-        }
+        return await ForgetAsync(peer, chains.All, grains)
+            ? TypedResults.NoContent()
+            : Problem.Conflict("peer-configured", "This peer is defined in the configuration. Remove it there.");
+    }
 
-        foreach (GatewayChain chain in chains.All) await grains.GetChain(chain.ChainId).ForgetPeer(peer);
-        return TypedResults.NoContent();
+    /// <summary>Removes a peer. Returns false if the configuration defines it.</summary>
+    public static async Task<bool> ForgetAsync(string peer, IEnumerable<GatewayChain> chains, IGrainFactory grains)
+    {
+        IPeerGrain grain = grains.GetPeer(peer);
+        bool isBanned = (await grain.GetReport()).BannedUntil is not null;
+        if (!await grain.Forget()) return false;
+
+        // A starting silo restores the bans that its chains list, and the peer's next update would list it again anyway.
+        if (isBanned) return true;
+        foreach (GatewayChain chain in chains) await grains.GetChain(chain.ChainId).ForgetPeer(peer);
+        return true;
     }
 
     /// <summary>Blocks a peer by ID, even if it is unknown.</summary>

@@ -35,7 +35,11 @@ internal sealed record BlockIdJson
 /// <summary>One page of a list.</summary>
 /// <param name="Items">In the order of the list.</param>
 /// <param name="Next">Give it as <c>cursor</c> for the next page; null on the last.</param>
-internal sealed record PageJson<T>(T[] Items, string? Next);
+internal sealed record PageJson<T>(T[] Items, string? Next)
+{
+    /// <summary>The number of items on all pages. Absent if the route does not count them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public int? Total { get; init; }
+}
 
 /// <summary>A silo as a libp2p peer.</summary>
 /// <param name="Name">Its <c>cluster.siloName</c>; empty for a single instance.</param>

@@ -94,8 +94,8 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
                 await peer.Protect(false);
                 break;
             default:
-                if (!await peer.Forget()) throw RpcException.Server("this peer is in the configuration; remove it there");
-                foreach (GatewayChain chain in settings.Chains) await grains.GetChain(chain.ChainId).ForgetPeer(id);
+                if (!await PeerEndpoints.ForgetAsync(id, settings.Chains, grains))
+                    throw RpcException.Server("this peer is in the configuration; remove it there");
                 break;
         }
     }
