@@ -21,7 +21,7 @@ public sealed class ActionTests(Browser browser, Scenes scenes) : IClassFixture<
     [InlineData("syncer", "Add|Cancel|Fetch|Fetch a range|Fetch again …|Fetch …|Pause|Resume")]
     public async Task Only_actions_within_the_scopes_are_offered(string scene, string expected)
     {
-        await using Tab tab = await OpenAsync(scene, static _ => (500, new JsonObject()));
+        await using Tab tab = await OpenAsync(scene);
         await tab.Page.EvaluateAsync("document.querySelectorAll('.unfold').forEach(b => b.click())");
         await tab.SeeAsync(".gaps li");
 
@@ -92,7 +92,7 @@ public sealed class ActionTests(Browser browser, Scenes scenes) : IClassFixture<
     [Fact]
     public async Task One_click_confirms_only_one_of_two_actions()
     {
-        await using Tab tab = await OpenAsync("gaps", static _ => (500, new JsonObject()));
+        await using Tab tab = await OpenAsync("gaps");
         await tab.Page.EvaluateAsync(
             """
             async () => {
@@ -131,11 +131,126 @@ public sealed class ActionTests(Browser browser, Scenes scenes) : IClassFixture<
         Assert.Equal((top, hash), ($"{anchor["number"]}", $"{anchor["hash"]}"));
     }
 
-    private static async Task<JsonNode> FindStalledAsync(Tab tab) => JsonNode.Parse(await tab.Page.EvaluateAsync<string>(
-        "async () => JSON.stringify((await (await fetch('v1/ranges?state=open')).json()).items.find(r => r.stall))"))!;
+    [Fact]
+    public async Task Removing_a_banned_peer_reports_that_it_stays_listed()
+    {
+        const string row = "[data-standing=out]";
+        await using Tab tab = await OpenAsync("gaps");
+        JsonNode banned = await FindAsync(tab, "v1/peers", "p => p.state === 'banned'");
+        await RouteItemAsync(tab, "**/v1/peers/*", () => banned);
+
+        await tab.Page.ClickAsync($"{row} .unfold");
+        await tab.Page.ClickAsync($"{row} button:text('Remove')");
+        await tab.AgreeAsync();
+
+        await tab.SeeAsync("#result", "stays listed, because it is banned until");
+        await tab.SeeAsync(row);
+    }
+
+    [Theory]
+    [InlineData("running", 1, "Canceled the fetch of the state of block")]
+    [InlineData("complete", 0, "Nothing was changed.")]
+    public async Task Canceling_a_state_fetch_reports_the_outcome_and_spares_a_state_that_has_completed(
+        string stateWhenConfirmed, int requests, string result)
+    {
+        await using Tab tab = await OpenAsync("gaps");
+        await RouteItemAsync(
+            tab, "**/states/*", () => new JsonObject { ["state"] = _changes.IsEmpty ? stateWhenConfirmed : "cancelled" });
+
+        await tab.Page.ClickAsync("#jobs button:visible:text('Cancel')");
+        await tab.AgreeAsync();
+
+        await tab.SeeAsync("#result", result);
+        Assert.Equal(requests, _changes.Count);
+    }
+
+    [Fact]
+    public async Task Resume_of_a_problem_resumes_all_of_its_nodes()
+    {
+        await using Tab tab = await OpenAsync("crowd", awaited: "#nodes .name");
+        JsonNode node = await FindAsync(tab, "v1/nodes", "() => true");
+        node["state"] = "atTip";
+        await tab.Page.RouteAsync("**/resume", route =>
+        {
+            _changes.Enqueue(route.Request);
+            return route.FulfillAsync(new RouteFulfillOptions { Body = node.ToJsonString() });
+        });
+
+        await tab.Page.ClickAsync("#troubles button:has-text('Resume')");
+        await tab.AgreeAsync();
+
+        await tab.SeeAsync("#result", "zone-b-archive-op-reth-0 and op-mainnet-replica-zone-c");
+        Assert.Equal(3, _changes.Select(static request => request.Url).Distinct().Count());
+    }
+
+    [Fact]
+    public async Task Button_of_a_gap_keeps_the_focus_while_blocks_arrive()
+    {
+        await using Tab tab = await OpenAsync("advancing", awaited: ".chain .strip");
+        await tab.Page.ClickAsync(".chain > .unfold");
+        await tab.Page.FocusAsync(".gaps button");
+        await tab.Page.EvaluateAsync("() => { window.button = document.activeElement; }");
+        string? tip = await tab[".tip"].TextContentAsync();
+
+        await tab.Page.WaitForFunctionAsync("tip => document.querySelector('.tip').textContent !== tip", tip);
+
+        Assert.True(await tab.Page.EvaluateAsync<bool>("window.button.matches('.gaps button:focus')"));
+    }
+
+    [Fact]
+    public async Task Fetch_again_keeps_the_priority_and_shows_it()
+    {
+        await using Tab tab = await OpenAsync("gaps");
+
+        await tab.Page.ClickAsync(".range button:visible:text('Fetch again')");
+
+        Assert.Equal("7", await tab["#w-priority"].InputValueAsync());
+        await tab.SeeAsync("#w-priority");
+    }
+
+    [Fact]
+    public async Task Typed_token_does_not_survive_a_sign_out()
+    {
+        await using Tab tab = await OpenAsync("gaps");
+        await tab.Page.EvaluateAsync("sessionStorage.setItem('opsync.token', 'opsync_held')");
+        await tab.Page.ClickAsync("#open-token");
+        await tab.Page.FillAsync("#a-token", "opsync_typed");
+
+        await tab.Page.ClickAsync("#forget");
+
+        await tab.Page.WaitForFunctionAsync("() => document.getElementById('a-token').value === ''");
+    }
+
+    [Fact]
+    public async Task Token_that_has_expired_with_a_restart_is_explained()
+    {
+        await using Tab tab = await OpenAsync("restarted");
+        Assert.Equal("", await tab["#access-lost"].TextContentAsync());
+        await tab.Page.EvaluateAsync("sessionStorage.setItem('opsync.token', 'opsync_expired')");
+
+        await tab.Page.ReloadAsync();
+
+        await tab.SeeAsync("#access-lost", "This tab is no longer signed in. Actions that need the scope admin are hidden.");
+        await tab.ShootAsync("restarted");
+    }
+
+    /// <summary>Accepts the deletion of an item, and returns the item to each read.</summary>
+    private async Task RouteItemAsync(Tab tab, string pattern, Func<JsonNode> read) => await tab.Page.RouteAsync(pattern, route =>
+    {
+        if (route.Request.Method == "GET") return route.FulfillAsync(new RouteFulfillOptions { Body = read().ToJsonString() });
+        _changes.Enqueue(route.Request);
+        return route.FulfillAsync(new RouteFulfillOptions { Status = 204 });
+    });
+
+    private static Task<JsonNode> FindStalledAsync(Tab tab) => FindAsync(tab, "v1/ranges?state=open", "r => r.stall");
+
+    private static async Task<JsonNode> FindAsync(Tab tab, string list, string predicate) =>
+        JsonNode.Parse(await tab.Page.EvaluateAsync<string>(
+            $"async () => JSON.stringify((await (await fetch('{list}')).json()).items.find({predicate}))"))!;
 
     /// <summary>Opens a scene, and responds to the requests that change a range.</summary>
-    private async Task<Tab> OpenAsync(string scene, Func<IRequest, (int Status, JsonNode Body)> respond)
+    private async Task<Tab> OpenAsync(
+        string scene, Func<IRequest, (int Status, JsonNode Body)>? respond = null, string awaited = Stalled)
     {
         Skip.Unless(scenes.Address is not null, "'node' is not installed.");
         Tab tab = await browser.OpenAsync();
@@ -143,11 +258,11 @@ public sealed class ActionTests(Browser browser, Scenes scenes) : IClassFixture<
         {
             if (route.Request.Method == "GET") return route.ContinueAsync();
             _changes.Enqueue(route.Request);
-            (int status, JsonNode body) = respond(route.Request);
+            (int status, JsonNode body) = respond?.Invoke(route.Request) ?? (500, new JsonObject());
             return route.FulfillAsync(new RouteFulfillOptions { Status = status, Body = body.ToJsonString() });
         });
         await tab.Page.GotoAsync($"{scenes.Address}{scene}/");
-        await tab.SeeAsync(Stalled);
+        await tab.SeeAsync(awaited);
         return tab;
     }
 }

@@ -39,6 +39,7 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
     [InlineData("teams", "Healthy.", "#streams tbody:nth-of-type(1)", "1,412 blocks/s")]
     [InlineData("teams", "Healthy.", "#streams .old .as-of", "as of 12 s ago")]
     [InlineData("wide", "Catching up: 16Ui…", "[data-node=x]", "refusing")]
+    [InlineData("crowd", "Healthy.", "#blocked-list", "2001:db8:85a3:1234:5678:8a2e:3707:7334/127")]
     [InlineData("lost", "The connection is lost.", "#link-text", "no connection")]
     public async Task Each_mocked_service_status_is_displayed_fits_the_viewport_and_has_enough_contrast(
         string scene, string verdict, string place, string text)
@@ -64,6 +65,83 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
         Assert.Empty(await tab.Page.EvaluateAsync<string[]>(faint));
         Assert.Equal(0, await tab["#content img, #verdict img"].CountAsync());
         Assert.Empty(tab.Complaints);
+    }
+
+    [Fact]
+    public async Task Every_list_counts_the_items_that_it_does_not_show()
+    {
+        await using Tab tab = await OpenAsync("crowd");
+        await tab.Page.ClickAsync("[data-peer='rpc:provider.example'] .unfold");
+
+        await tab.SeeAsync("#peers-hidden", "3 more, 3 of them banned or blocked");
+        await tab.SeeAsync("#blocked-list", "peer 16Ui");
+        await tab.SeeAsync("#ranges-hidden:visible", "12 others only in “opsync ranges”");
+        await tab.SeeAsync("#jobs-hidden:visible", "4 more");
+        await tab.SeeAsync("#past-hidden:visible", "166 more; 53 others only in “opsync incidents”");
+        await tab.SeeAsync("[data-peer='rpc:provider.example']", "and 3 older entries");
+        await tab.Page.ClickAsync("#jobs-all");
+        await tab.SeeAsync("#jobs li:nth-child(10)");
+        Assert.Empty(tab.Complaints);
+    }
+
+    [Fact]
+    public async Task Nodes_that_are_paused_for_one_reason_show_their_own_end_times()
+    {
+        await using Tab tab = await OpenAsync("crowd");
+
+        await tab.SeeAsync("#troubles .statement:has-text('10:00')", "zone-a");
+        await tab.SeeAsync("#troubles .statement:has-text('18:00'):not(:has-text('zone-a'))", "zone-c");
+    }
+
+    [Fact]
+    public async Task Long_node_names_that_differ_in_the_middle_look_different()
+    {
+        await using Tab tab = await OpenAsync("crowd");
+        await tab.SeeAsync("#nodes .name");
+
+        Assert.Equal(3, (await tab["#nodes .name"].AllInnerTextsAsync()).Distinct().Count());
+    }
+
+    [Fact]
+    public async Task Failing_data_source_shows_its_error_and_the_advice()
+    {
+        const string row = "[data-peer='rpc:provider.example']";
+        await using Tab tab = await OpenAsync("crowd");
+
+        await tab.Page.ClickAsync($"{row} .unfold");
+
+        await tab.SeeAsync(row, "Monthly quota used");
+        await tab.SeeAsync($"{row} .facts", "Check the account at the provider.");
+    }
+
+    [Theory]
+    [InlineData("crowd", "#peers td")]
+    [InlineData("picture", "#gateways td")]
+    public async Task Every_value_of_a_table_has_a_label_on_a_phone(string scene, string last)
+    {
+        await using Tab tab = await OpenAsync(scene, width: 390);
+        await tab.SeeAsync(last);
+
+        string[] unlabeled = await tab.Page.EvaluateAsync<string[]>(
+            """
+            () => [...document.querySelectorAll('td:not(:first-child, [data-label=State])')]
+              .filter(cell => cell.checkVisibility() && !getComputedStyle(cell, '::before').content.includes(cell.dataset.label))
+              .map(cell => cell.dataset.label)
+            """);
+
+        Assert.Empty(unlabeled);
+        await tab.FitAndShootAsync(scene);
+    }
+
+    [Fact]
+    public async Task Range_far_below_its_anchor_shows_the_heights_that_it_is_fetching()
+    {
+        await using Tab tab = await OpenAsync("linking");
+
+        await tab.SeeAsync(".range [role=progressbar][aria-valuenow='24.3']");
+        await tab.SeeAsync(".range", "7,800 blocks up to its anchor at block 9,000, which are fetched first: 1,950 stored.");
+        await tab.SeeAsync(".strip [title='1,001 – 7,050: being fetched']");
+        await tab.ShootAsync("linking");
     }
 
     [Fact]
@@ -119,5 +197,13 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
         await tab.Page.ClickAsync("#nodes-all");
         await tab.SeeAsync("#nodes-hidden", "28 more");
         Assert.Empty(tab.Complaints);
+    }
+
+    private async Task<Tab> OpenAsync(string scene, int width = 1_400)
+    {
+        Skip.Unless(scenes.Address is not null, "'node' is not installed.");
+        Tab tab = await browser.OpenAsync(width);
+        await tab.Page.GotoAsync($"{scenes.Address}{scene}/");
+        return tab;
     }
 }

@@ -327,8 +327,8 @@ function gaps(now) {
       range(now, { first: mainnet - 1_518, last: mainnet - 519, stored: 0, cursor: mainnet - 1_038, stall: unserved,
         missing: [mainnet - 1_038], began: 900, postedBy: ['indexer'] }),
       range(now, { first: from + 519, last: mainnet - 1_519, state: 'paused', postedBy: ['indexer'] }),
-      range(now, { first: 1_000, last: 2_000, state: 'anchorMismatch', stored: 0, ended: 400, stall: { code: 'anchorMismatch',
-        text: 'The peers that answer have another hash at block 2,000.' } }),
+      range(now, { first: 1_000, last: 2_000, state: 'anchorMismatch', stored: 0, ended: 400, priority: 7,
+        stall: { code: 'anchorMismatch', text: 'The peers that answer have another hash at block 2,000.' } }),
       range(now, { first: mainnet - 518, last: mainnet, state: 'complete', stored: 519, began: 9_000, ended: 8_800 }),
     ],
     peers: [...peers(now), peer(now, {
@@ -418,7 +418,65 @@ function teams(now) {
   };
 }
 
+/** A chain with a gap, whose tip advances twice per second. */
+function advancing(now) {
+  const tip = mainnet + Math.floor(now / 500) % 1_000_000;
+  return scene(now, { advances: true, chains: [chain(now, { islands: [[1, 100], [201, tip]] })] });
+}
+
+/** A range of 200 blocks that has stored a quarter of the 7,800 blocks between it and its anchor. */
+function linking(now) {
+  return scene(now, {
+    chains: [chain(now, { islands: [[7_051, 9_000]], state: 'off' })],
+    ranges: [range(now, {
+      first: 1_001, last: 1_200, visibleToAll: true, postedBy: ['indexer'], blocksPerSecond: 40, bytesPerSecond: 1.2e6,
+      stages: { stored: 0, quarantined: 0, requested: 0, missing: 200 },
+      toAnchor: { first: 1_201, last: 9_000, stored: 1_950, total: 7_800 },
+    })],
+  });
+}
+
+/** Lists that are longer than the page shows, similar names, IPv6 addresses, and nodes that are paused for one reason. */
+function crowd(now) {
+  const ip = '2001:db8:85a3:1234:5678:8a2e:3707:7334';
+  const times = (length, create) => Array.from({ length }, (_, i) => create(i));
+  const nodes = times(3, i => node(now, {
+    name: `op-mainnet-replica-zone-${'abc'[i]}-archive-op-reth-0`, number: mainnet, address: `http://[${ip}]:855${i}`,
+    state: 'paused', note: `Until 2027-01-09 ${i === 0 ? 10 : 18}:00 UTC.`,
+  }));
+  const incidents = [
+    ...nodes.map(({ name, note }) => incident(now, {
+      code: 'nodePaused', level: 'notice', cause: 1, node: name, began: 90,
+      text: `The node is paused and receives no blocks. ${note}`, advice: `Resume it with 'opsync nodes resume ${name}'.`,
+    })),
+    ...times(250, i => incident(now, { node: nodes[0].name, text: 'Timed out.', began: 9_000 + i * 60, ended: 8_970 + i * 60 })),
+  ];
+  const [, stored] = gaps(now).states[10];
+  const entry = { when: ago(now, 60), reason: 'Timeout', amount: -1 };
+  return scene(now, {
+    chains: [healthyMainnet(now, { sources: [{ ...source, host: `[${ip}]:9545` }] })], nodes, incidents,
+    histories: [history(now, { nodes: nodes.map(n => n.name) })],
+    ranges: times(20, i => range(now, { first: i * 10, last: i * 10 + 9, state: 'complete', stored: 10, ended: 100 + i })),
+    states: { 10: times(10, i => ({ ...stored, number: 1_000 + i, hash: hash(i) })) },
+    peers: [
+      peer(now, {
+        peerId: 'rpc:provider.example', configured: true, agent: '', addresses: [], ledger: times(15, () => entry),
+        state: 'fails to serve blocks 100 to 227: the server returned HTTP status 402: "Monthly quota used"',
+        advice: 'Check the account at the provider.',
+      }),
+      ...times(6, i => peer(now, { seed: i + 1, agent: '', addresses: [`/ip6/${ip}/tcp/9222`], bytes: 1e6 * i })),
+      ...times(4, i => peer(now, { seed: i + 20, state: 'blocked', connected: false, bannedUntil: '9999-12-31T23:59:59Z' })),
+    ],
+    blocked: [
+      { subject: `${ip}/127`, kind: 'subnet', byOperator: true, until: ago(now, -3_600) },
+      { subject: peer(now, { seed: 99 }).peerId, kind: 'peer', byOperator: true, until: null },
+    ],
+  });
+}
+
 export const scenes = {
+  advancing, linking, crowd,
+  restarted: now => ({ ...gaps(now), rejectsTokens: true, anonymous: 'sync', access: { name: null, scopes: ['read', 'sync'] } }),
   teams,
   stale,
   outage: now => ({ ...stale(now), unavailable: /^v1\// }),

@@ -26,11 +26,15 @@ function json(response, status, body) {
   response.end(JSON.stringify(body));
 }
 
-const list = items => ({ items, next: null });
+function page(items, query) {
+  const start = Number(query.get('cursor') ?? 0), end = start + Number(query.get('limit') ?? 50);
+  return { items: items.slice(start, end), next: end < items.length ? String(end) : null, total: items.length };
+}
 
 /** The answer of a scene to a GET below /v1, or undefined. */
 function answer(scene, path, query) {
   const [kind, name, part] = path.split('/');
+  const list = items => page(items, query);
   const isNamed = ({ chain }) => chain.name === decodeURIComponent(name ?? '') || String(chain.chainId) === name;
   const detail = kind === 'chains' ? scene.chains.find(isNamed) : null;
   switch (kind) {
@@ -65,12 +69,19 @@ const server = createServer(async (request, response) => {
     if (rest[0] === 'page') return await file(response, rest[1]);
     resetIncidentIds();
     const scene = scenes[name](Date.now());
-    if (scene.locked) return json(response, 401, { code: 'unauthorized', detail: 'This needs a token.' });
+    if (scene.locked || (scene.rejectsTokens && request.headers.authorization)) {
+      return json(response, 401, { code: 'unauthorized', detail: 'This needs a token.' });
+    }
+
     if (path === 'v1/events') {
       response.writeHead(200, { 'Content-Type': 'text/event-stream' });
       response.write('retry: 2000\n\nevent: reset\ndata: {}\n\n');
       const { problem = null, stale = [] } = scene;
-      const beat = () => response.write(`event: heartbeat\ndata: ${JSON.stringify({ at: new Date(), problem, stale })}\n\n`);
+      const send = (type, data) => response.write(`event: ${type}\ndata: ${JSON.stringify(data)}\n\n`);
+      const beat = () => {
+        if (scene.advances) send('chain', scenes[name](Date.now()).chains[0].chain);
+        send('heartbeat', { at: new Date(), problem, stale });
+      };
       beat();
       if (scene.lost) response.end();
       if (scene.lost || scene.silent) return;

@@ -66,3 +66,22 @@ test('Syncs, states, anchors, blocks of addresses and deletions go to their rout
   assert.deepEqual(formSpecs.prune.read({ chain: 'a', below: '5,000', force: true }), { path: 'v1/chains/a/prune',
     body: { below: 5_000, force: true } });
 });
+
+test('A separator must group 3 digits, so that a fraction is rejected instead of multiplied', () => {
+  const secondsOf = hours => formSpecs.blocked.read({ network: '192.0.2.7', hours }).body.seconds;
+  for (const hours of ['1,5', '1.5', '0,500', '1 5', '1,50', '1,', ',5', '1e3']) {
+    assert.throws(() => secondsOf(hours), /must be a whole number/, hours);
+  }
+
+  assert.deepEqual(['1200', '1,200', ' 1 200 ', '0x4b0'].map(first => range({ first }).body.first), Array(4).fill(1_200));
+  assert.throws(() => range({ first: '9007199254740993' }), /must be a whole number/);
+});
+
+test('A form reports what the service did, not what was requested', () => {
+  const banned = { peerId: 'rpc:a', state: 'blocked', bannedUntil: '9999-12-31T23:59:59Z' };
+  assert.equal(formSpecs.peer.result(banned), 'Added peer rpc:a. It is not used, because it is blocked until unblocked.');
+  assert.match(formSpecs.blocked.result({ subject: '192.0.2.7', until: '2027-01-09T12:00:00Z' }), /until \d+ Jan 2027/);
+  assert.equal(
+    formSpecs.pause.result({ name: 'a', state: 'paused', pauseConfirmed: false, note: 'Until 10:00 UTC.' }),
+    'Node a is paused on this instance only, so far. Until 10:00 UTC.');
+});

@@ -62,7 +62,7 @@ test('Placeholders and failed lists do not replace the last known values', () =>
     details: [withoutDetails({ chainId: 10, problem: 'Unavailable.', blocks: 0 })],
     ranges: [{ ...known, state: 'unknown', first: 0, last: 0 }],
   });
-  assert.deepEqual([model.verdict.ok, model.chains[0].blocks, model.ranges, model.peers.length], [true, 4, [known], 1]);
+  assert.deepEqual([model.verdict.ok, model.chains[0].blocks, model.openRanges, model.peers.length], [true, 4, [known], 1]);
 });
 
 test('A list that arrives late does not undo the events since its request', async () => {

@@ -8,7 +8,7 @@ import { buildTimeline, describeHidden, latestOf, namesOf, remedyOf, withStatuse
   formatIncidentTime } from '../../../src/Gateway/Dashboard/Assets/incidents.js';
 import { RateMeter } from '../../../src/Gateway/Dashboard/Assets/rate.js';
 import { chainState, headline, describeFacts, nodeState, peerState, summarizePeers, rangeState, describeHeads,
-  withReasons } from '../../../src/Gateway/Dashboard/Assets/labels.js';
+  describeFoldedPeers, targetState, withReasons } from '../../../src/Gateway/Dashboard/Assets/labels.js';
 import { ago, chain, incident, node, peer, range, verdict } from '../Scenes/answers.mjs';
 import { scenes } from '../Scenes/scenes.mjs';
 
@@ -146,6 +146,11 @@ test('Nodes of the fleet are not counted as peers', () => {
   assert.equal(summarizePeers(all), '1 of 2 peers usable; 1 node of the fleet');
 });
 
+test('The count of folded peers includes the failing and the blocked ones', () => {
+  const peers = [{}, { state: 'fails to serve blocks', advice: 'Check it.' }, { state: 'blocked' }].map(one => peer(now, one));
+  assert.equal(describeFoldedPeers(peers), '3 more, 1 of them failing, 1 of them banned or blocked');
+});
+
 test('Hidden notices are not counted as problems', () => {
   assert.equal(describeHidden(['critical', 'warning', 'notice'].map(level => [{ level }])), '2 more problems and 1 notice');
   assert.equal(describeHidden([]), '');
@@ -241,7 +246,7 @@ test('A long range that ends after nine newer ones is listed first, and pruning 
   const ended = (id, given) => range(now, { id: `10-${id}`, first: id, last: id, state: 'complete', ...given });
   for (let id = 1; id <= 9; id++) model.setRange(ended(id, { ended: 100 - id }));
   model.setRange(ended(0, { ended: 1, stall: { code: 'pruned', text: 'Its blocks were pruned.' } }));
-  assert.deepEqual(model.ranges.map(r => r.first), [0, 9, 8, 7, 6, 5, 4, 3]);
+  assert.deepEqual(model.endedRanges.map(r => r.first), [0, 9, 8, 7, 6, 5, 4, 3, 2, 1]);
   const timeline = buildTimeline({ incidents: [], details: [], ranges: model.endedRanges, peers: [] });
   assert.deepEqual([timeline.length, timeline[0].tone, timeline[0].text], [10, 'good', 'Range 0 – 0 ended: complete.']);
 });
@@ -250,4 +255,17 @@ test('Hashes and peer ids in a sentence are cut short', () => {
   const id = `16Uiu2HAm${'b'.repeat(44)}`, hash = `0x${'a'.repeat(64)}`;
   assert.equal(abbreviateIds(`${id} sent ${hash}.`), '16Ui…bbbbbbbb sent 0xaaaaaaaa…aaaaaa.');
   assert.equal(abbreviateIds('Block 12 at 10.0.0.7:9545.'), 'Block 12 at 10.0.0.7:9545.');
+});
+
+test('The history attributes a text to its node if other nodes of the group have different numbers', () => {
+  const paused = (name, hour) => incident(now, { node: name, cause: 1, text: `Paused until ${hour}:00.`, began: 100 });
+  const textOf = (...group) =>
+    buildTimeline({ details: [], ranges: [], peers: [], incidents: withStatuses(group, null) })[0].text;
+  assert.equal(textOf(paused('a', 10), paused('b', 18)), 'For a: Paused until 10:00.');
+  assert.equal(textOf(paused('a', 10), paused('b', 10)), 'Paused until 10:00.');
+});
+
+test('A sync that failed for another reason does not claim that no source has its block', () => {
+  const labelOf = note => targetState({ state: 'sourcesFailed', note })[1];
+  assert.deepEqual([null, 'Its range was canceled.'].map(labelOf), ['no source has it', 'failed']);
 });

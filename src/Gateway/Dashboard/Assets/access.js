@@ -21,6 +21,18 @@ export function rangeCommandsOf(status, { postedBy, pausedBy }) {
   return postedBy.length > 1 ? ['resume', 'cancel'] : ['pause', 'resume', 'cancel'];
 }
 
+/** Explains why actions that this tab has offered are hidden now; empty if none are. held: the scopes that it has had. */
+export function describeLostAccess(held, status, hasToken) {
+  const lost = status === null ? [] : changingScopes.filter(scope => held.has(scope) && !isAllowed(status, scope));
+  if (lost.length === 0) return '';
+  const hidden = `Actions that need the scope ${lost.join(' or ')} are hidden.`;
+  if (hasToken) return `This tab's token has changed. ${hidden} Enter another token under Access.`;
+  const advice = status.anonymous === 'sync'
+    ? 'Each start of OpSync creates a new token: open the link that it printed, or enter the token under Access.'
+    : 'Enter a token under Access.';
+  return `This tab is no longer signed in. ${hidden} ${advice}`;
+}
+
 /** Describes the caller's permissions for the Access dialog. */
 export function describeAccess(status, hasToken) {
   if (hasToken) {

@@ -4,12 +4,27 @@ import { isAllowed } from './access.js';
 import { count, short } from './format.js';
 import { ask } from './forms.js';
 import { call, get } from './gateway.js';
-import { describeRangeResult, nodeState, peerName, rangeName } from './labels.js';
+import { peerName, rangeName } from './labels.js';
+import {
+  describePeerResult, describeRangeResult, describeResumes, describeStateResult, listSome, stateName,
+} from './outcomes.js';
 import { perform } from './perform.js';
 import { ownerOf } from './streams.js';
 
-const peerResults = { block: 'is blocked', unblock: 'may be used again', protect: 'is protected from bans',
-  unprotect: 'is no longer protected from bans' };
+const nodePath = name => `v1/nodes/${encodeURIComponent(name)}`;
+const peerPath = id => `v1/peers/${encodeURIComponent(id)}`;
+
+/** Deletes an item that may remain in another state. Returns the item as it is then, or null if it no longer exists. */
+async function deleteAndRead(path) {
+  await call('DELETE', path);
+  try {
+    return await get(path);
+  } catch (error) {
+    if (error.status === 404) return null;
+    const message = `The request was accepted, but its result cannot be read. ${error.message}`;
+    throw Object.assign(new Error(message), { isOutcomeUnknown: true });
+  }
+}
 
 /** model() and draw() belong to the page; open(form, values) shows a form. */
 export function actions({ model, draw, open, reload }) {
@@ -41,26 +56,42 @@ export function actions({ model, draw, open, reload }) {
     return describeRangeResult(await take(send('?force=true'), 'setRange'));
   }
 
-  return {
-    node: (verb, node) => run(`node/${node.name}`, async () => {
-      if (verb === 'pause') return open('pause', { node: node.name });
-      const path = `v1/nodes/${encodeURIComponent(node.name)}`;
-      if (verb === 'resume') {
-        const [, state] = nodeState(await take(call('POST', `${path}/resume`), 'setNode'));
-        return `Resumed ${node.name}. Its state is "${state}".`;
-      }
+  async function changePeer(verb, id) {
+    const after = await take(call('POST', `${peerPath(id)}/${verb}`), 'setPeer');
+    reload();   // the blocklist has no event
+    return describePeerResult(verb, id, after);
+  }
 
+  /** Resumes nodes, and reports the outcome for each. */
+  const resume = names => run(`node/${names}`, async () => {
+    const what = `OpSync sends blocks to ${listSome(names)} again.`;
+    if (names.length > 1 && !await ask(`Resume ${count(names.length)} nodes?`, what, 'Resume all')) return undefined;
+    const results = await Promise.allSettled(names.map(name => take(call('POST', `${nodePath(name)}/resume`), 'setNode')));
+    const outcome = describeResumes(names, results);
+    const errors = results.map(result => result.reason).filter(Boolean);
+    if (errors.length === 0) return outcome;
+    throw Object.assign(new Error(outcome), { isOutcomeUnknown: errors.every(error => error.isOutcomeUnknown) });
+  });
+
+  return {
+    resume,
+    node: (verb, node) => (verb === 'resume' ? resume([node.name]) : run(`node/${node.name}`, async () => {
+      if (verb === 'pause') return open('pause', { node: node.name });
       const what = 'OpSync stops sending it blocks and deletes its address and secret. Its data is not affected.';
       if (!await ask(`Remove ${node.name}?`, what, 'Remove')) return undefined;
-      await call('DELETE', path);
+      await call('DELETE', nodePath(node.name));
       model().remove('node', node.name);
       return `Removed ${node.name}.`;
-    }),
+    })),
     range: (verb, range) => run(`range/${range.id}`, async () => {
       const path = `v1/ranges/${range.id}`;
       const chain = model().nameOfChain(range.chainId);
       if (verb === 'peer') return open('peer', { chain });
-      if (verb === 'again') return open('range', { chain, first: count(range.first), last: count(range.last) });
+      if (verb === 'again') {
+        const priority = range.priority || undefined;
+        return open('range', { chain, first: count(range.first), last: count(range.last), priority });
+      }
+
       if (verb === 'resume') return describeRangeResult(await take(call('POST', `${path}/resume`), 'setRange'));
       if (verb === 'pause') return stopRange('Pause', range, query => call('POST', `${path}/pause${query}`));
       const what = `Stops fetching ${rangeName(range)}, unless it has other owners. Stored blocks are kept.`;
@@ -78,33 +109,34 @@ export function actions({ model, draw, open, reload }) {
       return `Ended stream ${name}.`;
     }),
     peer: (verb, peer) => run(`peer/${peer.peerId}`, async () => {
-      const path = `v1/peers/${encodeURIComponent(peer.peerId)}`;
-      const name = peerName(peer.peerId);
-      if (verb !== 'remove') {
-        await take(call('POST', `${path}/${verb}`), 'setPeer');
-        return `Peer ${name} ${peerResults[verb]}.`;
-      }
-
-      const what = 'Its score and addresses are deleted. An existing ban remains.';
-      if (!await ask(`Remove ${name}?`, what, 'Remove')) return undefined;
-      await call('DELETE', path);
-      model().remove('peer', peer.peerId);
-      return `Removed peer ${name}.`;
+      if (verb !== 'remove') return changePeer(verb, peer.peerId);
+      const what = 'OpSync disconnects from it and deletes its addresses. A banned or blocked peer stays listed.';
+      if (!await ask(`Remove ${peerName(peer.peerId)}?`, what, 'Remove')) return undefined;
+      const after = await deleteAndRead(peerPath(peer.peerId));
+      if (after === null) model().remove('peer', peer.peerId);
+      else model().setPeer(after);
+      return describePeerResult(verb, peer.peerId, after);
     }),
     state: ({ chainId, job }) => run(`state/${job.hash}`, async () => {
-      const name = job.number === null ? short(job.hash) : count(job.number);
+      const path = `v1/chains/${chainId}/states/${job.hash}`;
       const [verb, what, yes] = job.state === 'running'
         ? ['Cancel', 'Fetched data is deleted, unless another state needs it.', 'Cancel the fetch']
         : ['Remove', 'Its accounts, storage and code are deleted, except what other states share.', 'Remove'];
-      if (!await ask(`${verb} the state of block ${name}?`, what, yes)) return undefined;
-      await call('DELETE', `v1/chains/${chainId}/states/${job.hash}`);
+      if (!await ask(`${verb} ${stateName(job)}?`, what, yes)) return undefined;
+
+      // The same request cancels a fetch and removes a stored state, and the fetch may have completed since it was loaded.
+      const current = await get(path);
+      const outcome = current.state === job.state
+        ? describeStateResult(job, await deleteAndRead(path))
+        : `Nothing was changed. ${describeStateResult(job, current)}`;
       await reload();
-      return `Removed the state of block ${name}.`;
+      return outcome;
     }),
-    unblock: network => run(`network/${network}`, async () => {
-      await call('DELETE', `v1/blocked?network=${encodeURIComponent(network)}`);
+    unblock: ({ kind, subject }) => run(`${kind}/${subject}`, async () => {
+      if (kind === 'peer') return changePeer('unblock', subject);
+      await call('DELETE', `v1/blocked?network=${encodeURIComponent(subject)}`);
       await reload();
-      return `Unblocked ${network}.`;
+      return `Removed ${subject} from the blocklist.`;
     }),
 
     /**

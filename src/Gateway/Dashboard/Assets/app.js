@@ -1,6 +1,6 @@
 // Dashboard entry point: loads a snapshot, follows live events, and renders changes.
 
-import { missingScopes } from './access.js';
+import { describeLostAccess, missingScopes } from './access.js';
 import { actions } from './actions.js';
 import { byId, attribute, text } from './dom.js';
 import { focusKeeper } from './focus.js';
@@ -32,6 +32,7 @@ let isPolling = false;
 let isLoadingView = false;
 let loadedView = '';        // the chains that were on the screen at the last load
 let seconds = 0;
+const heldScopes = new Set();   // since the user last signed in or out in this tab
 let openedAt = null;        // in seconds, until the connection has its first heartbeat
 
 const reload = async () => {
@@ -55,15 +56,17 @@ const open = forms({
     draw();
     return result;
   },
-  tokenChanged,
+  tokenChanged() {
+    heldScopes.clear();
+    restart();
+  },
 });
 const restoreFocus = focusKeeper();
 const act = actions({ model: () => model, draw, open, reload });
 const showLists = lists(act, () => model, draw);
-const showHealth = healthView((remedy, incident) => {
-  const node = model.nodes.find(n => n.name === incident.node);
-  const chain = model.details.get(incident.chainId)?.chain;
-  if (remedy === 'resume') act.node('resume', node);
+const showHealth = healthView((remedy, incidents) => {
+  const chain = model.details.get(incidents[0].chainId)?.chain;
+  if (remedy === 'resume') act.resume(incidents.map(incident => incident.node));
   else open(remedy, chain ? { chain: chain.name } : {});
 }, draw);
 
@@ -105,6 +108,8 @@ function showHead() {
   attribute(byId('link'), 'data-link', linkState);
   text(byId('link-text'), label);
   attribute(document.body, 'data-lacks', state === 'ready' ? missingScopes(model.status).join(' ') : null);
+  for (const scope of model.status?.access?.scopes ?? []) heldScopes.add(scope);
+  text(byId('access-lost'), describeLostAccess(heldScopes, model.status, token.get() !== null));
   byId('retry').hidden = link !== 'lost';
   byId('verdict').hidden = state === 'locked';
   text(byId('version'), model.status?.version ?? '');
@@ -186,6 +191,7 @@ function start() {
   openedAt = null;
   loadedView = '';
   setState('loading');
+  byId('locked-form').reset();   // a typed token must not reappear after a sign-out
   text(byId('verdict-title'), 'Loading …');
   text(byId('verdict-more'), '');
   attribute(byId('verdict'), 'data-tone', 'plain');
@@ -215,6 +221,7 @@ function start() {
       const isDropped = await dropExpiredToken();
       if (live !== mine) return;
       if (isDropped) {
+        heldScopes.add('admin');   // the generated token had it, also if it expired before this page was loaded
         start();
         return;
       }
@@ -233,7 +240,7 @@ function start() {
   mine.run();
 }
 
-function tokenChanged() {
+function restart() {
   start();
   byId('main').focus();
 }
@@ -245,7 +252,7 @@ async function signIn() {
 
 token.onChange(() => {
   for (const dialog of document.querySelectorAll('dialog[open]')) dialog.close();
-  tokenChanged();
+  restart();
 });
 
 // A new link to a page that is already open changes only the fragment.

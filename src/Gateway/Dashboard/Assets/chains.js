@@ -1,12 +1,12 @@
 // One panel per chain: its tip, sync rate and stored blocks.
 
 import { describeRate, formatCurrentAndPeak, periodOf } from './curve.js';
-import { attribute, make, text } from './dom.js';
+import { Keyed, attribute, make, text } from './dom.js';
 import { about, bytes, count, hour, plural, short } from './format.js';
 import { lagChart, rateChart } from './charts.js';
-import { actionButton, ageLabel, chip, showFacts, unfold } from './row.js';
-import { automaticRanges, gapsOf, countMissing, pieces, stretches, withProgress } from './scale.js';
-import { chainState, isEnded, describeHeads, describePeers } from './labels.js';
+import { actionButton, ageLabel, chip, factList, unfold } from './row.js';
+import { automaticRanges, gapsOf, countMissing, pieces, stretches, upToAnchor, withProgress } from './scale.js';
+import { chainState, describeHeads, describePeers } from './labels.js';
 
 const gapsListed = 20;
 const anchorsListed = 10;
@@ -92,9 +92,30 @@ function headsView() {
   };
 }
 
+function gapView(fetch) {
+  let gap = null;
+  const heights = make('span');
+  const size = make('span.quiet');
+  const button = actionButton('sync');
+  button.addEventListener('click', () => fetch(gap));
+  return {
+    root: make('li', {}, heights, size, button),
+    update(next) {
+      gap = next;
+      const place = gap.first === gap.last ? count(gap.first) : `${count(gap.first)} – ${count(gap.last)}`;
+      text(heights, place);
+      text(size, `${plural(gap.last - gap.first + 1, 'block')}${gap.isLowest ? ' below the first stored one' : ''}`);
+      text(button, gap.isLowest ? 'Fetch …' : 'Fetch');
+      attribute(button, 'aria-label', `Fetch blocks ${place}`);
+      button.hidden = !gap.isBelowStored;
+    },
+  };
+}
+
 /** act(verb, chain, gap) carries out fetch, prune and anchor. */
 export function chainView(act, model) {
   let detail = null;
+  let fetched = [];               // the chain's open ranges, including automatic ones
   let drawn = null;
   const word = chip();
   const asOf = ageLabel();
@@ -116,43 +137,30 @@ export function chainView(act, model) {
   const legend = make('p.legend');
   const whole = make('p.whole');
   const gaps = make('ol.gaps');
-  const facts = make('dl.facts');
+  const gapViews = new Keyed(gaps, () => gapView(gap => act('fetch', detail.chain, gap)));
+  const moreGaps = make('p.more-gaps.quiet');
+  const facts = factList();
   const prune = actionButton('admin', 'Delete old blocks');
   const anchor = actionButton('admin', 'Trust a block');
-  const box = make('div.fold', {}, gaps, facts, make('p.buttons', {}, anchor, prune));
-  const more = unfold(box, () => {
-    drawn = null;
-  }, 'Gaps and store');
+  const box = make('div.fold', {}, gaps, moreGaps, facts, make('p.buttons', {}, anchor, prune));
+  const more = unfold(box, () => showGaps(), 'Gaps and store');
   prune.addEventListener('click', () => act('prune', detail.chain));
   anchor.addEventListener('click', () => act('anchor', detail.chain));
 
-  function showGaps(all) {
-    gaps.replaceChildren(...all.slice(0, gapsListed).map(gap => {
-      const place = gap.first === gap.last ? count(gap.first) : `${count(gap.first)} – ${count(gap.last)}`;
-      const size = plural(gap.last - gap.first + 1, 'block');
-      const item = make(
-        'li',
-        {},
-        make('span', {}, place),
-        make('span.quiet', {}, gap.isLowest ? `${size} below the first stored one` : size),
-      );
-      if (!gap.isBelowStored) return item;
-      const button = make(
-        'button.small',
-        { type: 'button', ariaLabel: `Fetch blocks ${place}`, 'data-needs': 'sync' },
-        gap.isLowest ? 'Fetch …' : 'Fetch',
-      );
-      button.addEventListener('click', () => act('fetch', detail.chain, gap));
-      item.append(button);
-      return item;
-    }));
-    if (all.length > gapsListed) gaps.append(make('li.quiet', {}, `and ${plural(all.length - gapsListed, 'gap')} more below`));
+  function showGaps() {
+    if (box.hidden) return;
+    const all = detail.islands.length > 0 ? gapsOf(detail, fetched) : [];
+
+    // Each run that the service has omitted has a gap above it.
+    const omitted = Math.max(0, all.length - gapsListed) + detail.islandCount - detail.islands.length;
+    gapViews.show(all.slice(0, gapsListed), gap => gap.first);
+    text(moreGaps, omitted > 0 ? `and ${plural(omitted, 'more gap')} below` : '');
   }
 
   /** isCurrent: false if the chain or one of its ranges is not current. */
-  function showStrip(open, isCurrent) {
-    const all = stretches(detail, open);
-    const state = JSON.stringify([all, detail.chain.state, detail.chain.missing, box.hidden, isCurrent]);
+  function showStrip(isCurrent) {
+    const all = stretches(detail, fetched);
+    const state = JSON.stringify([all, detail.chain.state, detail.chain.missing, isCurrent]);
     if (state === drawn) return;
     drawn = state;
     const parts = pieces(all);
@@ -178,7 +186,6 @@ export function chainView(act, model) {
     const used = Object.keys(kinds).filter(kind => all.some(one => one.kind === kind));
     legend.hidden = used.length < 2 || !isCurrent;
     legend.replaceChildren(...used.map(kind => make('span', {}, make(`i.${kind}`), kinds[kind])));
-    if (!box.hidden) showGaps(detail.islands.length > 0 ? gapsOf(detail, open) : []);
   }
 
   /** The charts end now only while they are reloaded. Otherwise their axis shows the times. */
@@ -194,7 +201,7 @@ export function chainView(act, model) {
   function showStore({ anchors, store, blocks, signer, usablePeers, peers, gossipOnlyPeers }) {
     const free = store?.freeBytes != null && `${bytes(store.freeBytes)} free`;
     const lasts = store?.daysLeft != null && `for about ${plural(Math.floor(store.daysLeft), 'day')}`;
-    showFacts(facts, [
+    facts.show([
       ['Stored', `${plural(blocks, 'block')}${store ? `, ${bytes(store.bytes)}` : ''}`],
       ['Retention', store && (store.keep ? `the newest ${store.keep}` : 'all')],
       ['Disk space', store?.problem ?? [free, lasts].filter(Boolean).join(', ')],
@@ -221,7 +228,8 @@ export function chainView(act, model) {
     root,
     update(next) {
       const known = model();
-      const open = known.ranges.filter(r => r.chainId === next.chain.chainId && !isEnded(r) && r.state !== 'unknown');
+      const ranges = known.openRanges.filter(r => r.chainId === next.chain.chainId);
+      const open = ranges.filter(r => r.state !== 'unknown').map(upToAnchor);
       detail = withProgress(next, open);
       const now = known.now();
       const { chain } = detail;
@@ -247,7 +255,7 @@ export function chainView(act, model) {
       const own = known.incidents.filter(i => i.chainId === chain.chainId && !i.node);
       lag.show(history, history?.lag, own, chain.name);
       showPeriod(history, known.hours, !isOld && known.ageOf('history', chain.chainId) === null);
-      const rangeAges = known.ranges.filter(r => r.chainId === chain.chainId).map(r => known.ageOf('range', r.id));
+      const rangeAges = ranges.map(r => known.ageOf('range', r.id));
       const hasOldRange = rangeAges.some(seconds => seconds !== null);
       if (history) speed.show(history, isOld || hasOldRange ? null : known.speedOf(chain) ?? null, chain.name);
       text(speedNow, isOld || hasOldRange ? 'unknown' : describeRate(known.speedOf(chain), history));
@@ -256,7 +264,9 @@ export function chainView(act, model) {
       stock.hidden = Boolean(detail.isPlaceholder);
       noRuns.hidden = !detail.isPlaceholder || !isOld;
       stockAsOf.show(stock, hasOldRange && !isOld ? Math.max(...rangeAges) : null);
-      showStrip([...open, ...automaticRanges(chain)], !isOld && !hasOldRange);
+      fetched = [...open, ...automaticRanges(chain)];
+      showStrip(!isOld && !hasOldRange);
+      showGaps();
       showStore(chain);
     },
   };

@@ -1,7 +1,8 @@
 // Form definitions: the fields of each form, and the request built from them.
 
 import { count, plural, readHash, readNumber, short, words } from './format.js';
-import { describeRangeResult, nodeState, peerName, targetState } from './labels.js';
+import { targetState } from './labels.js';
+import { describeNetworkBlock, describePause, describePeerResult, describeRangeResult } from './outcomes.js';
 
 const chain = { name: 'chain', label: 'Chain', kind: 'chain' };
 const hashOf = (name, label) => ({ name, label, mono: true, placeholder: '0x and 64 digits' });
@@ -106,7 +107,7 @@ export const formSpecs = {
     why: 'Stops sending blocks to the node. Its status shows the reason and the end time.',
     verb: 'Pause',
     scope: 'admin',
-    result: node => `Node ${node.name} is ${nodeState(node)[1]}.`,
+    result: describePause,
     fields: [
       { name: 'node', label: 'Node', isFixed: true },
       {
@@ -171,7 +172,7 @@ export const formSpecs = {
     why: 'An op-node, an execution client or another OpSync to fetch blocks from.',
     verb: 'Add',
     scope: 'admin',
-    result: peer => `Added peer ${peerName(peer.peerId)}.`,
+    result: peer => describePeerResult('add', peer.peerId, peer),
     inMenu: true,
     fields: [
       chain,
@@ -273,7 +274,7 @@ export const formSpecs = {
     why: 'Rejects connections from an address or a subnet. Open connections are closed immediately.',
     verb: 'Block',
     scope: 'admin',
-    result: entry => `Blocked ${entry.subject}.`,
+    result: describeNetworkBlock,
     inMenu: true,
     fields: [
       { name: 'network', label: 'Address or subnet', mono: true, required: true, placeholder: '198.51.100.0/24' },

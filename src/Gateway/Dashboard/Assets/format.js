@@ -106,11 +106,16 @@ export const reason = code =>
 
 export const plural = (n, one, many = one + 's') => `${count(n)} ${n === 1 ? one : many}`;
 
-/** Parses a whole number with optional separators: 1000, 1,000 or 1 000. */
+/** Parses a whole number: 1200, 1,200, 1 200 or 0x4b0. A separator must precede 3 digits, because "1,5" is a fraction. */
 export function readNumber(text, what) {
-  const digits = text.replace(/[,_'’\s]/g, '');
-  if (!/^[0-9]{1,15}$/.test(digits)) throw new Error(`${what} must be a whole number such as 109,279,679, not '${text.trim()}'.`);
-  return Number(digits);
+  const given = text.trim();
+  const isValid = /^(\d+|[1-9]\d{0,2}([,_'’\s]\d{3})+|0x[0-9a-f]+)$/i.test(given);
+  const number = Number(given.replace(/[,_'’\s]/g, ''));
+  if (!isValid || !Number.isSafeInteger(number)) {
+    throw new Error(`${what} must be a whole number such as 12 or 1,200, not '${given}'.`);
+  }
+
+  return number;
 }
 
 /** Parses a hash, with or without 0x. */

@@ -7,7 +7,12 @@ import { formSpecs } from './form-specs.js';
 import { readToken } from './format.js';
 import { perform } from './perform.js';
 
-for (const box of document.querySelectorAll('dialog')) box.querySelector('.cancel')?.addEventListener('click', () => box.close());
+for (const box of document.querySelectorAll('dialog')) {
+  box.querySelector('.cancel')?.addEventListener('click', () => box.close());
+
+  // A token or a JWT secret must not stay in a closed dialog. The event is late, so the dialog may be open again.
+  box.addEventListener('close', () => box.open || box.querySelector('form')?.reset());
+}
 
 /** Submits a form. send() closes the dialog when it succeeds; an error is shown in the dialog. */
 function onSubmit(form, send) {
@@ -129,6 +134,7 @@ function actionForm({ chains, nodeNames, done }) {
     extra = make('details', {}, make('summary', {}, 'More'), ...fields.filter(f => f.given.isExtra).map(f => f.root));
     place.replaceChildren(...fields.filter(f => !f.given.isExtra).map(f => f.root), extra);
     for (const f of fields) if (given[f.given.name] !== undefined) f.input.value = given[f.given.name];
+    extra.open = fields.some(f => f.given.isExtra && given[f.given.name] !== undefined);
     attribute(form, 'data-form', wanted);
     text(byId('action-title'), spec.title);
     text(byId('action-why'), spec.why);
@@ -150,7 +156,6 @@ async function adopt(form, changed) {
   }
 
   token.take(given, form.elements.keep.checked);
-  form.reset();
   form.closest('dialog')?.close();
   changed();
 }

@@ -3,25 +3,27 @@
 import { attribute, byId, make } from './dom.js';
 import { abbreviateIds, day, hour, moment } from './format.js';
 import { buildTimeline } from './incidents.js';
-import { ageLabel } from './row.js';
+import { ageLabel, shorten } from './row.js';
 
 const shownMax = 40;
 
 /** Returns update(model), which renders only if something changed. */
-export function historyView() {
+export function historyView(redraw) {
   const list = byId('past');
   const asOf = ageLabel();
+  const few = shorten('past', shownMax, redraw, { command: 'opsync incidents' });
   let drawn = null;
   byId('past-title').after(asOf);
   return model => {
     const age = model.ageOf('incidents') ?? model.ageOf('verdict');
     asOf.show(list, age);
-    const all = buildTimeline({
+    const timeline = buildTimeline({
       incidents: model.incidents,
       details: [...model.details.values()],
       ranges: model.endedRanges,
       peers: model.peers,
-    }).slice(0, shownMax);
+    });
+    const all = few(timeline, { unloaded: model.countUnloaded('incidents', model.incidents) });
     const empty = age === Infinity ? 'The history is unavailable.' : 'No incident, reorg or ended range is recorded.';
     const state = JSON.stringify([all, empty, age === null]);
     if (state === drawn) return;

@@ -5,6 +5,7 @@ import { isEnded, levelTone, listed, peerName, rangeName, rangeState } from './l
 
 const verdictMax = 256;           // maximum number of problems in a health status
 const namesMax = 3;
+const textsMax = 3;
 const shownReasons = /^(HashMismatch|Malformed|Banned|Blocked)/;
 
 /** Returns an incident's subject: its node, or its chain if there are several; otherwise null. */
@@ -63,6 +64,22 @@ export function groupByCause(incidents) {
   return [...groups.values()];
 }
 
+/**
+ * Splits a group by its texts. One cause allows different numbers, such as the end of a pause, so the text of one incident
+ * may be wrong for another. Returns the first subgroups, and the number of incidents in the others.
+ */
+export function splitByText(group) {
+  const all = [...Map.groupBy(group, incident => incident.text).values()];
+  return { parts: all.slice(0, textsMax), others: all.slice(textsMax).flat().length };
+}
+
+/** Returns the first incident's text or advice, with its subject if another incident of the group has a different one. */
+export function quoteFirst(group, member, chains) {
+  const [first] = group;
+  const subject = group.some(other => other[member] !== first[member]) && subjectOf(first, chains);
+  return subject && first[member] ? `For ${subject}: ${first[member]}` : first[member];
+}
+
 /** Counts hidden groups of incidents. The headline does not count notices as problems. */
 export function describeHidden(groups) {
   const notices = groups.filter(([first]) => first.level === 'notice').length;
@@ -102,7 +119,7 @@ export function buildTimeline({ incidents, details, ranges, peers }) {
     if (when) all.push({ when: Date.parse(when), tone, who, text, length, code });
   };
   for (const group of groupByCause(incidents.filter(i => !isActiveCatchUp(i)))) {
-    const one = mergeGroup(group);
+    const one = { ...mergeGroup(group), text: quoteFirst(group, 'text', chains) };
     const { names, others } = namesOf(group, chains);
 
     // An incident ends at the last check that found it, so its cause may have lasted longer.

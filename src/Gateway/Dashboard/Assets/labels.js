@@ -92,13 +92,6 @@ export function rangeState(range) {
   return [tone, name, sentence];
 }
 
-/** States the result of an action on a range, from the response. */
-export function describeRangeResult(range) {
-  const name = rangeName(range);
-  if (range.outcome === 'withdrawn') return `You have withdrawn from range ${name}. It continues for its other owners.`;
-  return `Range ${name} ${isEnded(range) ? 'ended:' : 'is'} ${rangeState(range)[1]}.`;
-}
-
 /** Returns the next step for a range that will not complete by itself: 'peer', 'again' or null. */
 export function nextStepOf(range) {
   if (isStalled(range)) return ['noPeers', 'nobodyHasHeight', 'rateLimited'].includes(range.stall.code) ? 'peer' : null;
@@ -121,7 +114,7 @@ export function targetState(target) {
   const [tone, name] = {
     running: ['busy', 'running'],
     complete: ['good', 'complete'],
-    sourcesFailed: ['bad', 'no source has it'],
+    sourcesFailed: ['bad', target.note ? 'failed' : 'no source has it'],
     deadlinePassed: ['bad', 'deadline passed'],
     contradicted: ['bad', 'not of this chain'],
   }[target.state] ?? ['plain', words(target.state)];
@@ -164,6 +157,20 @@ export function peerState(peer, now) {
     return peer.connected ? ['good', 'ok', ''] : ['plain', 'not connected', ''];
   }
   return ['warn', 'problem', peer.state];
+}
+
+/** Formats the end of a block or a ban. */
+export const describeUntil = until =>
+  until && Date.parse(until) < 8e12 ? `until ${moment(new Date(until))}` : 'until unblocked';
+
+/** Counts the peers that are folded away. Unusable peers are listed last, so they are the first to be hidden. */
+export function describeFoldedPeers(peers) {
+  const kinds = [
+    [peers.filter(peer => peer.advice).length, 'failing'],
+    [peers.filter(peer => peerStatus(peer) === 'out').length, 'banned or blocked'],
+  ];
+  const details = kinds.filter(([n]) => n > 0).map(([n, kind]) => `${count(n)} of them ${kind}`);
+  return [`${count(peers.length)} more`, ...details].join(', ');
 }
 
 /** Summarizes how many peers can serve missing blocks. */

@@ -7,22 +7,26 @@ import { allLists, endedMax, withoutDetails } from './model.js';
 const pageMax = 200;              // maximum page size of the API
 const nodesMax = 4_096;           // maximum number of nodes
 const streamsMax = 1_000;
+const blockedMax = 1_000;
 const incidentsMax = 200;
 const detailDelay = 400;          // ms between a chain's change and its reload; the service polls once per second
 const retryDelay = 3_000;
 
 const of = chain => `v1/chains/${encodeURIComponent(chain.name)}`;
 
+/** Loads pages until the list ends or has that many items. Returns them with the service's total. */
 async function all(path, most) {
   const items = [];
+  let total;
   for (let cursor = ''; items.length < most;) {
     const page = await get(`${path}limit=${pageMax}${cursor}`);
     items.push(...page.items);
+    ({ total } = page);
     if (!page.next) break;
     cursor = `&cursor=${encodeURIComponent(page.next)}`;
   }
 
-  return items;
+  return { items, total };
 }
 
 /** Loads the status. If the gateway responds but cannot read it, the result is empty, and the heartbeat has the cause. */
@@ -52,8 +56,13 @@ async function loadLists(model, status) {
   ]);
 
   // The route lists the ranges that began last, and events add those that ended last.
-  const ranges = open && ended && [...model.endedRanges, ...open, ...ended.items];
-  return { details: details.filter(Boolean), ranges, peers, nodes, unavailable: [...unavailable].sort() };
+  const ranges = open && ended && [...model.endedRanges, ...open.items, ...ended.items];
+
+  // The events keep a short list of peers complete, so its total would only become outdated.
+  if (peers) model.totals.peers = peers.total > peers.items.length ? peers.total : 0;
+  return {
+    details: details.filter(Boolean), ranges, peers: peers?.items, nodes: nodes?.items, unavailable: [...unavailable].sort(),
+  };
 }
 
 const loadDetail = (model, chain) => model.freshness.track('chain', chain.chainId, get(of(chain)));
@@ -65,7 +74,7 @@ export async function loadSnapshot(model) {
   return { lists: status ? model.loadFrom(loadLists(model, status)) : null };
 }
 
-/** Loads incidents, the blocklist, syncs and states. A failed request leaves the previous data in place. */
+/** Loads incidents, the blocklist, syncs, states and the number of ended ranges. A failed request keeps the previous data. */
 export async function loadRest(model) {
   const keep = (kind, id, request, take) => model.freshness.track(kind, id, request).then(take, () => {});
   const chains = model.chainsIn(model.chainsWithPanel);
@@ -75,9 +84,14 @@ export async function loadRest(model) {
   await Promise.all([
     keep('incidents', 'all', get(`v1/incidents?limit=${incidentsMax}`), page => {
       model.incidents = page.items;
+      model.totals.incidents = page.total;
     }),
-    keep('blocked', 'all', get(`v1/blocked?limit=${pageMax}`), page => {
+    keep('blocked', 'all', all('v1/blocked?', blockedMax), page => {
       model.blocked = page.items;
+      model.totals.blocked = page.total;
+    }),
+    keep('endedRanges', 'all', get('v1/ranges?state=ended&limit=1'), page => {
+      model.totals.endedRanges = page.total;
     }),
     ...chains.map(chain => keep(
       'jobs', chain.chainId, Promise.all([get(`${of(chain)}/targets`), get(`${of(chain)}/states`)]),
@@ -92,7 +106,7 @@ export async function loadRollout(model) {
 
 /** Loads the open streams, which have no live event. A failed request keeps the previous data. */
 export async function loadStreams(model) {
-  const items = await model.freshness.track('streams', 'all', all('v1/streams?', streamsMax + 1)).catch(() => null);
+  const { items } = await model.freshness.track('streams', 'all', all('v1/streams?', streamsMax + 1)).catch(() => ({}));
   if (items) model.streams = { items: items.slice(0, streamsMax), isPartial: items.length > streamsMax, loadedAt: model.now() };
 }
 

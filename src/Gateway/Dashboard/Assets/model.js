@@ -5,7 +5,7 @@ import { withStatuses } from './incidents.js';
 import { RateMeter } from './rate.js';
 import { isEnded, isProblem, isUnread, peerStatus } from './labels.js';
 
-export const endedMax = 8;        // ranges that ended, and are shown
+export const endedMax = 8;        // ended ranges that are loaded; events add those that end later
 export const chainsShown = 6;     // panels of a folded list
 export const peersInEvents = 128; // per chain; from LiveSource.cs
 export const allLists = ['chains', 'nodes', 'peers', 'ranges'];
@@ -50,6 +50,7 @@ export class Model {
   hours = 24;                     // period that the histories cover
   jobs = new Map();               // by chain id: { targets, states }
   blocked = [];
+  totals = {};                    // by list: the number of items in the service, of which the page may have loaded fewer
   unavailable = allLists;         // names of the lists that are not loaded
   rollout = null;                 // progress of the latest rolling restart
   streams = null;                 // { items, isPartial, loadedAt } of the open streams, once they are loaded
@@ -234,11 +235,14 @@ export class Model {
       || placeOfChain(a) - placeOfChain(b) || byName.compare(a.name, b.name));
   }
 
-  /** Open ranges, the most urgent first, then the latest that ended. */
-  get ranges() {
-    const all = [...this.#ranges.values()];
-    const open = all.filter(r => !isEnded(r)).sort((a, b) => b.priority - a.priority || newest(a, b));
-    return [...open, ...this.endedRanges.slice(0, endedMax)];
+  /** Returns how many items of a list the service has in addition to the loaded ones. */
+  countUnloaded(list, loaded) {
+    return Math.max(0, (this.totals[list] ?? 0) - loaded.length);
+  }
+
+  /** The open ranges, the most urgent first. */
+  get openRanges() {
+    return [...this.#ranges.values()].filter(r => !isEnded(r)).sort((a, b) => b.priority - a.priority || newest(a, b));
   }
 
   /** All known ranges that have ended, the latest end first. */

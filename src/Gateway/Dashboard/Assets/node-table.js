@@ -11,7 +11,6 @@ const rowsShown = 12;
 
 /** Shows one tile per folded node, in the color of its state. */
 function showFolded(rows) {
-  text(byId('nodes-hidden'), describeFolded(rows));
   const tiles = byId('nodes-tiles');
   const tones = rows.map(row => row.age === null ? row.tone : 'plain');
   const state = tones.join();
@@ -40,7 +39,7 @@ export function nodeTable(act, model, redraw) {
   const sort = byId('nodes-sort');
   const headers = [...table.querySelectorAll('[data-sort]')];
   const views = new Keyed(table, () => nodeView(act, model), byId('node-head'));
-  const fold = shorten(byId('nodes-rest'), byId('nodes-all'), rowsShown, redraw);
+  const fold = shorten('nodes', rowsShown, redraw, { describe: describeFolded });
   let isDescending = false;
 
   function sortBy(column, descending = column === 'lag') {
@@ -69,7 +68,7 @@ export function nodeTable(act, model, redraw) {
   function render() {
     const all = fleetRows(model());
     const matching = sortRows(filterRows(all, filter.value), sort.value, isDescending);
-    const shown = fold(matching, matching.filter(row => !row.isHealthy).length);
+    const shown = fold(matching, { pinned: matching.filter(row => !row.isHealthy).length });
     views.show(shown, row => row.node.name);
     model().chainsWithRow = new Set(shown.map(row => row.node.chainId));
     showFolded(matching.slice(shown.length));

@@ -3,7 +3,7 @@
 import { steadyLag } from './curve.js';
 import { attribute, make, text } from './dom.js';
 import { driverOf, healthCheckOf } from './fleet.js';
-import { about, asOf as formatAge, count, moment, rate, short } from './format.js';
+import { about, asOf as formatAge, count, moment, rate } from './format.js';
 import { latestOf, describeIncident, formatIncidentTime } from './incidents.js';
 import { lagAxisBottom, lagAxisTop, lagChart } from './charts.js';
 import { actionButton, ageLabel, chip, tableRow } from './row.js';
@@ -32,8 +32,8 @@ export function nodeView(act, model) {
   const chart = lagChart([lagAxisTop, lagAxisBottom]);
   const hold = steadyLag();
   const versionText = make('span.clipped');
-  const driverText = make('span.clipped');
-  const silo = make('span.sub.clipped');
+  const driverText = make('span');
+  const silo = make('span.sub');
   const asOf = ageLabel();
   state.append(word, stateMore, asOf);
   lag.append(lagMain);
@@ -48,7 +48,6 @@ export function nodeView(act, model) {
 
   function describe({ facts }) {
     facts([
-      ['Name', node.name],
       ['Address', node.address],
       ['Kind', node.kind === 'opNode' ? 'an op-node' : 'an execution client'],
       ['Chain', model().nameOfChain(node.chainId)],
@@ -56,12 +55,13 @@ export function nodeView(act, model) {
       ['Driver', driverOf(node)],
       ['Silo', node.silo],
       ['Block execution time', node.blockSeconds ? `${count(Math.round(node.blockSeconds * 1000))} ms` : null],
+      ['Head', node.head ? `block ${count(node.head.number)}` : null],
       ['Safe', node.safe ? `block ${count(node.safe.number)}` : null],
       ['Finalized', node.finalized ? `block ${count(node.finalized.number)}` : null],
       ['Held', node.keptAt ? `at ${node.keptAt}, on purpose` : null],
       ['Status', node.note],
       ['Health check', healthCheckOf(node)],
-      [word.textContent, `since ${moment(new Date(node.since))}`],
+      ['State', `${word.textContent} since ${moment(new Date(node.since))}`],
       ...describeFacts(node),
       ['Sync mode', node.kind === 'engine' && node.driver !== 'observe' ? syncModes[node.syncMode] : null],
       ['Added by', node.configured ? 'the configuration' : 'a command or the dashboard'],
@@ -96,8 +96,7 @@ export function nodeView(act, model) {
       attribute(row.root, 'data-node', node.name);
       attribute(row.root, 'data-state', node.state);
       asOf.show(row.root, item.age);
-      text(row.name, short(node.name, 18, 13));   // keeps the end, where the names of a fleet differ
-      attribute(row.name, 'title', node.name);
+      text(row.name, node.name);   // never abbreviated, because the names of a fleet may differ anywhere
       text(row.below, known.chains.length > 1 ? known.nameOfChain(node.chainId) : node.address.replace(/^https?:\/\//, ''));
       attribute(row.below, 'title', node.address);
       word.show(tone, label);
@@ -109,7 +108,6 @@ export function nodeView(act, model) {
       attribute(versionText, 'title', node.version);
       text(driverText, item.driver || '–');
       text(silo, node.silo ? `silo ${node.silo}` : '');
-      attribute(silo, 'title', node.silo);
       text(lagMain, shown === null ? '–' : about(shown));
       attribute(lag, 'data-tone', tone === 'bad' || tone === 'warn' ? tone : null);
       text(headMain, node.head ? count(node.head.number) : '–');

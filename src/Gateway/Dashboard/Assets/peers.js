@@ -1,11 +1,30 @@
 // The peer table: each peer's status and the data received from it.
 
-import { attribute, make, text } from './dom.js';
+import { Keyed, attribute, make, text } from './dom.js';
 import { bytes, count, hour, moment, plural, rate, reason, signed } from './format.js';
 import { actionButton, ageLabel, chip, tableRow } from './row.js';
 import { isUnread, peerName, peerState, peerStatus, describeMisbehavior } from './labels.js';
 
 const columns = ['Peer', 'State', 'Received', 'Activity'];
+const entriesShown = 12;
+
+function entryView() {
+  const time = make('time');
+  const why = make('span');
+  const change = make('span.num');
+  return {
+    root: make('li', {}, time, why, change),
+    update(entry) {
+      const when = new Date(entry.when);
+      attribute(time, 'datetime', entry.when);
+      attribute(time, 'title', moment(when));
+      text(time, hour(when));
+      text(why, reason(entry.reason));
+      attribute(change, 'data-tone', entry.amount < 0 ? 'bad' : 'plain');
+      text(change, `${entry.amount > 0 ? '+' : ''}${signed(entry.amount)}`);
+    },
+  };
+}
 
 /** act(verb, peer) carries out block, unblock, protect, unprotect and remove. */
 export function peerView(act, model) {
@@ -23,6 +42,8 @@ export function peerView(act, model) {
   const share = make('div.share', {}, fill);
   const given = make('span');
   const ledger = make('ol.ledger');
+  const entries = new Keyed(ledger, entryView);
+  const olderEntries = make('p.hint');
   const asOf = ageLabel();
   state.append(word, stateMore, asOf);
   gave.append(given, share);
@@ -44,6 +65,7 @@ export function peerView(act, model) {
     const became = ends.map(([n, how]) => `${count(n)} ${how}`).join(', ');
     const asked = `${plural(peer.requests, 'request')}${became && ': '}${became}`;
     facts(isUnread(peer) ? [['Id', peer.peerId]] : [
+      ['Advice', peer.advice],
       ['Id', peer.peerId],
       ['Address', peer.addresses.join(', ')],
       ['Agent', peer.agent],
@@ -58,20 +80,10 @@ export function peerView(act, model) {
           .join(', '),
       ],
     ]);
-    if (ledger.parentNode !== more) more.append(ledger);
-    ledger.replaceChildren(
-      ...peer.ledger
-        .slice(0, 12)
-        .map(e =>
-          make(
-            'li',
-            {},
-            make('time', { dateTime: e.when, title: moment(new Date(e.when)) }, hour(new Date(e.when))),
-            make('span', {}, reason(e.reason)),
-            make('span.num', { 'data-tone': e.amount < 0 ? 'bad' : 'plain' }, `${e.amount > 0 ? '+' : ''}${signed(e.amount)}`),
-          ),
-        ),
-    );
+    if (ledger.parentNode !== more) more.append(ledger, olderEntries);
+    entries.show(peer.ledger.slice(0, entriesShown).map((entry, place) => ({ ...entry, place })), entry => entry.place);
+    const older = peer.ledger.length - entriesShown;
+    text(olderEntries, older > 0 ? `and ${plural(older, 'older entry', 'older entries')}` : '');
     forgive.hidden = isOut() || !isResting();
     text(block, isOut() ? 'Unblock' : 'Block');
     text(protect, peer.protected ? 'Unprotect' : 'Protect');

@@ -4,6 +4,7 @@ import { Keyed, attribute, make, text } from './dom.js';
 import { bytes, count, plural } from './format.js';
 import { isEnded, listed, peerName, peerStatus } from './labels.js';
 import { chip } from './row.js';
+import { upToAnchor } from './scale.js';
 
 const stageNames = ['stored', 'quarantined', 'requested', 'missing'];
 const callersShown = 3;
@@ -26,6 +27,13 @@ export const isCounted = ({ stored, stages }) => stored > 0 || Boolean(stages);
 
 /** Returns the number of blocks by stage; undefined where it is unknown. */
 export const stagesOf = ({ stored, stages }) => stages ?? (isCounted({ stored }) ? { stored } : {});
+
+/** Explains the part of the bar that is not in the range; empty if the anchor is its last block. */
+export function describeAnchorLink({ toAnchor }) {
+  if (!toAnchor) return '';
+  const blocks = `${plural(toAnchor.total, 'block')} up to its anchor at block ${count(toAnchor.last)}`;
+  return `The bar includes ${blocks}, which are fetched first: ${count(toAnchor.stored)} stored.`;
+}
 
 /** Returns the largest shares, and those of banned or blocked peers. */
 export const selectShares = (rows, isUnfolded) => rows.filter((row, i) => isUnfolded || i < sharesShown || row.sanction);
@@ -80,7 +88,8 @@ export function rangeWork(bar) {
   const others = make('p.hint');
   const lost = make('p.hint');
   const shares = new Keyed(list, shareView);
-  const summary = make('div.work.summary', {}, legend, origin);
+  const link = make('p.link-up.quiet');
+  const summary = make('div.work.summary', {}, legend, origin, link);
   const peers = make('div.work', {}, list, others, lost);
   bar.append(...parts);
 
@@ -93,22 +102,24 @@ export function rangeWork(bar) {
     for (const part of parts) {
       const blocks = stages[part.dataset.stage];
       part.hidden = !blocks;
-      part.style.inlineSize = `${(blocks ?? 0) / range.total * 100}%`;
+      part.style.inlineSize = `${(blocks ?? 0) / upToAnchor(range).total * 100}%`;
     }
   }
 
   return {
     summary,
     peers,
-    update(range, model, { isOld, isUnfolded }) {
+    update(range, model, { isOld, isUnfolded, isFirst }) {
       summary.hidden = peers.hidden = range.state === 'unknown';
       if (summary.hidden) return;
       const hasSilo = !isEnded(range) && (Boolean(range.silo) || model.isCluster);
       text(origin, describeOrigin(range, hasSilo, isOld));
       showStages(range);
+      text(link, describeAnchorLink(range));
+      link.hidden = !range.toAnchor;
 
       // Of the ended ranges, only one at the top of the list shows its peers while it is folded.
-      const isListed = isUnfolded || !isEnded(range) || model.ranges[0]?.id === range.id;
+      const isListed = isUnfolded || !isEnded(range) || isFirst;
       const total = Math.max(1, range.shares.reduce((sum, share) => sum + share.blocks, 0));
       const excluded = new Map(model.peers.filter(peer => peerStatus(peer) === 'out').map(peer => [peer.peerId, peer.state]));
       const placeOf = share => (hasSilo ? describeShareSilo(share, model.verdict?.silos) : '');

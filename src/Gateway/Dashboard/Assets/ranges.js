@@ -4,13 +4,15 @@ import { rangeCommandsOf } from './access.js';
 import { attribute, make, text } from './dom.js';
 import { bytes, abbreviateIds, count, left, moment, percent, plural, rate, short } from './format.js';
 import { isCounted, rangeWork } from './range-work.js';
-import { actionButton, ageLabel, chip, runbookLink, showFacts, unfold } from './row.js';
+import { actionButton, ageLabel, chip, factList, runbookLink, unfold } from './row.js';
+import { upToAnchor } from './scale.js';
 import { isEnded, isStalled, nextStepOf, peerName, rangeName, rangeState, stateState, targetState } from './labels.js';
 
 /** act(verb, range) carries out pause, resume and cancel, and the next steps again and peer. */
 export function rangeView(act, model) {
   let range = null;
   let age = null;
+  let isFirst = false;
   const asOf = ageLabel();
   const word = chip();
   const title = make('span.name');
@@ -28,7 +30,7 @@ export function rangeView(act, model) {
   const steps = make('p.steps', {}, addPeer, runbook);
   const why = make('p.why');
   const work = rangeWork(bar);
-  const facts = make('dl.facts');
+  const facts = factList();
   const box = make('div.fold', {}, facts);
   pause.addEventListener('click', () => act(range.state === 'paused' ? 'resume' : 'pause', range));
   cancel.addEventListener('click', () => act('cancel', range));
@@ -38,11 +40,11 @@ export function rangeView(act, model) {
   const button = unfold(box, showDetail, title);
 
   function showDetail() {
-    work.update(range, model(), { isOld: age !== null, isUnfolded: !box.hidden });
+    work.update(range, model(), { isOld: age !== null, isUnfolded: !box.hidden, isFirst });
     if (box.hidden) return;
     const hash = text => short(text, 10, 6);
     const when = time => time && moment(new Date(time));
-    showFacts(facts, [
+    facts.show([
       ['Waiting for', range.missing.map(count).join('; ')],
       ['Linked', range.cursor === null || isEnded(range) ? '' : `down to ${count(range.cursor + 1)}`],
       [
@@ -79,13 +81,14 @@ export function rangeView(act, model) {
       box,
     ),
     update(item) {
-      ({ range } = item);
+      ({ range, isFirst } = item);
       const ended = isEnded(range);
       const isUnknown = range.state === 'unknown';
       age = isUnknown ? Infinity : model().ageOf('range', range.id);
       const isMoving = age === null && range.state === 'running' && !isStalled(range);
       asOf.show(this.root, age);
-      const done = percent(range.stored, range.total);
+      const whole = upToAnchor(range);
+      const done = percent(whole.stored, whole.total);
       const [tone, state, reason] = rangeState(range);
       const sentence = item.isRepeat ? 'Stalled for the same reason.' : abbreviateIds(reason);
       const name = rangeName(range);

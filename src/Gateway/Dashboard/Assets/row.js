@@ -1,7 +1,7 @@
 // Parts that several lists share: a row of a table that unfolds, pairs of facts, a chip.
 
-import { attribute, make, text } from './dom.js';
-import { asOf } from './format.js';
+import { Keyed, attribute, byId, make, text } from './dom.js';
+import { asOf, count, plural } from './format.js';
 
 /** A colored status label. */
 export function chip() {
@@ -53,12 +53,12 @@ export function unfold(box, update, ...children) {
  * columns: their names; actions: buttons of the second row; describe() gives the facts.
  */
 export function tableRow(columns, numeric, actions, describe) {
-  const facts = make('dl.facts');
+  const facts = factList();
   const more = make('div');
   const box = make('div.fold', {}, facts, more, make('p.buttons', {}, ...actions));
   const second = make('tr.second', { role: 'row' }, make('td', { role: 'cell', colSpan: columns.length }, box));
   const refresh = () => {
-    if (!second.hidden) describe({ facts: pairs => showFacts(facts, pairs), more });
+    if (!second.hidden) describe({ facts: facts.show, more });
   };
   const name = make('span.name');
   const below = make('span.sub');
@@ -83,25 +83,44 @@ export function plainRow(columns) {
   return { root: make('tbody', { role: 'rowgroup' }, make('tr', { role: 'row' }, ...cells)), cells, name, below };
 }
 
-/** Pairs of a name and a value; empty values are left out. */
-export function showFacts(list, pairs) {
-  const shown = pairs.filter(([, value]) => value);
-  if (list.shown === JSON.stringify(shown)) return;
-  list.shown = JSON.stringify(shown);
-  list.replaceChildren(...shown.map(([name, value]) => make('div', {}, make('dt', {}, name), make('dd', {}, value))));
+function factView([name]) {
+  const value = make('dd');
+  return { root: make('div', {}, make('dt', {}, name), value), update: ([, next]) => text(value, next) };
 }
 
-/** Collapses a long list, with a button to expand it. */
-export function shorten(line, button, least, changed) {
+/** A list of facts. show() takes pairs of a unique name and a value, and omits the empty values. */
+export function factList() {
+  const root = make('dl.facts');
+  const views = new Keyed(root, factView);
+  return Object.assign(root, { show: pairs => views.show(pairs.filter(([, value]) => value), ([name]) => name) });
+}
+
+/**
+ * Folds a long list, and counts the items that are not shown in the element `${id}-rest`. Returns fold(items, options), which
+ * returns the items to show. describe(hidden) may add a detail to the count. command lists the items that are not loaded.
+ * options: pinned, the number of leading items that should stay visible; unloaded, the number of further items in the service.
+ */
+export function shorten(id, least, changed, { describe = hidden => `${count(hidden.length)} more`, command } = {}) {
+  const label = make('span', { id: `${id}-hidden` });
+  const button = make('button.small', { id: `${id}-all`, type: 'button' });
+  const line = byId(`${id}-rest`);
   let isOpen = false;
+  line.append(label, button);
   button.addEventListener('click', () => {
     isOpen = !isOpen;
     changed();
   });
-  return (items, pinned = 0) => {
+  return (items, { pinned = 0, unloaded = 0 } = {}) => {
     const most = Math.max(least, Math.min(pinned, 2 * least));
-    line.hidden = items.length <= most + 1;
+    const isLong = items.length > most + 1;
+    const shown = isLong && !isOpen ? items.slice(0, most) : items;
+    const folded = shown.length < items.length && describe(items.slice(shown.length));
+    const absent = unloaded > 0 && `${plural(unloaded, 'other')} only in “${command}”`;
+    text(label, [folded, absent].filter(Boolean).join('; '));
     text(button, isOpen ? 'Show fewer' : 'Show all');
-    return isOpen || line.hidden ? items : items.slice(0, most);
+    label.hidden = !label.textContent;
+    button.hidden = !isLong;
+    line.hidden = label.hidden && button.hidden;
+    return shown;
   };
 }

@@ -13,6 +13,12 @@ function kindOf(range) {
 
 const order = ['missing', 'paused', 'stalled', 'running'];
 
+/** Returns a range extended by the heights up to its anchor, which it fetches and stores first. */
+export function upToAnchor({ toAnchor, ...range }) {
+  if (!toAnchor) return range;
+  return { ...range, last: toAnchor.last, stored: range.stored + toAnchor.stored, total: range.total + toAnchor.total };
+}
+
 /** Returns a chain's automatic ranges, in the form of listed ones. At the tip, each new block may be one, which is no gap. */
 export function automaticRanges({ chainId, state, stored, fetching }) {
   return (fetching?.ranges ?? [])

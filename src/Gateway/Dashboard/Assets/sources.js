@@ -29,15 +29,14 @@ function sourceView() {
 /** Returns the render function. */
 export function sourceTable(redraw) {
   const views = new Keyed(byId('sources'), sourceView, byId('source-head'));
-  const fold = shorten(byId('sources-rest'), byId('sources-all'), sourcesShown, redraw);
+  const fold = shorten('sources', sourcesShown, redraw);
   return model => {
     // Two sources may share a host and differ only in their path, so the position identifies a source.
     const rows = [...model.details.values()].flatMap(({ chain, sources }) => (chain.sources ?? sources).map(
       (source, i) => ({ chain, source, key: `${chain.chainId}/${i}`, age: model.ageOf('chain', chain.chainId) })));
     const used = rows.filter(row => !row.source.problem);
-    const shown = fold([...rows.filter(row => row.source.problem), ...used], rows.length - used.length);
+    const shown = fold([...rows.filter(row => row.source.problem), ...used], { pinned: rows.length - used.length });
     views.show(shown, row => row.key);
-    text(byId('sources-hidden'), `${count(rows.length - shown.length)} more`);
     const isCurrent = rows.every(row => row.age === null);
     text(byId('sources-sum'), isCurrent ? `${count(used.length)} of ${plural(rows.length, 'source')} in use` : '');
     byId('sources-section').hidden = rows.length === 0;

@@ -60,7 +60,7 @@ function streamView(end) {
 /** Returns the render function. end(stream) is the action of a row's button. */
 export function streamTable(end, redraw) {
   const views = new Keyed(byId('streams'), () => streamView(end), byId('stream-head'));
-  const few = shorten(byId('streams-rest'), byId('streams-all'), streamsShown, redraw);
+  const few = shorten('streams', streamsShown, redraw);
   return model => {
     const all = (model.streams?.items ?? []).toSorted(byLoad);
     const listAge = ageOfList(model);
@@ -71,7 +71,6 @@ export function streamTable(end, redraw) {
     byId('streams').hidden = all.length === 0;
     byId('streams-unknown').hidden = all.length > 0;
     byId('streams-partial').hidden = !model.streams?.isPartial;
-    text(byId('streams-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
     text(byId('streams-sum'), isCurrent && all.length > 0 && !model.streams.isPartial ? plural(all.length, 'open stream') : '');
   };
 }
