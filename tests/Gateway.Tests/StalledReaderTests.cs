@@ -1,11 +1,15 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Receipts;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Streaming.Listing;
+using OpSync.Gateway.Streaming.Receipts;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Gateway.Telemetry;
 using OpSync.SiloKit;
@@ -86,6 +90,40 @@ public sealed class StalledReaderTests : IDisposable
         Assert.Equal(0, _streams.Slots.Used);
         await AdvanceUntilAsync(() => _budget.Used == 0);
         Assert.False(stalled.Sending.IsCompleted);
+    }
+
+    [Fact]
+    public void Reader_of_a_large_record_is_evicted_only_after_it_has_stopped_reading_its_parts()
+    {
+        StalledReaders readers = new(static () => BlockBytes, _time);
+        OpenStream stream = Send(isRead: false).Stream;
+        using StalledReaders.Reader reader = readers.TryAdd(stream, Task.CompletedTask, BlockBytes)!;
+
+        _time.Advance(StalledReaders.EvictionAge);
+        stream.OnSentPart(1);
+        Assert.Null(readers.TryAdd(stream, Task.CompletedTask, BlockBytes));
+
+        _time.Advance(StalledReaders.EvictionAge);
+        using StalledReaders.Reader? next = readers.TryAdd(stream, Task.CompletedTask, BlockBytes);
+        Assert.True(reader.Evicted.IsCompleted);
+    }
+
+    [Fact]
+    public void Large_receipts_beyond_the_budget_are_kept_for_a_limited_number_of_streams()
+    {
+        ReceiptMemory memory = new(new CallerBudget(BlockBytes, BlockBytes), new CallerBudget(1, 1), Team);
+        ReceiptsBlockRef block = new(new BlockId(1, default), default);
+        Task<ReceiptsPage> call = Task.FromResult(new ReceiptsPage([new byte[BudgetBytes]]));
+
+        using (ReceiptBatch first = new([block], isUrgent: true, call, memory))
+        {
+            using ReceiptBatch second = new([block], isUrgent: true, call, memory);
+            Assert.NotNull(first.Find(block));
+            Assert.Null(second.Find(block));
+            Assert.Equal(ReceiptsFault.Unavailable, second.Failure?.Fault);
+        }
+
+        Assert.Equal(0, memory.LargeLists.Used);
     }
 
     private static ServedPage ReadPage() =>

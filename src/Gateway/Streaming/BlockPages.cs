@@ -118,7 +118,7 @@ internal sealed class BlockPages(
                     // The reservation of a stalled stream's receipts ends, so its page must not keep them.
                     bool mustRelease = MustYield() || (block.Receipts is not null && stream.HasStalledFor(StallTime));
                     long held = transfer.WriteRest is null ? bytes : bytes + BlockRecordEncoder.HeldBytes(block);
-                    if (mustRelease && _stalled.TryAdd(flush, held) is { } stalled) return stalled;
+                    if (mustRelease && _stalled.TryAdd(stream, flush, held) is { } stalled) return stalled;
                 }
 
                 stream.EndDelay();

@@ -41,9 +41,9 @@ internal sealed class ChainStream(
             CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping, stream.Ended);
         ChainFollower follower = followers.Of(query.ChainId);
         ChunkFetcher fetcher = new(query, stream.Id, follower, grains, time);
-        using ReceiptFetcher? receipts = query.Includes.NeedsReceipts
-            ? new ReceiptFetcher(query, chain.Spec, resources.ReceiptBudget, caller, follower, grains, time)
-            : null;
+        ReceiptMemory memory = new(resources.ReceiptBudget, resources.LargeLists, caller);
+        using ReceiptFetcher? receipts =
+            query.Includes.NeedsReceipts ? new ReceiptFetcher(query, chain.Spec, memory, follower, grains, time) : null;
         StreamCursor cursor = new(query, fetcher, follower, payloads, grains, time, receipts);
         RecordWriter records = new(context, chain, format, time);
 

@@ -1,3 +1,5 @@
+using OpSync.Gateway.Streaming.Listing;
+
 namespace OpSync.Gateway.Streaming;
 
 /// <summary>
@@ -16,24 +18,28 @@ internal sealed class StalledReaders(Func<long> bytesMax, TimeProvider time)
     /// <summary>Adds a reader. If the limit requires it, evicts the readers that have stalled for the longest time.</summary>
     /// <param name="flush">Completes when the caller has read the block.</param>
     /// <returns>An entry to dispose when the wait is over; null if there is no room yet.</returns>
-    public Reader? TryAdd(Task flush, long bytes)
+    public Reader? TryAdd(OpenStream stream, Task flush, long bytes)
     {
         lock (_lock)
         {
             long excess = _readers.Sum(static r => r.Bytes) + bytes - bytesMax();
-            while (excess > 0 && _readers is [var oldest, ..])
+            while (excess > 0 && _readers.Count > 0)
             {
-                if (time.GetElapsedTime(oldest.Since) < EvictionAge) return null;
-                _readers.RemoveAt(0);
+                if (_readers.Find(MayEvict) is not { } oldest) return null;
+                _readers.Remove(oldest);
                 excess -= oldest.Bytes;
                 oldest.Evict();
             }
 
-            Reader reader = new(this, flush, bytes, time.GetTimestamp());
+            Reader reader = new(this, stream, flush, bytes, time.GetTimestamp());
             _readers.Add(reader);
             return reader;
         }
     }
+
+    /// <summary>A caller that keeps reading the parts of a large record is never evicted, because it would start over.</summary>
+    private bool MayEvict(Reader reader) =>
+        time.GetElapsedTime(reader.Since) >= EvictionAge && reader.Stream.HasStalledFor(EvictionAge);
 
     private void Remove(Reader reader)
     {
@@ -41,9 +47,11 @@ internal sealed class StalledReaders(Func<long> bytesMax, TimeProvider time)
     }
 
     /// <summary>A stream that waits for its caller to read one block.</summary>
-    internal sealed class Reader(StalledReaders readers, Task flush, long bytes, long since) : IDisposable
+    internal sealed class Reader(StalledReaders readers, OpenStream stream, Task flush, long bytes, long since) : IDisposable
     {
         private readonly TaskCompletionSource _evicted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public OpenStream Stream => stream;
 
         public Task Flush => flush;
 

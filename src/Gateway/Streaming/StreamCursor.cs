@@ -278,8 +278,8 @@ internal sealed class StreamCursor(
 
     /// <summary>Returns true if no reorg can replace a block. Otherwise data sources may lack it for that reason.</summary>
     private async Task<bool> IsPermanentAsync(BlockId block, Proof proof) =>
-        proof.HasFinalizedAnchor || StreamBounds.IsUnfollowed(_heads!)
-        || (_heads!.Finalized is { } finalized && await follower.Forks.LinksAsync(block, finalized.Id));
+        proof.HasFinalizedAnchor || _heads!.State == FollowState.Off
+        || (_heads.Finalized is { } finalized && await follower.Forks.LinksAsync(block, finalized.Id));
 
     /// <summary>Compares the caller's last block with a trusted block.</summary>
     /// <returns>Null if the caller's block is on the same branch, or if that cannot be determined yet.</returns>

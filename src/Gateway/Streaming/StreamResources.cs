@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Options;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming.Receipts;
 
 namespace OpSync.Gateway.Streaming;
 
@@ -9,6 +10,9 @@ internal sealed class StreamResources(IOptionsMonitor<GatewaySettings> settings)
 {
     /// <summary>Separate from the budget for blocks, so that a stream's receipts never keep it from reserving a page.</summary>
     public CallerBudget ReceiptBudget { get; } = new(() => settings.CurrentValue.Limits.ReceiptBytes);
+
+    /// <inheritdoc cref="ReceiptMemory.LargeLists"/>
+    public CallerBudget LargeLists { get; } = new(total: 4, perCaller: 1);
 
     /// <summary>Separate from those of JSON-RPC, so that its calls do not queue behind streams.</summary>
     public BlockThreads Threads { get; } = new(() => settings.CurrentValue.RpcLimits.BlocksMax);

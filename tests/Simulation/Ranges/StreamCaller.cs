@@ -74,8 +74,9 @@ internal sealed class StreamCaller(StreamWorld world, string name, ChainStreamQu
         PayloadSource payloads = new(new GrainPayloadReader(grains), new Outages(Time), Time);
         ChainFollower follower = new(query.ChainId, grains, payloads, Time);
         ChunkFetcher fetcher = new(resumed, $"{name}/{++_connections}", follower, grains, Time);
-        ReceiptFetcher? receipts = query.Includes.NeedsReceipts
-            ? new ReceiptFetcher(resumed, world.Truth.Spec, world.ReceiptBudget, default, follower, grains, Time) : null;
+        ReceiptMemory memory = new(world.ReceiptBudget, LargeLists: new(total: 1, perCaller: 1), Caller: default);
+        ReceiptFetcher? receipts =
+            query.Includes.NeedsReceipts ? new ReceiptFetcher(resumed, world.Truth.Spec, memory, follower, grains, Time) : null;
         _connection = fetcher;
         _hasParent = resumed.Parent is not null;
         _lowestSent = _hasParent ? Next - 1 : Next;

@@ -50,13 +50,14 @@ internal sealed class OpenStream(
         }
     }
 
-    /// <summary>Counts a further part of the block that was sent last.</summary>
+    /// <summary>Counts a further part of the last block. The caller has read the previous one, so it has not stalled.</summary>
     public void OnSentPart(long bytes)
     {
         usage.CountBytes(bytes);
         TimeSpan age = Age;
         lock (_lock)
         {
+            if (_delay is (StreamDelays.Reader, _)) _delay = (StreamDelays.Reader, age);
             _bytes += bytes;
             _byteRate.Add((ulong)bytes, age);
         }
@@ -84,7 +85,7 @@ internal sealed class OpenStream(
         lock (_lock) _delay = null;
     }
 
-    /// <summary>Returns true if the caller has not read the last block for this long.</summary>
+    /// <summary>Returns true if the caller has not read the last block, or a part of it, for this long.</summary>
     public bool HasStalledFor(TimeSpan duration)
     {
         lock (_lock) return _delay is (StreamDelays.Reader, var since) && Age - since >= duration;

@@ -1,7 +1,7 @@
 using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Receipts;
-using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming.Rules;
 
 namespace OpSync.Gateway.Streaming.Receipts;
 
@@ -13,22 +13,21 @@ internal sealed class ReceiptBatch : IDisposable
     private readonly ReceiptsBlockRef[] _blocks;
     private readonly Dictionary<ReceiptsBlockRef, int> _indexes;
     private readonly bool _isUrgent;
-    private readonly CallerBudget _budget;
-    private readonly Caller _caller;
+    private readonly ReceiptMemory _memory;
     private readonly List<byte[]> _lists = [];   // of the first blocks
     private long _reservedBytes;
+    private bool _hasLargeList;
     private bool _isDisposed;
 
     /// <param name="isUrgent">
-    /// True if the first block is the stream's next one. Its receipts are then kept in any case, and their failure counts.
+    /// True if the first block is the stream's next one. Its receipts may then exceed the budget, and their failure counts.
     /// </param>
-    public ReceiptBatch(ReceiptsBlockRef[] blocks, bool isUrgent, Task<ReceiptsPage> call, CallerBudget budget, Caller caller)
+    public ReceiptBatch(ReceiptsBlockRef[] blocks, bool isUrgent, Task<ReceiptsPage> call, ReceiptMemory memory)
     {
         _blocks = blocks;
         _indexes = blocks.Index().ToDictionary(static b => b.Item, static b => b.Index);
         _isUrgent = isUrgent;
-        _budget = budget;
-        _caller = caller;
+        _memory = memory;
         Arrival = ReceiveAsync(call);
         Arrival.Ignore();
     }
@@ -74,8 +73,10 @@ internal sealed class ReceiptBatch : IDisposable
         lock (_lock)
         {
             _isDisposed = true;
-            _budget.Return(_caller, _reservedBytes);
+            _memory.Bytes.Return(_memory.Caller, _reservedBytes);
             _reservedBytes = 0;
+            if (_hasLargeList) _memory.LargeLists.Return(_memory.Caller, 1);
+            _hasLargeList = false;
         }
     }
 
@@ -112,12 +113,20 @@ internal sealed class ReceiptBatch : IDisposable
             if (_isDisposed) return;
             foreach (byte[] list in lists)
             {
-                if (!_budget.TryTake(_caller, list.Length)) break;
+                if (!_memory.Bytes.TryTake(_memory.Caller, list.Length)) break;
                 _reservedBytes += list.Length;
                 _lists.Add(list);
             }
 
             if (_lists.Count > 0 || !_isUrgent) return;
+            bool isLarge = lists[0].Length > PageSize.Smallest.Bytes;
+            _hasLargeList = isLarge && _memory.LargeLists.TryTake(_memory.Caller, 1);
+            if (isLarge && !_hasLargeList)
+            {
+                Failure = (ReceiptsFault.Unavailable, "other streams hold the gateway's memory for receipts");
+                return;
+            }
+
             _lists.Add(lists[0]);
             IsReserved = false;
         }

@@ -7,7 +7,6 @@ using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
-using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming.Rules;
 
 namespace OpSync.Gateway.Streaming.Receipts;
@@ -20,9 +19,8 @@ namespace OpSync.Gateway.Streaming.Receipts;
 /// </code>
 /// Receipts are matched by block hash and receipts root, so headers that were read ahead on a dead branch only waste a call.
 /// </remarks>
-/// <param name="budget">Bounds the receipts that have arrived and are not sent yet.</param>
 internal sealed class ReceiptFetcher(
-    ChainStreamQuery query, ChainSpec chain, CallerBudget budget, Caller caller, ChainFollower follower, IGrainFactory grains,
+    ChainStreamQuery query, ChainSpec chain, ReceiptMemory memory, ChainFollower follower, IGrainFactory grains,
     TimeProvider time) : IDisposable
 {
     private const int BatchesMax = 3;
@@ -68,7 +66,7 @@ internal sealed class ReceiptFetcher(
 
     private int BatchLength => _averageBytes is { } average
         ? (int)Math.Clamp(
-            Math.Max(budget.SpareOf(caller) / SpareDivisor, BatchBytesMin) / average, 1, GetReceiptsRequest.BlocksMax)
+            Math.Max(memory.Spare / SpareDivisor, BatchBytesMin) / average, 1, GetReceiptsRequest.BlocksMax)
         : FirstBatchLength;
 
     /// <summary>Returns the leading blocks of a page whose receipts are available, with those receipts.</summary>
@@ -139,7 +137,7 @@ internal sealed class ReceiptFetcher(
             }
 
             Task<ReceiptsPage> call = follower.ReadReceiptsAsync(new StreamReceiptsRequest(some, query.Caller, isHistory));
-            _batches.Add(new ReceiptBatch(some, isUrgent, call, budget, caller));
+            _batches.Add(new ReceiptBatch(some, isUrgent, call, memory));
         }
     }
 
@@ -147,7 +145,7 @@ internal sealed class ReceiptFetcher(
     private async Task ReadAheadAsync(ServedBlock[] page, ulong last)
     {
         ulong first = Math.Max(page[^1].Block.Number, _scannedTo) + 1;
-        if (Room <= 0 || first > last || first - page[0].Block.Number > DistanceMax || budget.SpareOf(caller) <= 0) return;
+        if (Room <= 0 || first > last || first - page[0].Block.Number > DistanceMax || memory.Spare <= 0) return;
         ulong length = (ulong)Math.Min(Room * BatchLength, ScanLengthMax);
         CanonicalHeaderList stored =
             await grains.GetReader(query.ChainId).GetHeaders(new BlockRange(first, Math.Min(last, first + length - 1)));
