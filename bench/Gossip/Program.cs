@@ -14,7 +14,7 @@ const string Usage = """
            chains CHAINS SILOS,... BLOCK-SECONDS SECONDS CONTAINER-MIB [OPSYNC...]   a cluster, such as 12 1,3 2 20 512
            soak CHAINS BLOCK-SECONDS MINUTES CONTAINER-MIB [OPSYNC]   with receipts and pruning, such as 100 2 60 1024
            scale RUNS [GROUP,...|all] OPSYNC [OPSYNC]   streams and backfills, in alternating runs; the groups are
-               streams, followers, backfill, tip, restart, sqlite, distant, endpoint and gzip
+               streams, followers, backfill, tip, restart, sqlite, distant, endpoint, gzip and indexer
            memory BLOCKS,... [OPSYNC]   memory after streaming this many small blocks, such as 100000,1000000
            locks CHAINS DAYS [OPSYNC...]   locks per query with many partitions, such as 12 365
     modes:

@@ -11,9 +11,13 @@ namespace OpSync.Bench.Gossip.Scale;
 /// <summary>A chain whose blocks are kept as the results of <c>eth_getBlockByNumber</c>.</summary>
 internal sealed class EndpointChain
 {
+    /// <summary>See <see cref="SampleChainOptions.BlockBytes"/>.</summary>
+    private const int BytesPerTransaction = 500;
+
     private readonly ChainSpec _spec;
     private readonly List<Hash32> _hashes;
     private readonly Dictionary<string, byte[]> _results = [];
+    private readonly Dictionary<string, (ulong Height, byte[] Json)> _receipts = [];
 
     private EndpointChain(ChainSpec spec)
     {
@@ -33,6 +37,24 @@ internal sealed class EndpointChain
             RecentBlocks.InvalidateSignatures(payload);
             chain.Link(payload);
             chain.Add(payload, RecentBlocks.ToJson(sample with { Ssz = payload.ToSsz(sample.Facts.Version) }));
+        }
+
+        return chain;
+    }
+
+    /// <summary>Returns a chain with receipts. Its signatures are valid, because receipts include the sender.</summary>
+    public static EndpointChain WithReceipts(int transactions, ulong blocks)
+    {
+        SampleChain samples = new(new SampleChainOptions { BlockBytes = transactions * BytesPerTransaction, HasReceipts = true });
+        EndpointChain chain = new(samples.Spec);
+        var encoded = samples.Blocks(blocks).AsParallel().AsOrdered().Select(sample => (
+            sample.Facts.Id,
+            Block: SampleJson.Block(RecentBlocks.Read(sample), isFull: true),
+            Receipts: SampleJson.Receipts(RecentBlocks.Read(sample), samples.Spec)));
+        foreach ((BlockId id, byte[] block, byte[] receipts) in encoded)
+        {
+            chain.Add(id, block);
+            foreach (string key in KeysOf(id)) chain._receipts[key] = (id.Number, receipts);
         }
 
         return chain;
@@ -73,6 +95,9 @@ internal sealed class EndpointChain
     /// <summary>Returns a block by its hash or hexadecimal number, or null.</summary>
     public byte[]? FindJson(string key) => _results.GetValueOrDefault(key);
 
+    /// <summary>Returns a block's height and receipts by its hash or hexadecimal number, or null.</summary>
+    public (ulong Height, byte[] Json)? FindReceipts(string key) => _receipts.TryGetValue(key, out var found) ? found : null;
+
     /// <summary>Returns the settings of a chain that can fetch these ranges from an endpoint.</summary>
     /// <param name="rollup">The file to write the rollup config to.</param>
     public JsonObject ToSettings(string rollup, IEnumerable<BlockRange> ranges, Uri endpoint)
@@ -84,7 +109,7 @@ internal sealed class EndpointChain
             ["rollup"] = rollup,
             ["anchors"] = string.Join(',', ranges.Select(r => $"{r.Last}:{_hashes[(int)r.Last]}")),
             ["endpoints"] = $"{endpoint}",
-            ["receipts"] = "none",
+            ["receipts"] = _receipts.Count > 0 ? "all" : "none",
         };
     }
 
@@ -97,10 +122,13 @@ internal sealed class EndpointChain
         payload.BlockHash = payload.ComputeBlockHash(_spec.VersionAt(payload.Timestamp));
     }
 
-    private void Add(ExecutionPayload payload, byte[] result)
+    private void Add(ExecutionPayload payload, byte[] result) => Add(new BlockId(payload.BlockNumber, payload.BlockHash), result);
+
+    private void Add(BlockId block, byte[] result)
     {
-        _hashes.Add(payload.BlockHash);
-        _results[$"0x{payload.BlockNumber:x}"] = result;
-        _results[$"{payload.BlockHash}"] = result;
+        _hashes.Add(block.Hash);
+        foreach (string key in KeysOf(block)) _results[key] = result;
     }
+
+    private static string[] KeysOf(BlockId block) => [$"0x{block.Number:x}", $"{block.Hash}"];
 }

@@ -13,6 +13,7 @@ internal enum FigureGroups
     Distant = 1 << 6,
     Endpoint = 1 << 7,
     Gzip = 1 << 8,
+    Indexer = 1 << 9,
     Cluster = Streams | Followers | Backfill | Tip | Restart,
-    All = Cluster | Sqlite | Distant | Endpoint | Gzip,
+    All = Cluster | Sqlite | Distant | Endpoint | Gzip | Indexer,
 }

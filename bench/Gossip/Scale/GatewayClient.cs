@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace OpSync.Bench.Gossip.Scale;
@@ -74,9 +75,21 @@ internal sealed class GatewayClient : IDisposable
             throw new IOException($"Block {number} has the status {response.StatusCode}. Expected {expected}.");
     }
 
+    /// <summary>Sends a request, and returns the response once its headers have arrived.</summary>
+    public Task<HttpResponseMessage> GetAsync(string path) => _http.GetAsync(path, HttpCompletionOption.ResponseHeadersRead);
+
+    /// <summary>Calls a JSON-RPC method of the old chain, and returns the whole response.</summary>
+    public async Task<JsonDocument> CallAsync(string method, params object[] parameters)
+    {
+        using HttpResponseMessage response =
+            await _http.PostAsJsonAsync($"/rpc/{OldChain}", new { jsonrpc = "2.0", id = 1, method, @params = parameters });
+        await RequireSuccessAsync(response);
+        return await JsonDocument.ParseAsync(await response.Content.ReadAsStreamAsync());
+    }
+
     public void Dispose() => _http.Dispose();
 
-    private static async Task RequireSuccessAsync(HttpResponseMessage response)
+    public static async Task RequireSuccessAsync(HttpResponseMessage response)
     {
         if (response.IsSuccessStatusCode) return;
         throw new IOException($"{response.RequestMessage?.RequestUri} failed: {await response.Content.ReadAsStringAsync()}");
@@ -85,8 +98,7 @@ internal sealed class GatewayClient : IDisposable
     private async Task<SszStream> OpenAsync(StreamRoute route, string chain, ulong from, string query)
     {
         string path = route == StreamRoute.Blocks ? "blocks" : "stream";
-        HttpResponseMessage response = await _http.GetAsync(
-            $"/v1/chains/{chain}/{path}?format=ssz&from={from}{query}", HttpCompletionOption.ResponseHeadersRead);
+        HttpResponseMessage response = await GetAsync($"/v1/chains/{chain}/{path}?format=ssz&from={from}{query}");
         await RequireSuccessAsync(response);
         return new SszStream(await response.Content.ReadAsStreamAsync(), route, from);
     }

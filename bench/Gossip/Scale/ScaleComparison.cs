@@ -32,6 +32,8 @@ internal static class ScaleComparison
             (FigureGroups.Distant, SingleProcessRun.MeasureDistantPeerAsync),
             (FigureGroups.Endpoint, SingleProcessRun.MeasureEndpointAsync),
             (FigureGroups.Gzip, SingleProcessRun.MeasureGzipAsync),
+            (FigureGroups.Indexer, new IndexerRun(transactions: 7, unit: 512).MeasureAsync),
+            (FigureGroups.Indexer, new IndexerRun(transactions: 150, unit: 64).MeasureAsync),
         ];
         Figures[] results = Array.ConvertAll(programs, static program => new Figures(program));
         int failures = 0;
