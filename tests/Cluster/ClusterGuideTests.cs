@@ -17,16 +17,16 @@ public sealed partial class ClusterGuideTests(ClusterFixture fixture, ITestOutpu
     {
         Skip.UnlessTool("curl");
         Skip.UnlessTool("jq");
-        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "cluster.md"));
-        Match[] steps = [.. ConsoleBlock().Matches(page).SelectMany(static block => Step().Matches(block.Groups[1].Value))];
-        Assert.True(steps.Length >= CommandsMin, $"Found only {steps.Length} commands.");
+        Skip.UnlessTool("duckdb");
+        IReadOnlyList<GuideStep> steps = ClusterGuide.Steps;
+        Assert.True(steps.Count >= CommandsMin, $"Found only {steps.Count} commands.");
         using GuidePrograms programs = new();
-        string[] followers = await Task.WhenAll(
-            programs.BuildCSharpAsync(CodeOf(page, "csharp")), programs.BuildTypeScriptAsync(CodeOf(page, "ts")));
+        string[] built = await Task.WhenAll(
+            programs.BuildCSharpAsync(ClusterGuide.CodeOf("csharp")), programs.CheckTypeScriptAsync(ClusterGuide.CodeOf("ts")));
         await using IsolatedShell shell = await IsolatedShell.StartAsync(await fixture.Postgres.CreateDatabaseAsync());
-        List<(string, string)> commands = [.. steps.Select(static s => (s.Groups["command"].Value, s.Groups["output"].Value))];
-        commands.Insert(IndexAfter(steps, "api()"), ("! api chains/smaple", "...no-such-chain..."));
-        commands.InsertRange(IndexAfter(steps, "opsync stream"), followers.Select(f => (f, CodeOf(page, "text"))));
+        List<GuideStep> commands = [new($"cp '{built[1]}' .", ""), .. steps];
+        InsertAfter(commands, "api()", new GuideStep("! api chains/smaple", "...no-such-chain..."));
+        InsertAfter(commands, "opsync stream", new GuideStep(built[0], ClusterGuide.CodeOf("text")));
 
         foreach ((string command, string documented) in commands)
         {
@@ -41,11 +41,8 @@ public sealed partial class ClusterGuideTests(ClusterFixture fixture, ITestOutpu
         }
     }
 
-    private static int IndexAfter(Match[] steps, string command) =>
-        1 + steps.Index().First(step => step.Item.Value.StartsWith($"$ {command}", StringComparison.Ordinal)).Index;
-
-    private static string CodeOf(string page, string language) => Assert.Single(
-        Regex.Matches(page, $"^```{language}\n(.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)).Groups[1].Value;
+    private static void InsertAfter(List<GuideStep> steps, string command, GuideStep step) =>
+        steps.Insert(1 + steps.Index().First(s => s.Item.Command.StartsWith(command, StringComparison.Ordinal)).Index, step);
 
     /// <summary>In the guide, "..." stands for any text, and lines may be wrapped differently.</summary>
     private static bool Matches(string documented, string actual)
@@ -58,10 +55,4 @@ public sealed partial class ClusterGuideTests(ClusterFixture fixture, ITestOutpu
 
     [GeneratedRegex(@"\s+")]
     private static partial Regex Whitespace();
-
-    [GeneratedRegex(@"^```console\n(.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex ConsoleBlock();
-
-    [GeneratedRegex(@"^\$ (?<command>.+)\n(?<output>(?:(?!\$ ).*\n)*)", RegexOptions.Multiline)]
-    private static partial Regex Step();
 }

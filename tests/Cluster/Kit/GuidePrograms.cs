@@ -5,12 +5,13 @@ using Xunit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>Builds the guide's programs in a directory outside the solution. Each method returns the command to run.</summary>
+/// <summary>Builds the guide's programs in a directory outside the solution.</summary>
 internal sealed class GuidePrograms : IDisposable
 {
     private readonly TempDirectory _temp = new();
 
     /// <summary>The packed client is the only package source, so the build fails if it has a dependency.</summary>
+    /// <returns>The command that runs the program.</returns>
     public async Task<string> BuildCSharpAsync(string code)
     {
         string configuration = typeof(OpSyncClient).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
@@ -44,14 +45,16 @@ internal sealed class GuidePrograms : IDisposable
         return $"dotnet '{project}/out/follow.dll'";
     }
 
-    public async Task<string> BuildTypeScriptAsync(string code)
+    /// <summary>Checks the types, which Node.js ignores.</summary>
+    /// <returns>The path of the program.</returns>
+    public async Task<string> CheckTypeScriptAsync(string code)
     {
         string packages = await JsEnvironment.RequireAsync("typescript", "Cluster");
-        await File.WriteAllTextAsync(_temp["follow.mts"], code);
+        await File.WriteAllTextAsync(_temp["indexer.mts"], code);
         await RunAsync(
             packages, "node", "node_modules/typescript/bin/tsc", "--strict", "--skipLibCheck", "--target", "esnext",
-            "--lib", "esnext", "--module", "nodenext", "--types", "node", _temp["follow.mts"]);
-        return $"node '{_temp["follow.mjs"]}'";
+            "--lib", "esnext", "--module", "nodenext", "--types", "node", "--noEmit", _temp["indexer.mts"]);
+        return _temp["indexer.mts"];
     }
 
     public void Dispose() => _temp.Dispose();

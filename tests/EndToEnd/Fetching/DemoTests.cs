@@ -58,7 +58,9 @@ public sealed class DemoTests
             Assert.Equal(
                 Enumerable.Range(1, 1_010),
                 streamed.TrimEnd().Split('\n').Select(static record => (int)JsonNode.Parse(record)!["block"]!["number"]!));
-            string stream = $"'{string.Join("' '", Opsync.Command)}' stream --gateway {line} --from 1 --format header";
+            Assert.All(streamed.TrimEnd().Split('\n'), static r => Assert.Single(JsonNode.Parse(r)!["logs"]!.AsArray()));
+            string stream =
+                $"'{string.Join("' '", Opsync.Command)}' stream --gateway {line} --from 1 --format header --include logs";
             Assert.Equal(streamed, await RunShellAsync($"set -o pipefail; {stream} | {blocks}"));
             Opsync.Result typo = await Opsync.RunAsync("stream", "--gateway", line, "--chain", "dmeo", "--from", "1");
             Assert.Contains("'opsync status' lists the chains", typo.ExpectExit(2).Error, StringComparison.Ordinal);
