@@ -103,9 +103,10 @@ public sealed class OddInputTests
     /// <summary>Creates the resources that paths refer to, and returns valid values by name.</summary>
     private static async Task<Dictionary<string, JsonNode>> PrepareAsync(TestGateway gateway, int port)
     {
-        await gateway.FillAsync(1, 3);
+        await gateway.World.AddAsync(ScriptedPeer.Lacking("honest", static number => number > TestChain.Last));
+        string range = await gateway.PostRangeAsync(1, 3);
+        await gateway.CompleteAsync(range);
         string hash = TestChain.Right.HashAt(2).ToString();
-        string range = (string)(await gateway.GetAsync("/v1/ranges"))["items"]![0]!["id"]!;
         string engine = $"http://127.0.0.1:{port}";
         await gateway.PostAsync(
             "/v1/nodes", $$"""{"name":"n","chain":"samples","engine":"{{engine}}"}""", HttpStatusCode.Created);
