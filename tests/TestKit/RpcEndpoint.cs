@@ -70,6 +70,9 @@ public sealed class RpcEndpoint : IAsyncDisposable
     /// <summary>Overrides a method's response with <c>"result":...</c> or <c>"error":...</c>. Null selects the default.</summary>
     public Func<string, string?> Method { get; set; } = static _ => null;
 
+    /// <summary>The height that <c>eth_blockNumber</c> returns. A client reports 0 until its first sync has completed.</summary>
+    public ulong Head { get; set; }
+
     /// <summary>Returns a block's receipts as JSON by block hash, or null.</summary>
     public Func<string, byte[]?> Receipts { get; set; } = static _ => null;
 
@@ -250,6 +253,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
         body.Write(method switch
         {
             "eth_chainId" => Encoding.ASCII.GetBytes($"\"0x{_chainId:x}\""),
+            "eth_blockNumber" => Encoding.ASCII.GetBytes($"\"0x{Head:x}\""),
             "eth_subscribe" => "\"0x1\""u8,
             "web3_clientVersion" => "\"scripted/v1\""u8,
             "eth_getBlockReceipts" => Receipts(call.GetProperty("params")[0].GetString()!) ?? "null"u8,

@@ -4,13 +4,33 @@ using OpSync.Codec.Receipts;
 
 namespace OpSync.Contracts.Fetching;
 
-/// <summary>Requests the receipts of blocks from an execution client. The response is a <see cref="ReceiptsResponse"/>.</summary>
+/// <summary>
+/// Requests the receipts of blocks from an execution client. The response is a <see cref="ReceiptsResponse"/>, or for the first
+/// block a <see cref="ReceiptsDenial"/> or <see cref="OversizedReceipts"/>.
+/// </summary>
 /// <param name="Blocks">The blocks, at most <see cref="BlocksMax"/>.</param>
 [GenerateSerializer, Immutable, Alias("opsync.receipts-question")]
 public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blocks) : PeerRequest
 {
     /// <summary>Maximum number of blocks per request.</summary>
     public const int BlocksMax = 128;
+
+    /// <summary>Maximum size of one block's receipts as JSON. 60 million gas buy about 50 MB.</summary>
+    public const int JsonBytesMax = 64 << 20;
+
+    /// <summary>Maximum size of one block's receipts as a <see cref="ReceiptList"/>. 60 million gas buy about 7.5 MB.</summary>
+    public const int ListBytesMax = 16 << 20;
+
+    /// <summary>True to wait longer for the data source's rate limit, so that bulk requests cannot crowd this one out.</summary>
+    [Id(1)]
+    public bool IsUrgent { get; init; }
+
+    /// <summary>
+    /// True to determine the data source's head first, so that "not found" can become a <see cref="ReceiptsDenial"/>. Only for a
+    /// request of one block.
+    /// </summary>
+    [Id(2)]
+    public bool ChecksHead { get; init; }
 
     /// <inheritdoc/>
     public override ulong Height => Blocks[0].Block.Number;
@@ -56,6 +76,16 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
             hasAny ? new ReceiptsResponse(found) : null);
     }
 
+    /// <summary>Turns "not found" into a denial if the data source had reached the block's height.</summary>
+    /// <param name="head">Its head before the request. A syncing client may pass the height right after it responded.</param>
+    public PeerResponse WithDenial(PeerResponse response, ulong head)
+    {
+        if (!ChecksHead || response.Outcome != FetchOutcome.NotFound) return response;
+        return head >= Height
+            ? response with { Value = new ReceiptsDenial() }
+            : response with { Problem = $"its head is block {head}" };
+    }
+
     private int Find(Receipt[] receipts, int from, int count)
     {
         Hash32 root = ReceiptList.ComputeRoot(receipts, hasNonces: true);
@@ -77,3 +107,11 @@ public readonly record struct ReceiptsBlockRef([property: Id(0)] BlockId Block, 
 /// </param>
 [GenerateSerializer, Immutable, Alias("opsync.receipts-found")]
 public sealed record ReceiptsResponse([property: Id(0)] byte[]?[] Lists);
+
+/// <summary>The data source has passed the block's height and does not serve its receipts, so a retry would not help.</summary>
+[GenerateSerializer, Immutable, Alias("opsync.receipts-denial")]
+public sealed record ReceiptsDenial;
+
+/// <summary>The response for the block alone exceeds <see cref="GetReceiptsRequest.JsonBytesMax"/>.</summary>
+[GenerateSerializer, Immutable, Alias("opsync.oversized-receipts")]
+public sealed record OversizedReceipts;

@@ -8,7 +8,7 @@ namespace OpSync.Contracts.Receipts;
 /// Reads the receipts of one chain's stored blocks. Receipts are stored alongside the blocks; missing ones are requested from
 /// execution clients and RPC endpoints and verified against the headers. Stateless; keyed by chain id.
 /// </summary>
-[Alias("opsync.IReceiptReaderGrain"), Version(2)]
+[Alias("opsync.IReceiptReaderGrain"), Version(3)]
 public interface IReceiptReaderGrain : IGrainWithIntegerKey
 {
     /// <summary>
@@ -52,7 +52,9 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
 /// <summary>A stream's request for receipts.</summary>
 /// <param name="Blocks">In ascending order, at most <see cref="GetReceiptsRequest.BlocksMax"/>.</param>
 /// <param name="Caller">Name of the stream's token. Download slots are shared equally between callers.</param>
-/// <param name="IsHistory">False if the stream has caught up, and these are the latest blocks of its head.</param>
+/// <param name="IsHistory">
+/// False if the stream has caught up with its head. It then does not queue behind the same caller's other streams.
+/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.stream-receipts-request")]
 public sealed record StreamReceiptsRequest(
     [property: Id(0)] ReceiptsBlockRef[] Blocks, [property: Id(1)] string Caller, [property: Id(2)] bool IsHistory);

@@ -23,8 +23,11 @@ internal sealed record RpcError(int Code, string Message)
     /// <summary>A transient error. Clients retry on this code, whereas -32000 makes them abandon a filter.</summary>
     public static RpcError TryAgain(string reason) => new(-32603, $"{reason}; try again");
 
-    /// <summary>A block below the retained history. The code and the first phrase are those of execution-apis.</summary>
-    public static RpcError Pruned(ulong number) => new(4444, $"pruned history unavailable: block {number} is not retained");
+    /// <summary>A block below the retained history.</summary>
+    public static RpcError Pruned(ulong number) => PrunedHistory($"block {number} is not retained");
+
+    /// <summary>Data that a retry will not return either. The code and the first phrase are those of execution-apis.</summary>
+    public static RpcError PrunedHistory(string reason) => new(4444, $"pruned history unavailable: {reason}");
 
     /// <summary>More than <see cref="RpcLimits.ResponseBytesMax"/>.</summary>
     public static RpcError TooLarge { get; } = new(-32003, "response too large");

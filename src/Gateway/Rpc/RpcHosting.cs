@@ -43,6 +43,7 @@ public static class RpcHosting
         services.AddSingleton<BlockResolver>();
         services.AddSingleton<OldTransactions>();
         services.AddSingleton<RecentTransactions>();
+        services.AddSingleton<ReceiptErrors>();
         services.AddSingleton<BlockLogs>();
         services.AddSingleton<DepositReceipts>();
         services.AddSingleton<LogSearch>();

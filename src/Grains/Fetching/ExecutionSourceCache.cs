@@ -12,12 +12,16 @@ internal sealed class ExecutionSourceCache(IGrainFactory grains, ulong chainId, 
     private PeerKey[] _clients = [];
     private long? _refreshedAt;
 
+    /// <summary>All data sources that the chain listed at the last refresh, whether available or not.</summary>
+    public IReadOnlyList<PeerKey> Listed { get; private set; } = [];
+
     /// <summary>Returns the clients and endpoints in the operator's order of preference.</summary>
     public async Task<IReadOnlyList<PeerKey>> FindAsync()
     {
         if (_refreshedAt is { } before && time.GetElapsedTime(before) < RefreshInterval) return _clients;
         ChainReport chain = await grains.GetChain(chainId).GetReport();
         _refreshedAt = time.GetTimestamp();
+        Listed = [.. chain.SourceIds.Select(static id => new PeerKey(id))];
         return _clients =
         [
             .. chain.AvailablePeers.Where(static o => IsExecution(o.Peer.Value))
@@ -26,5 +30,6 @@ internal sealed class ExecutionSourceCache(IGrainFactory grains, ulong chainId, 
         ];
     }
 
-    private static bool IsExecution(string id) => EndpointKey.Is(id) || ExecutionKey.Is(id) || NodeSourceKey.Is(id);
+    /// <summary>Returns true for the key of an execution client, a node of the fleet or an RPC endpoint.</summary>
+    public static bool IsExecution(string id) => EndpointKey.Is(id) || ExecutionKey.Is(id) || NodeSourceKey.Is(id);
 }

@@ -28,6 +28,9 @@ public sealed class ChainRegistry : IBlockStores, ITrieStores
     public IEnumerable<PeerKey> EndpointsOf(ulong chainId) =>
         _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Options.Endpoints.Select(static e => e.Key) : [];
 
+    public IEnumerable<PeerKey> ConfiguredSourcesOf(ulong chainId) =>
+        _chains.GetValueOrDefault(chainId)?.Options.ConfiguredSourceIds.Select(static id => new PeerKey(id)) ?? [];
+
     public RetentionPolicy? ReceiptRetentionOf(ulong chainId) =>
         _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Options.Receipts : RetentionPolicy.Nothing;
 

@@ -131,6 +131,7 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
     private static async Task<PeerResponse> GetReceiptsAsync(
         EthPeer peer, GetReceiptsRequest request, ReadReservation reservation, CancellationToken cancellationToken)
     {
+        ulong head = peer.Range.Latest;
         Hash32[] hashes = [.. request.Blocks.Select(static b => b.Block.Hash)];
         using EthReply reply = await peer.GetReceiptsAsync(hashes, request.TimeLimit, cancellationToken).ConfigureAwait(false);
         if (reply is not { Outcome: EthOutcome.Ok, Items: { } items }) return new PeerResponse(FetchOutcomes.From(reply.Outcome));
@@ -145,7 +146,7 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
         ReadOnlyMemory<byte>[] lists = [.. Enumerable.Range(0, items.Count).Select(i => items[i])];
         long missing = lists.Sum(static l => (long)l.Length) - reservation.Lease.Count;
         if (missing > 0) await reservation.ExtendAsync((int)missing, cancellationToken).ConfigureAwait(false);
-        return FetchOutcomes.From(request.Check(lists));
+        return request.WithDenial(FetchOutcomes.From(request.Check(lists)), head);
     }
 
     private async Task<PeerResponse> GetBlocksAsync(

@@ -25,8 +25,33 @@ internal enum ReceiptFetchMethod
 /// <summary>Requests receipts and transaction locations from an RPC endpoint.</summary>
 internal static class RpcReceipts
 {
+    /// <summary>
+    /// Maximum wait of an urgent request for the rate limit. Other requests reserve at most <see cref="RpcSyncClient.WaitMax"/>
+    /// ahead, so an urgent one is sent right after them.
+    /// </summary>
+    private static readonly TimeSpan UrgentWaitMax = TimeSpan.FromSeconds(2);
+
+    private static readonly PeerResponse Oversized = new(FetchOutcome.Failed, new OversizedReceipts());
+
     /// <summary>Requests receipts and converts them to the format that execution clients exchange.</summary>
     public static async Task<PeerResponse> FetchAsync(
+        RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        if (!request.ChecksHead)
+            return await FetchByAnyMethodAsync(client, request, budget, cancellationToken).ConfigureAwait(false);
+        (RpcBlocks responses, _) = await client.SendSomeAsync(
+            [RpcSyncClient.Call(0, "eth_blockNumber", "")], WaitMaxOf(request), budget, cancellationToken).ConfigureAwait(false);
+        using RpcBlocks disposed = responses;
+        JsonElement result = default;
+        if ((responses.Problem ?? responses.Read(0, out result)) is { } problem) return ToFailure(problem);
+        if (result.Number() is not { } head) return ToFailure(new CallProblem("the eth_blockNumber response is invalid"));
+        PeerResponse response = await FetchByAnyMethodAsync(client, request, budget, cancellationToken).ConfigureAwait(false);
+        return response.Outcome == FetchOutcome.Unsupported
+            ? response with { Value = new ReceiptsDenial() }
+            : request.WithDenial(response, head);
+    }
+
+    private static async Task<PeerResponse> FetchByAnyMethodAsync(
         RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
     {
         while (true)
@@ -75,8 +100,10 @@ internal static class RpcReceipts
                 i, "eth_getBlockReceipts",
                 method == ReceiptFetchMethod.ByHash ? $"\"{b.Block.Hash}\"" : Quantity(b.Block.Number))),
         ];
-        (RpcBlocks responses, int count) = await client.SendSomeAsync(calls, budget, cancellationToken).ConfigureAwait(false);
+        (RpcBlocks responses, int count) = await client.SendSomeAsync(calls, WaitMaxOf(request), budget, cancellationToken)
+            .ConfigureAwait(false);
         using RpcBlocks disposed = responses;
+        if (count == 1 && ReferenceEquals(responses.Problem, JsonRpcClient.TooLarge)) return Oversized;
         if (responses.Problem is { } batchProblem) return ToFailure(batchProblem);
 
         // A call's ID is the index of its block. Failed calls leave an empty list, so that the others keep their index.
@@ -100,7 +127,9 @@ internal static class RpcReceipts
     {
         Hash32[] transactions;
         string blockCall = RpcSyncClient.Call(0, "eth_getBlockByHash", $"\"{request.Blocks[0].Block.Hash}\",false");
-        using (RpcBlocks block = await client.SendAsync([blockCall], budget, cancellationToken).ConfigureAwait(false))
+        (RpcBlocks block, _) = await client.SendSomeAsync([blockCall], WaitMaxOf(request), budget, cancellationToken)
+            .ConfigureAwait(false);
+        using (block)
         {
             JsonElement found = default;
             if ((block.Problem ?? block.Read(0, out found)) is { } missing) return ToFailure(missing);
@@ -119,8 +148,10 @@ internal static class RpcReceipts
                 .. transactions.Skip(receipts.Count).Select(
                     static (t, i) => RpcSyncClient.Call(i, "eth_getTransactionReceipt", $"\"{t}\"")),
             ];
-            (RpcBlocks responses, int count) = await client.SendSomeAsync(next, budget, cancellationToken).ConfigureAwait(false);
+            (RpcBlocks responses, int count) = await client.SendSomeAsync(next, WaitMaxOf(request), budget, cancellationToken)
+                .ConfigureAwait(false);
             using RpcBlocks disposed = responses;
+            if (count == 1 && ReferenceEquals(responses.Problem, JsonRpcClient.TooLarge)) return Oversized;
             if (responses.Problem is { } batchProblem) return ToFailure(batchProblem);
             for (int i = 0; i < count; i++)
             {
@@ -132,6 +163,8 @@ internal static class RpcReceipts
 
         return FetchOutcomes.From((request with { Blocks = request.Blocks[..1] }).Check([ReceiptList.Write(receipts)]));
     }
+
+    private static TimeSpan WaitMaxOf(GetReceiptsRequest request) => request.IsUrgent ? UrgentWaitMax : RpcSyncClient.WaitMax;
 
     private static string Quantity(ulong number) => $"\"0x{number.ToString("x", CultureInfo.InvariantCulture)}\"";
 

@@ -29,14 +29,14 @@ namespace OpSync.Silo.Fetching;
 internal sealed class RpcSyncClient(
     JsonRpcClient rpc, BlockEndpoint endpoint, IOptionsMonitor<ChainSpec> spec, RpcEndpointLimits limits, TimeProvider time)
 {
-    /// <summary>Maximum response size. The largest block is 20 MiB as JSON.</summary>
-    private const int ResponseBytesMax = 48 << 20;
+    /// <summary>Maximum response size. The largest block is 20 MiB as JSON, and its receipts can be larger.</summary>
+    private const int ResponseBytesMax = GetReceiptsRequest.JsonBytesMax;
 
     /// <summary>
     /// Maximum wait for the token bucket. A request that would wait longer fails as rate-limited, so that the caller tries
     /// another source.
     /// </summary>
-    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Minimum relative change of the rate limit that is reported.</summary>
     private const double LimitChangeMin = 0.1;

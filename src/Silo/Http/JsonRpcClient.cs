@@ -32,6 +32,9 @@ internal sealed class JsonRpcClient(
     private readonly RpcSockets _sockets = new(time);
     private readonly HttpMessageInvoker _http = new(handler ?? new OutboundHttpHandler(time));
 
+    /// <summary>The problem of a response that exceeds the caller's size limit, as opposed to one of the server.</summary>
+    public static CallProblem TooLarge { get; } = new("the response is too large", Fault: CallFault.TooMany);
+
     /// <summary>Serializes a call.</summary>
     /// <param name="parameters">Parameters as a JSON array.</param>
     public static string Write(string method, string parameters, int id = 1) =>
@@ -173,7 +176,7 @@ internal sealed class JsonRpcClient(
     {
         InvalidDataException => new CallProblem("the response cannot be decompressed", e.Message),
         JsonException => new CallProblem("the response is not valid JSON", e.Message),
-        UntrustedJsonDocument.TooLargeException => new CallProblem("the response is too large", Fault: CallFault.TooMany),
+        UntrustedJsonDocument.TooLargeException => TooLarge,
         HttpRequestException { StatusCode: { } status } => new CallProblem(
             $"the server returned HTTP status {(int)status}", "",
             CallFaults.Classify(status, "", hasRetryAfter: false), Code: (int)status),
@@ -217,8 +220,8 @@ internal sealed class JsonRpcClient(
         if (((int)response.StatusCode, error?.Fault) is (400, CallFault.NotFound) or (400 or 403, CallFault.Unsupported))
             fault = error!.Fault;
         return new CallProblem(
-            $"the server returned HTTP status {(int)response.StatusCode}", errorText, fault, TimeSpan.FromTicks(
-                delayTicks), (int)response.StatusCode);
+            $"the server returned HTTP status {(int)response.StatusCode}", error?.RemoteMessage ?? errorText, fault,
+            TimeSpan.FromTicks(delayTicks), (int)response.StatusCode);
     }
 
     /// <summary>Returns the JSON-RPC error in the body of an HTTP error response, or null.</summary>

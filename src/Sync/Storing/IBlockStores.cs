@@ -24,6 +24,9 @@ public interface IBlockStores
     /// <summary>Returns a chain's configured RPC endpoints, whether reachable or not.</summary>
     IEnumerable<PeerKey> EndpointsOf(ulong chainId) => [];
 
+    /// <summary>Returns a chain's configured peers, execution clients and RPC endpoints, whether reachable or not.</summary>
+    IEnumerable<PeerKey> ConfiguredSourcesOf(ulong chainId) => EndpointsOf(chainId);
+
     /// <summary>True if a reload has changed a chain's retention of blocks or receipts since the process started.</summary>
     bool IsRetentionReloaded(ulong chainId) => false;
 

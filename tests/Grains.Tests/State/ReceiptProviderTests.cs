@@ -25,6 +25,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     private readonly List<ulong[]> _asked = [];
     private readonly HashSet<ulong> _lacking = [];
     private Task _answer = Task.CompletedTask;
+    private int _slowSearches;
 
     public ReceiptProviderTests()
     {
@@ -129,16 +130,101 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         Assert.Equal(Enumerable.Range(300, 13).Select(static n => (ulong)n), _asked[^1]);
     }
 
-    /// <summary>The clock is frozen, so any wait would hang the test.</summary>
     [Fact]
-    public async Task Receipt_search_without_sources_returns_immediately()
+    public async Task Streams_with_unaligned_pages_request_each_block_once_although_no_receipts_are_stored()
     {
-        ReceiptDownloader search = new(
-            [new ReceiptsBlockRef(TestChain.Right.IdAt(3), default)], isNew: true, bytesMax: 1,
-            static (_, _) => throw new NotSupportedException(), new FakeTime());
-        ReceiptsPage page = await search.RunAsync(static () => Task.FromResult<IEnumerable<PeerKey>>([])).WaitAsync(Token);
-        Assert.Contains("no execution client", page.Problem, StringComparison.Ordinal);
+        TaskCompletionSource answer = new();
+        _answer = answer.Task;
+        ReceiptProvider provider = Open(RetentionPolicy.Nothing);
+        Task[] streams = [.. Enumerable.Range(0, 10).Select(StreamAsync)];
+        answer.SetResult();
+        await Task.WhenAll(streams);
+        Assert.Equal(Heights(1, 600), _asked.SelectMany(static a => a).Order());
+
+        async Task StreamAsync(int index)
+        {
+            foreach (ulong[] numbers in Heights(1, 600).Chunk(128 - (11 * index)))
+                Assert.Equal(numbers.Select(ListOf), (await ReadForStreamAsync(provider, $"token-{index}", numbers)).Lists);
+        }
     }
+
+    [Fact]
+    public async Task Tip_is_served_while_a_streams_backlog_waits_for_a_slow_source()
+    {
+        await StoreAsync(TestChain.Right, 690, 700);
+        TaskCompletionSource slow = new();
+        ReceiptProvider provider = Open(RetentionPolicy.Nothing);
+        Task<ReceiptsPage>[] backlog =
+        [
+            .. Heights(1, 20).Select(
+                n => provider.ReadAsync(TestChain.Id, RefsOf([n, 700]), SearchSlowlyAsync, new SlotOwner($"token-{n}", true))),
+        ];
+        await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _slowSearches)), static count => count == 7);
+
+        Assert.Equal([ListOf(699), ListOf(700)], (await ReadAsync(provider, 699, 700).WaitAsync(TestTime.Max, Token)).Lists);
+
+        slow.SetResult();
+        await Task.WhenAll(backlog);
+
+        async Task<ReceiptsPage> SearchSlowlyAsync(ReceiptDownload download)
+        {
+            if (download.Blocks[0].Block.Number == 700) return await SearchAsync(download);
+            Interlocked.Increment(ref _slowSearches);
+            await slow.Task;
+            return await SearchAsync(download);
+        }
+    }
+
+    [Fact]
+    public async Task Stream_reads_blocks_of_a_callers_rank_and_stores_only_the_receipts_that_the_retention_covers()
+    {
+        await StoreAsync(TestChain.Right, 1, 200, TrustRank.Caller);
+        ValueTask<BlockId?> head = new(new BlockId(10_099, default));
+        IBlockStore store = StubProxy.Over<IBlockStore>(
+            _directory.Blocks, (call, _) => call.Name == nameof(IBlockStore.GetHeadAsync) ? head : null);
+        ReceiptProvider provider = Open(new RetentionPolicy(RetentionUnit.Blocks, 10_000), store);
+
+        Assert.Equal([ListOf(99), ListOf(100)], (await ReadForStreamAsync(provider, "indexer", [99, 100])).Lists);
+
+        BlockId[] blocks = [TestChain.Right.IdAt(99), TestChain.Right.IdAt(100)];
+        IReadOnlyList<byte[]?> stored = await TestTime.UntilAsync(
+            async () => await _directory.Blocks.Receipts.ReadAsync(blocks, long.MaxValue, Token), static l => l[1] is not null);
+        Assert.Null(stored[0]);
+        Assert.Equal(TrustRank.Caller, (await _directory.Blocks.GetCanonicalAsync(100, Token))?.Rank);
+    }
+
+    [Fact]
+    public async Task Denial_of_another_readers_block_is_not_a_denial_of_the_later_blocks_in_its_download()
+    {
+        TaskCompletionSource<ReceiptsPage> answer = new();
+
+        // The receipt store has no file yet, and the head is stubbed, so each read joins or starts its download synchronously.
+        ReceiptProvider provider = Open(RetentionPolicy.Day, StubProxy.Over<IBlockStore>(
+            _directory.Blocks,
+            static (call, _) => call.Name == nameof(IBlockStore.GetHeadAsync) ? new ValueTask<BlockId?>((BlockId?)null) : null));
+        Task<ReceiptsPage> owner = provider.ReadAsync(TestChain.Id, RefsOf([3, 4]), _ => answer.Task);
+        Task<ReceiptsPage> joiner = provider.ReadAsync(TestChain.Id, RefsOf([4]), _ => answer.Task);
+        answer.SetResult(new ReceiptsPage([null, null], "denied", ReceiptsFault.Denied));
+
+        Assert.Equal((ReceiptsFault.Denied, ReceiptsFault.Unavailable), ((await owner).Fault, (await joiner).Fault));
+    }
+
+    [Fact]
+    public async Task Page_of_downloaded_lists_is_limited_in_size_and_reports_no_fault_for_the_rest()
+    {
+        byte[] large = new byte[5 << 20];
+        ReceiptsPage downloaded = new([large, large, null], "down", ReceiptsFault.Unavailable);
+        ReceiptsPage page =
+            await Open(RetentionPolicy.Nothing).ReadAsync(TestChain.Id, RefsOf([1, 2, 3]), _ => Task.FromResult(downloaded));
+        Assert.Equal([large.Length, null, null], page.Lists.Select(static l => l?.Length));
+        Assert.Equal((ReceiptsFault.None, ""), (page.Fault, page.Problem));
+    }
+
+    private static IEnumerable<ulong> Heights(int first, int count) =>
+        Enumerable.Range(first, count).Select(static n => (ulong)n);
+
+    private static ReceiptsBlockRef[] RefsOf(ulong[] numbers) =>
+        [.. numbers.Select(static n => new ReceiptsBlockRef(TestChain.Right.IdAt(n), default))];
 
     private static byte[] ListOf(ulong number) => [.. Enumerable.Repeat((byte)number, 100)];
 
@@ -153,17 +239,21 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     private ReceiptProvider Open(RetentionPolicy rule, IBlockStore? store = null) => new(
         new ChainRegistry(
             [new ServedChain(TestChain.Right.Spec, store ?? _directory.Blocks) { Options = new() { Receipts = rule } }]),
-        new ReceiptCache(1 << 20), NullLogger<ReceiptProvider>.Instance);
+        new ReceiptCache(1 << 20), PatientTime.Instance, NullLogger<ReceiptProvider>.Instance);
 
-    private Task<ReceiptsPage> ReadAsync(ReceiptProvider desk, params ulong[] numbers) => desk.ReadAsync(
-        TestChain.Id, [.. numbers.Select(static n => new ReceiptsBlockRef(TestChain.Right.IdAt(n), default))], SearchAsync);
+    private Task<ReceiptsPage> ReadAsync(ReceiptProvider desk, params ulong[] numbers) =>
+        desk.ReadAsync(TestChain.Id, RefsOf(numbers), SearchAsync);
 
-    private async Task<ReceiptsPage> SearchAsync(ReceiptsBlockRef[] places, bool isNew)
+    private Task<ReceiptsPage> ReadForStreamAsync(ReceiptProvider provider, string caller, ulong[] numbers) =>
+        provider.ReadAsync(TestChain.Id, RefsOf(numbers), SearchAsync, new SlotOwner(caller, IsHistory: true));
+
+    private async Task<ReceiptsPage> SearchAsync(ReceiptDownload download)
     {
+        ReceiptsBlockRef[] places = download.Blocks;
         lock (_asked) _asked.Add([.. places.Select(static p => p.Block.Number)]);
         await _answer;
         byte[]?[] lists = [.. places.Select(p => _lacking.Contains(p.Block.Number) ? null : ListOf(p.Block.Number))];
-        return new ReceiptsPage(lists, lists.Contains(null) ? "no source" : "");
+        return lists.Contains(null) ? new ReceiptsPage(lists, "no source", ReceiptsFault.Unavailable) : new ReceiptsPage(lists);
     }
 
     private async Task StoreAsync(TestChain chain, ulong first, ulong last, TrustRank rank = TrustRank.Configured)

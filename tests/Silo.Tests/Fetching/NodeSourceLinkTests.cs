@@ -128,6 +128,23 @@ public sealed class NodeSourceLinkTests : IAsyncDisposable
         Assert.Equal("eth_chainId", Assert.Single(_engine.Calls.Keys));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Node_denies_old_receipts_without_an_rpc_URL_but_not_while_that_port_fails(bool hasRpc)
+    {
+        await using RpcEndpoint rpc = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Refusal = static _ => (503, "", null) };
+        NodeSource node = _node with
+        {
+            Setup = _node.Setup with { Rpc = hasRpc ? $"{rpc.Url}" : null },
+            Report = _node.Report with { Head = new BlockId(5_000, default) },
+        };
+        await SetAsync(node, problem: "");
+        GetReceiptsRequest request = new([new ReceiptsBlockRef(DevnetBlocks.Ids[7], default)]) { ChecksHead = true };
+        PeerResponse response = await _link.QueryAsync(DevnetChain.Spec, request, Reservation, Token);
+        Assert.Equal(!hasRpc, response.Value is ReceiptsDenial);
+    }
+
     private async Task SetAsync(NodeSource node, string problem)
     {
         _transport.Set(Key, node);

@@ -30,6 +30,7 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
     private Func<string, ulong, JsonObject?> _error = static (_, _) => null;
     private Action<int> _onBatch = static _ => { };
     private HttpStatusCode _status = HttpStatusCode.OK;
+    private ulong _head;
 
     public RpcReceiptsTests()
     {
@@ -108,6 +109,51 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
         Assert.Equal(FetchOutcome.NotFound, (await FetchAsync(1)).Outcome);
     }
 
+    [Theory]
+    [InlineData(0UL, false)]
+    [InlineData(1UL, true)]
+    public async Task Missing_receipts_are_a_denial_only_if_the_endpoint_had_reached_the_block_before(ulong head, bool isDenied)
+    {
+        _head = head;
+        _error = static (method, _) => method == "eth_getBlockReceipts" ? Error(4444, "pruned history unavailable") : null;
+        PeerResponse response = await SendAsync(_client, Request(1) with { ChecksHead = true });
+        Assert.Equal((FetchOutcome.NotFound, isDenied), (response.Outcome, response.Value is ReceiptsDenial));
+        Assert.Equal(["eth_blockNumber", "eth_getBlockReceipts"], _methods);
+    }
+
+    [Theory]
+    [InlineData("eth_blockNumber", -32601, false)]
+    [InlineData("eth_getBlockReceipts", -32603, false)]
+    [InlineData("eth_getBlockReceipts", 429, false)]
+    [InlineData("eth_get", -32601, true)]
+    public async Task Error_is_a_denial_only_if_the_endpoint_supports_no_receipt_method(string prefix, int code, bool isDenied)
+    {
+        _head = 100;
+        _error = (method, _) => method.StartsWith(prefix, StringComparison.Ordinal) ? Error(code, "error") : null;
+        PeerResponse response = await SendAsync(_client, Request(1) with { ChecksHead = true });
+        Assert.Equal(isDenied, response.Value is ReceiptsDenial);
+    }
+
+    [Fact]
+    public async Task Urgent_request_is_sent_although_bulk_requests_have_reserved_the_rate_limit()
+    {
+        FakeTime time = new();
+        RpcSyncClient client = new(
+            _rpc, new BlockEndpoint(new Uri("http://provider.invalid"), PeerPreference.Usual, []),
+            new ReloadableOptions<ChainSpec>(Networks.OpMainnet), new RpcEndpointLimits { Rate = 2 }, time);
+        await SendAsync(client, Request(1));
+        await SendAsync(client, Request(1));
+        Task<PeerResponse> waiting = SendAsync(client, Request(1));
+        Assert.Equal(FetchOutcome.RateLimited, (await SendAsync(client, Request(1))).Outcome);
+
+        Task<PeerResponse> urgent = SendAsync(client, Request(1) with { IsUrgent = true });
+        time.Advance(TimeSpan.FromMilliseconds(500));
+        await waiting;
+        time.Advance(TimeSpan.FromMilliseconds(500));
+
+        Assert.Equal(FetchOutcome.Good, (await urgent).Outcome);
+    }
+
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         JsonNode body = JsonNode.Parse(await request.Content!.ReadAsStringAsync(cancellationToken))!;
@@ -118,7 +164,7 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
 
     private JsonObject Respond(JsonNode call)
     {
-        (string method, string hash) = ((string)call["method"]!, (string)call["params"]![0]!);
+        (string method, string hash) = ((string)call["method"]!, (string?)call["params"]!.AsArray().FirstOrDefault() ?? "0x0");
         ulong number = Convert.ToUInt64(hash, 16);
         _methods.Add(method);
         JsonObject response = new() { ["jsonrpc"] = "2.0", ["id"] = (int)call["id"]! };
@@ -127,6 +173,7 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
         if (_error(method, number) is { } error) response["error"] = error;
         else response["result"] = JsonNode.Parse(method switch
         {
+            "eth_blockNumber" => $"\"0x{_head:x}\"",
             "eth_getBlockReceipts" => $"[{receipt}]",
             "eth_getBlockByHash" => $$"""{"transactions":["{{hash}}"]}""",
             _ => receipt,
@@ -134,8 +181,10 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
         return response;
     }
 
-    private Task<PeerResponse> FetchAsync(int blocks) =>
-        _client.QueryAsync(Request(blocks), this, TestContext.Current.CancellationToken);
+    private Task<PeerResponse> FetchAsync(int blocks) => SendAsync(_client, Request(blocks));
+
+    private Task<PeerResponse> SendAsync(RpcSyncClient client, GetReceiptsRequest request) =>
+        client.QueryAsync(request, this, TestContext.Current.CancellationToken);
 
     private static GetReceiptsRequest Request(int blocks) => new(
         [.. Enumerable.Range(1, blocks).Select(

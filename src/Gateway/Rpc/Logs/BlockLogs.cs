@@ -19,7 +19,7 @@ namespace OpSync.Gateway.Rpc.Logs;
 /// <summary>Reads the receipts and logs of stored blocks.</summary>
 internal sealed class BlockLogs(
     IGrainFactory grains, BlockResolver blocks, ReceiptCache cache, GatewaySettings settings, TimeProvider time,
-    CallerMetrics metrics, ChainFollowers followers)
+    CallerMetrics metrics, ChainFollowers followers, ReceiptErrors errors)
 {
     /// <summary>Maximum number of tracked single-block reads.</summary>
     private const int RecentRequestsMax = 256;
@@ -50,15 +50,15 @@ internal sealed class BlockLogs(
 
     /// <summary>Reads the receipts of several blocks, up to the limit of one grain call.</summary>
     /// <returns>
-    /// Each block's receipts, or null if unavailable, and the reason. Nulls without a reason mean that the rest needs another
-    /// call.
+    /// Each block's receipts, or null if unavailable, and the error for the first null. Without an error, the first block has its
+    /// receipts, and the nulls need another call.
     /// </returns>
-    public async Task<(Receipt[]?[] Receipts, string Problem)> ReadAsync(GatewayChain chain, ReceiptsBlockRef[] blockRefs)
+    public async Task<(Receipt[]?[] Receipts, RpcError? Error)> ReadAsync(GatewayChain chain, ReceiptsBlockRef[] blockRefs)
     {
         // A block without transactions needs no request.
         Receipt[]?[] found = [.. blockRefs.Select(p => p.Root == OrderedTrie.EmptyRoot ? [] : FindCached(p.Block.Hash))];
         int[] missing = [.. Enumerable.Range(0, blockRefs.Length).Where(i => found[i] is null)];
-        if (missing.Length == 0) return (found, "");
+        if (missing.Length == 0) return (found, null);
         ReceiptsPage page = await grains.GetReceipts(chain.ChainId).ReadPart([.. missing.Select(i => blockRefs[i])]);
         for (int i = 0; i < missing.Length; i++)
         {
@@ -69,7 +69,9 @@ internal sealed class BlockLogs(
             if (blockRefs.Length == 1) cache.Add(blockRefs[missing[i]].Block.Hash, list);
         }
 
-        return (found, page.Problem);
+        int first = Array.FindIndex(found, static f => f is null);
+        bool hasFailed = first == 0 || (first > 0 && page.Problem.Length > 0);
+        return (found, hasFailed ? await errors.ExplainAsync(chain, blockRefs[first].Block.Number, page) : null);
     }
 
     /// <summary>

@@ -49,8 +49,8 @@ internal sealed class LogSearch(
         (bool isFound, ReceiptsBlockRef place) = await blocks.InspectAsync(call, BlockSelector.Of(hash), BlockLogs.RefOf);
         if (!isFound) throw RpcException.Server("unknown block");
         using IDisposable reading = await logs.EnterAsync(call) ?? throw Busy();
-        (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [place]);
-        if (receipts[0] is not { } found) throw NoReceipts(place.Block.Number, problem);
+        (Receipt[]?[] receipts, RpcError? error) = await logs.ReadAsync(call.Chain, [place]);
+        if (receipts[0] is not { } found) throw new RpcException(error!);
         using IDisposable slot = await blocks.EnterAsync(call);
         List<byte[]> matches = await logs.FindAsync(call.Chain, place.Block, found, filter)
             ?? throw new RpcException(RpcError.Reorged);
@@ -58,10 +58,6 @@ internal sealed class LogSearch(
         foreach (byte[] log in matches) call.Result.WriteRawValue(log, skipInputValidation: true);
         call.Result.WriteEndArray();
     }
-
-    /// <summary>Creates a retryable error for receipts that are currently unavailable.</summary>
-    public static RpcException NoReceipts(ulong number, string problem) =>
-        new(RpcError.TryAgain($"the receipts of block {number} are not available: {problem}"));
 
     public static RpcException Busy() => new(RpcError.Busy("concurrent receipt reads"));
 
@@ -105,18 +101,17 @@ internal sealed class LogSearch(
             {
                 ReceiptsBlockRef[] some = [.. candidates.Blocks.Skip(at).Take(BatchSize)];
                 using IDisposable reading = await logs.EnterAsync(call) ?? throw Busy();
-                (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, some);
+                (Receipt[]?[] receipts, RpcError? error) = await logs.ReadAsync(call.Chain, some);
                 int begun = at;
                 for (int i = 0; i < some.Length; i++, at++)
                 {
                     ulong number = some[i].Block.Number;
                     if (receipts[i] is not { } found)
                     {
-                        if (i > 0 && problem.Length == 0) break;   // the rest did not fit in one response
+                        if (error is null) break;   // the rest did not fit in one response
 
                         // A later request for the rest may succeed, since clients are rate limited.
-                        RpcException error = NoReceipts(number, problem);
-                        throw number > from ? PartialResult(error.Message, from, number - 1) : error;
+                        throw number > from ? PartialResult(error.Message, from, number - 1) : new RpcException(error);
                     }
 
                     using IDisposable slot = await blocks.EnterAsync(call);

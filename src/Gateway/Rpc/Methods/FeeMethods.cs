@@ -90,13 +90,11 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
         {
             using IDisposable reading = await logs.EnterAsync(call) ?? throw LogSearch.Busy();
             BlockFees[] some = [.. found.Skip(rewards.Count).Take(BatchSize)];
-            (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [.. some.Select(static f => f.BlockRef)]);
-            int read = 0;
-            for (; read < some.Length && receipts[read] is { } list; read++) rewards.Add(some[read].Rewards(list, percentiles));
+            (Receipt[]?[] receipts, RpcError? error) = await logs.ReadAsync(call.Chain, [.. some.Select(static f => f.BlockRef)]);
+            if (error is not null) throw new RpcException(error);
 
-            // Without a problem, the rest merely did not fit in one response.
-            if (read < some.Length && (read == 0 || problem.Length > 0))
-                throw LogSearch.NoReceipts(some[read].BlockRef.Block.Number, problem);
+            // The rest did not fit in one response.
+            for (int i = 0; i < some.Length && receipts[i] is { } list; i++) rewards.Add(some[i].Rewards(list, percentiles));
         }
 
         return rewards;

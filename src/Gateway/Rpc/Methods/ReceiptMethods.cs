@@ -43,8 +43,8 @@ internal sealed class ReceiptMethods(BlockResolver blocks, RecentTransactions tr
     private async Task WriteAsync(RpcCall call, ReceiptsBlockRef blockRef, int? only)
     {
         using IDisposable reading = await logs.EnterAsync(call) ?? throw LogSearch.Busy();
-        (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [blockRef]);
-        Receipt[] found = receipts[0] ?? throw LogSearch.NoReceipts(blockRef.Block.Number, problem);
+        (Receipt[]?[] receipts, RpcError? error) = await logs.ReadAsync(call.Chain, [blockRef]);
+        Receipt[] found = receipts[0] ?? throw new RpcException(error!);
         await blocks.WriteAsync(
             call, BlockSelector.Known(blockRef.Block),
             (result, payload) => ReceiptJson.Write(result, payload, call.Chain.Spec, found, only), isQuick: only is not null);

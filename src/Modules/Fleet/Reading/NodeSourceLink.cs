@@ -71,10 +71,15 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
         RpcSyncClient client = port.Blocks;
         if (request is GetReceiptsRequest receipts)
         {
-            if (receipts.Blocks.All(b => b.Block.Number > node.Highest)) return new PeerResponse(FetchOutcome.NotFound);
+            if (receipts.Blocks.All(b => b.Block.Number > node.Highest))
+                return receipts.WithDenial(new PeerResponse(FetchOutcome.NotFound), node.Head);
             if (port.IsEngine && receipts.Blocks.Any(b => b.Block.Number + EngineReceiptsDepth < node.Head))
             {
-                return new PeerResponse(FetchOutcome.Unsupported, Problem: "old receipts require the node's rpc setting");
+                // A node whose regular port is merely down does not deny the receipts.
+                if (node.Rpc is not null) return new PeerResponse(FetchOutcome.NotAsked, Problem: "its rpc URL did not respond");
+                return new PeerResponse(
+                    FetchOutcome.Unsupported, receipts.ChecksHead ? new ReceiptsDenial() : null,
+                    Problem: "old receipts require the node's rpc setting");
             }
 
             client = port.Receipts;

@@ -20,47 +20,48 @@ namespace OpSync.Modules.State.Receipts;
 /// </code>
 /// Thread-safe; one instance serves all chains of a silo.
 /// </remarks>
-internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILogger<ReceiptProvider> log)
+internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, TimeProvider time, ILogger<ReceiptProvider> log)
 {
-    /// <summary>Maximum bytes of receipts per response. Callers request the rest separately.</summary>
+    /// <summary>Maximum bytes of receipts per response, unless its first list is larger. Callers request the rest.</summary>
     public const long PageBytes = 8 << 20;
-
-    /// <summary>
-    /// Maximum number of concurrent downloads per chain. Each may hold <see cref="PageBytes"/> plus one block's receipts.
-    /// </summary>
-    private const int SearchesMax = 8;
 
     /// <summary>Clients may still be executing a block that is younger than this.</summary>
     private static readonly TimeSpan NewAge = TimeSpan.FromSeconds(30);
 
-    /// <summary>Timeout for acquiring a download slot.</summary>
-    private static readonly TimeSpan SlotTimeout = TimeSpan.FromSeconds(8);
-
     private readonly Lock _lock = new();
     private readonly Dictionary<Hash32, (Task<ReceiptsPage> Page, int Index)> _inFlight = [];
-    private readonly Dictionary<ulong, SemaphoreSlim> _slots =
-        stores.ChainIds.ToDictionary(static id => id, static _ => new SemaphoreSlim(SearchesMax));
+    private readonly Dictionary<ulong, DownloadSlots> _slots =
+        stores.ChainIds.ToDictionary(static id => id, _ => new DownloadSlots(time));
     private bool _cannotRead;
     private bool _cannotStore;   // log once: the failure would repeat with every block
 
     /// <summary>Requests the receipts of blocks from clients.</summary>
-    /// <param name="isNew">Whether clients may still be executing some of the blocks.</param>
-    public delegate Task<ReceiptsPage> Search(ReceiptsBlockRef[] blocks, bool isNew);
+    public delegate Task<ReceiptsPage> Search(ReceiptDownload download);
 
     /// <summary>Reads the receipts of blocks, up to <see cref="PageBytes"/>.</summary>
-    public async Task<ReceiptsPage> ReadAsync(ulong chainId, ReceiptsBlockRef[] blocks, Search search)
+    /// <param name="stream">The caller, if the receipts are for a stream.</param>
+    public async Task<ReceiptsPage> ReadAsync(ulong chainId, ReceiptsBlockRef[] blocks, Search search, SlotOwner? stream = null)
     {
         byte[]?[] lists = await FindAsync(chainId, blocks);
-        string problem = "";
-        foreach ((int i, Task<ReceiptsPage> page, int index) in JoinOrStartSearch(chainId, blocks, lists, search))
+        int end = CountFitting(lists);
+        (int Place, ReceiptsPage Page, int Index)? missing = null;
+        if (lists.Take(end).Contains(null))
         {
-            ReceiptsPage found = await page;
-            lists[i] = found.Lists[index];
-            if (lists[i] is null) problem = found.Problem;
+            Reader reader = new(chainId, await FindHeadAsync(chainId), stream, search);
+            foreach ((int place, Task<ReceiptsPage> page, int index) in JoinOrStartDownloads(reader, blocks[..end], lists))
+            {
+                ReceiptsPage found = await page;
+                lists[place] = found.Lists[index];
+                if (lists[place] is null) missing ??= (place, found, index);
+            }
+
+            end = CountFitting(lists);
         }
 
-        // An empty array marks stored receipts that did not fit in the page. Return null for them; the next call gets them.
-        return new ReceiptsPage([.. lists.Select(static l => l is { Length: 0 } ? null : l)], problem);
+        lists.AsSpan(end).Clear();
+        return missing is { } first && first.Place < end
+            ? new ReceiptsPage(lists, first.Page.Problem, FaultAt(first.Page, first.Index))
+            : new ReceiptsPage(lists);
     }
 
     /// <summary>
@@ -107,40 +108,78 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, I
         return lists;
     }
 
-    private List<(int Place, Task<ReceiptsPage> Page, int Index)> JoinOrStartSearch(
-        ulong chainId, ReceiptsBlockRef[] blocks, byte[]?[] lists, Search search)
+    /// <summary>Returns the number of leading blocks whose lists fit in one page.</summary>
+    private static int CountFitting(byte[]?[] lists)
+    {
+        long bytes = 0;
+        for (int i = 0; i < lists.Length; i++)
+        {
+            if (lists[i] is not { } list) continue;
+            if (list is [] || (bytes > 0 && bytes + list.Length > PageBytes)) return i;
+            bytes += list.Length;
+        }
+
+        return lists.Length;
+    }
+
+    /// <summary>A download proves a permanent fault only for its first missing block, possibly another reader's.</summary>
+    private static ReceiptsFault FaultAt(ReceiptsPage page, int index) =>
+        page.Fault is ReceiptsFault.Denied or ReceiptsFault.TooLarge && page.Lists.Take(index).Contains(null)
+            ? ReceiptsFault.Unavailable
+            : page.Fault;
+
+    private async Task<ulong?> FindHeadAsync(ulong chainId)
+    {
+        if (stores.Find(chainId) is not { } store) return null;
+        try
+        {
+            return (await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None))?.Number;
+        }
+        catch (Exception e)
+        {
+            LogOnce(chainId, e, ref _cannotRead);   // the clients can still serve the receipts
+            return null;
+        }
+    }
+
+    private List<(int Place, Task<ReceiptsPage> Page, int Index)> JoinOrStartDownloads(
+        Reader reader, ReceiptsBlockRef[] blocks, byte[]?[] lists)
     {
         lock (_lock)
         {
             // A download may have completed since the cache was checked.
-            for (int i = 0; i < lists.Length; i++) lists[i] ??= cache.Find(blocks[i].Block.Hash);
-            int[] missing = [.. Enumerable.Range(0, lists.Length).Where(i => lists[i] is null)];
-            int[] own =
-                [.. missing.Where(i => !_inFlight.ContainsKey(blocks[i].Block.Hash)).DistinctBy(i => blocks[i].Block.Hash)];
-            if (own.Length > 0)
+            for (int i = 0; i < blocks.Length; i++) lists[i] ??= cache.Find(blocks[i].Block.Hash);
+            int[] missing = [.. Enumerable.Range(0, blocks.Length).Where(i => lists[i] is null)];
+            IEnumerable<ReceiptsBlockRef> own = missing.Select(i => blocks[i])
+                .Where(b => !_inFlight.ContainsKey(b.Block.Hash)).DistinctBy(static b => b.Block.Hash);
+
+            // A stream's new blocks are downloaded separately, so that the tip never waits for its backlog.
+            foreach (IEnumerable<ReceiptsBlockRef> group in own.ToLookup(b => reader.Stream is not null && IsNew(reader, b)))
             {
-                ReceiptsBlockRef[] refs = [.. own.Select(i => blocks[i])];
+                ReceiptsBlockRef[] refs = [.. group];
                 TaskCompletionSource<ReceiptsPage> page = new(TaskCreationOptions.RunContinuationsAsynchronously);
                 for (int i = 0; i < refs.Length; i++) _inFlight[refs[i].Block.Hash] = (page.Task, i);
-                _ = SearchAsync(chainId, refs, search, page);
+                _ = DownloadAsync(reader, refs, page);
             }
 
             return [.. missing.Select(i => (i, _inFlight[blocks[i].Block.Hash].Page, _inFlight[blocks[i].Block.Hash].Index))];
         }
     }
 
-    private async Task SearchAsync(
-        ulong chainId, ReceiptsBlockRef[] refs, Search search, TaskCompletionSource<ReceiptsPage> result)
+    private async Task DownloadAsync(Reader reader, ReceiptsBlockRef[] refs, TaskCompletionSource<ReceiptsPage> result)
     {
         await Task.Yield();   // the caller holds the lock
-        ReceiptsPage page = new(new byte[]?[refs.Length], "too many receipt downloads are in progress");
+        ReceiptsPage page = new(
+            new byte[]?[refs.Length], "too many receipt downloads are in progress", ReceiptsFault.Unavailable);
         try
         {
-            SemaphoreSlim gate = _slots[chainId];
-            if (!await gate.WaitAsync(SlotTimeout)) return;
+            ReceiptDownload download = new(refs, Array.Exists(refs, b => IsNew(reader, b)), reader.Stream is not null);
+            SlotOwner owner = download.IsNew ? SlotOwner.Tip : reader.Stream ?? SlotOwner.Rpc;
+            DownloadSlots slots = _slots[reader.ChainId];
+            if (!await slots.TryAcquireAsync(owner)) return;
             try
             {
-                page = await search(refs, await IsNewAsync(chainId, refs));
+                page = await reader.Search(download);
                 for (int i = 0; i < refs.Length; i++)
                 {
                     if (page.Lists[i] is { } list) cache.Add(refs[i].Block.Hash, list);
@@ -149,17 +188,18 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, I
                 // Callers do not wait for the store write, but the slot is held until it completes, so that lists do not pile up
                 // behind a slow store.
                 End(refs, page, result);
-                await StoreAsync(chainId, refs, page.Lists);
+                await StoreAsync(reader, download, page.Lists);
                 _cannotStore = false;
             }
             finally
             {
-                gate.Release();
+                slots.Release(owner);
             }
         }
         catch (Exception e)
         {
-            LogOnce(chainId, e, ref _cannotStore);
+            page = page with { Problem = "the download failed; see the OpSync log for the cause" };
+            LogOnce(reader.ChainId, e, ref _cannotStore);
         }
         finally
         {
@@ -177,35 +217,41 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, I
         result.SetResult(page);
     }
 
-    private async Task<bool> IsNewAsync(ulong chainId, ReceiptsBlockRef[] refs)
-    {
-        if (stores.Find(chainId) is not { } store || stores.SpecOf(chainId) is not { } chain) return false;
-        BlockId? head = await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None);
-        return head is { } top && Array.Exists(refs, p => p.Block.Number + chain.BlocksIn(NewAge, top.Number) > top.Number);
-    }
+    private bool IsNew(Reader reader, ReceiptsBlockRef block) =>
+        reader.Head is { } head && block.Block.Number + stores.SpecOf(reader.ChainId)!.BlocksIn(NewAge, head) > head;
 
-    private async Task StoreAsync(ulong chainId, ReceiptsBlockRef[] refs, byte[]?[] lists)
+    private async Task StoreAsync(Reader reader, ReceiptDownload download, byte[]?[] lists)
     {
-        if (stores.Find(chainId) is not { Receipts: { } receiptStore } store
-            || stores.ReceiptRetentionOf(chainId) is { IsNothing: true })
-        {
-            return;
-        }
+        RetentionPolicy? retention = stores.ReceiptRetentionOf(reader.ChainId);
+        if (stores.Find(reader.ChainId) is not { Receipts: { } receiptStore } store || retention is { IsNothing: true }) return;
+        ulong lowest = FindLowestToStore(reader, retention);
+        int[] places = [.. Enumerable.Range(0, lists.Length).Where(i => download.Blocks[i].Block.Number >= lowest)];
+        if (places is []) return;
 
         // Old receipts are stored only for later callers, so they must not use the space that is reserved for the tip.
-        if (await store.CheckCallerSpaceAsync(CancellationToken.None) is not null && !await IsNewAsync(chainId, refs)) return;
+        if (!download.IsNew && await store.CheckCallerSpaceAsync(CancellationToken.None) is not null) return;
 
         List<StoredReceipts> items = [];
-        for (int i = 0; i < refs.Length; i++)
+        foreach (int i in places)
         {
             if (lists[i] is not { } list || !ProvesNonces(list)) continue;
-            BlockId block = refs[i].Block;
+            BlockId block = download.Blocks[i].Block;
             if (await ReadTransactionsAsync(store, block) is { } transactions)
                 items.Add(new StoredReceipts(block, list, transactions));
         }
 
-        BlockId? head = await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None);
-        if (items.Count > 0) await receiptStore.AppendAsync(items, head?.Number ?? 0, CancellationToken.None);
+        if (items.Count > 0) await receiptStore.AppendAsync(items, reader.Head ?? 0, CancellationToken.None);
+    }
+
+    /// <summary>
+    /// Receipts expire by the height at which they were fetched, so a stream over a year would keep them all on disk for a day.
+    /// A stream therefore stores only those of the blocks that the retention covers.
+    /// </summary>
+    private ulong FindLowestToStore(Reader reader, RetentionPolicy? retention)
+    {
+        if (reader.Stream is null || retention is not { } policy) return 0;
+        if (reader.Head is not { } head) return ulong.MaxValue;
+        return policy.FindEnd(stores.SpecOf(reader.ChainId)!, 0, 0, head, needed: null);
     }
 
     /// <summary>
@@ -245,4 +291,8 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, I
         if (!isLogged) SharedLog.ReceiptsFailed(log, chainId, e);
         isLogged = true;
     }
+
+    /// <summary>The context of one read, which its downloads inherit.</summary>
+    /// <param name="Head">Height of the chain's stored head; null if there is none.</param>
+    private sealed record Reader(ulong ChainId, ulong? Head, SlotOwner? Stream, Search Search);
 }

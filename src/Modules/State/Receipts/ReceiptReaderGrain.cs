@@ -1,12 +1,15 @@
+using Microsoft.Extensions.Options;
 using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
 using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Receipts;
 using OpSync.Grains.Fetching;
+using OpSync.Silo.Fetching;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 using Orleans.Concurrency;
@@ -21,13 +24,10 @@ namespace OpSync.Modules.State.Receipts;
 [Reentrant]
 [GrainType("receiptreader")]
 internal sealed class ReceiptReaderGrain(
-    IBlockStores stores, ReceiptProvider provider, SourceFailoverClient failoverClient, TimeProvider time)
-    : Grain, IReceiptReaderGrain
+    IBlockStores stores, ReceiptProvider provider, SourceFailoverClient failoverClient,
+    IOptionsMonitor<NodeSourceOptions> nodeSources, TimeProvider time) : Grain, IReceiptReaderGrain
 {
     private const int HeadersMax = 1_024;
-
-    /// <summary>Maximum number of nodes tried per round for a new block, which none of them may have executed yet.</summary>
-    private const int NewBlockNodesMax = 2;
 
     /// <summary>
     /// Maximum number of blocks returned per call. A filter with only common addresses matches nearly every block.
@@ -37,26 +37,19 @@ internal sealed class ReceiptReaderGrain(
     private static readonly SourceRetryOptions RetryOptions =
         new(ReceiptDownloader.ResponseTimeout) { TimeMax = ReceiptDownloader.TimeMax };
 
-    private ExecutionSourceCache? _clients;
+    private readonly ReceiptBatchSizer _sizer = new();
     private PeerKey? _latest;   // the client that last served receipts
 
     private ulong ChainId => ChainGrainKey.Parse(this);
 
-    public async Task<ReceiptsPage> ReadPart(ReceiptsBlockRef[] blocks)
-    {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(blocks.Length, GetReceiptsRequest.BlocksMax);
-        return await provider.ReadAsync(ChainId, blocks, SearchAsync);
-    }
+    private ExecutionSourceCache Clients => field ??= new ExecutionSourceCache(GrainFactory, ChainId, time);
 
-    public async Task<ReceiptsPage> ReadForStream(StreamReceiptsRequest request)
-    {
-        ReceiptsPage page = await ReadPart(request.Blocks);
-        return page.Problem.Length == 0 ? page : page with { Fault = ReceiptsFault.Unavailable };
-    }
+    public Task<ReceiptsPage> ReadPart(ReceiptsBlockRef[] blocks) => ReadAsync(blocks, stream: null);
 
-    public async Task<bool> HasSources() => stores.EndpointsOf(ChainId).Any()
-        || (await GrainFactory.GetChain(ChainId).GetReport()).SourceIds.Any(
-            static id => EndpointKey.Is(id) || ExecutionKey.Is(id) || NodeSourceKey.Is(id));
+    public Task<ReceiptsPage> ReadForStream(StreamReceiptsRequest request) =>
+        ReadAsync(request.Blocks, new SlotOwner(request.Caller, request.IsHistory));
+
+    public async Task<bool> HasSources() => !(await FindSourcesAsync()).IsEmpty || await FindUnlistedNodeAsync() is not null;
 
     public async Task<LogCandidateBlocks> Find(LogQuery query)
     {
@@ -118,13 +111,25 @@ internal sealed class ReceiptReaderGrain(
         return new LocateResult(null, undecided.Count == 0 ? null : "an RPC endpoint of this chain failed or is unreachable");
     }
 
+    private async Task<ReceiptsPage> ReadAsync(ReceiptsBlockRef[] blocks, SlotOwner? stream)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(blocks.Length, GetReceiptsRequest.BlocksMax);
+        ReceiptsPage page = await provider.ReadAsync(ChainId, blocks, DownloadAsync, stream);
+
+        // Only a stream ends if there is no source. JSON-RPC reports that as a transient error.
+        bool isPermanent = page.Fault == ReceiptsFault.Denied || (page.Fault == ReceiptsFault.NoSource && stream is not null);
+        return isPermanent && await FindUnlistedNodeAsync() is { } node
+            ? new ReceiptsPage(page.Lists, $"{node.Value} is not connected yet", ReceiptsFault.Unavailable)
+            : page;
+    }
+
     /// <summary>Requests the receipts from each client in sequence.</summary>
-    private async Task<ReceiptsPage> SearchAsync(ReceiptsBlockRef[] blocks, bool isNew)
+    private async Task<ReceiptsPage> DownloadAsync(ReceiptDownload download)
     {
         ReceiptDownloader downloader = new(
-            blocks, isNew, ReceiptProvider.PageBytes,
+            download, _sizer, ReceiptProvider.PageBytes,
             (client, request) => failoverClient.SendAsync(ChainId, client, request), time);
-        ReceiptsPage page = await downloader.RunAsync(() => FindReceiptSourcesAsync(isNew));
+        ReceiptsPage page = await downloader.RunAsync(FindSourcesAsync);
         _latest = downloader.Latest ?? _latest;
         return page;
     }
@@ -143,16 +148,30 @@ internal sealed class ReceiptReaderGrain(
     }
 
     /// <summary>Returns the available clients, starting with the one that last served receipts.</summary>
-    private async Task<IEnumerable<PeerKey>> FindClientsAsync()
-    {
-        _clients ??= new ExecutionSourceCache(GrainFactory, ChainId, time);
-        return (await _clients.FindAsync()).OrderByDescending(c => c == _latest);
-    }
+    private async Task<IEnumerable<PeerKey>> FindClientsAsync() =>
+        (await Clients.FindAsync()).OrderByDescending(c => c == _latest);
 
     /// <summary>Returns the fleet's own nodes last, and in random order to spread the load.</summary>
-    private async Task<IEnumerable<PeerKey>> FindReceiptSourcesAsync(bool isNew)
+    private async Task<ReceiptSources> FindSourcesAsync()
     {
         ILookup<bool, PeerKey> isNode = (await FindClientsAsync()).ToLookup(static c => NodeSourceKey.Is(c.Value));
-        return isNode[false].Concat(isNode[true].Shuffle().Take(isNew ? NewBlockNodesMax : int.MaxValue));
+        PeerKey[] available = [.. isNode[false], .. isNode[true].Shuffle()];
+
+        // The chain may still list an endpoint that is no longer configured, and may not list a new source yet.
+        IEnumerable<PeerKey> known = Clients.Listed.Where(static s => !EndpointKey.Is(s.Value))
+            .Concat(stores.ConfiguredSourcesOf(ChainId)).Where(static s => ExecutionSourceCache.IsExecution(s.Value));
+        return new ReceiptSources(available, [.. known.Except(available)]);
+    }
+
+    /// <summary>Returns a node that is about to become a data source, which takes a few seconds after it was added.</summary>
+    private async Task<PeerKey?> FindUnlistedNodeAsync()
+    {
+        if (!nodeSources.CurrentValue.IsOn) return null;
+        string[] names = await GrainFactory.GetNodeRegistry().List();
+        NodeReport?[] unlisted = await Task.WhenAll(names
+            .Where(name => !Clients.Listed.Contains(NodeSourceKey.Of(name)))
+            .Select(name => GrainFactory.GetNode(name).GetReport()));
+        NodeReport? found = Array.Find(unlisted, n => n is { Kind: NodeKind.Engine } && n.ChainId == ChainId);
+        return found is null ? null : NodeSourceKey.Of(found.Name);
     }
 }
