@@ -84,7 +84,9 @@ internal sealed class PeerRequestSender(
     {
         if (request is GetHeadersRequest && failures?.IsBackedOff(chainId, request.Height) == true)
             return new PeerResponse(FetchOutcome.NotAsked);
-        if (request is not GetReceiptsRequest) return null;
+
+        // The request that confirms a denial follows a probe, so a backoff would always reject it.
+        if (request is not GetReceiptsRequest { ChecksHead: false }) return null;
         return failures?.Admit(chainId, FetchedData.Receipts, request.Height) is var (error, retryAfter)
             ? FetchOutcomes.BackedOff(error, retryAfter)
             : null;

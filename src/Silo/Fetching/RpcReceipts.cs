@@ -45,6 +45,9 @@ internal static class RpcReceipts
         JsonElement result = default;
         if ((responses.Problem ?? responses.Read(0, out result)) is { } problem) return ToFailure(problem);
         if (result.Number() is not { } head) return ToFailure(new CallProblem("the eth_blockNumber response is invalid"));
+
+        // A client without a transaction index lacks single receipts, although it may serve those of the block.
+        client.ReceiptMethod = ReceiptFetchMethod.ByHash;
         PeerResponse response = await FetchByAnyMethodAsync(client, request, budget, cancellationToken).ConfigureAwait(false);
         return response.Outcome == FetchOutcome.Unsupported
             ? response with { Value = new ReceiptsDenial() }

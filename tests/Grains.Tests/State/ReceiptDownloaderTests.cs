@@ -92,6 +92,13 @@ public sealed class ReceiptDownloaderTests
         Assert.Null(page.Lists[0]);
     }
 
+    [Fact]
+    public async Task Oversized_response_is_not_conclusive_while_another_source_is_unavailable()
+    {
+        _other = static _ => new PeerResponse(FetchOutcome.Failed, new OversizedReceipts());
+        Assert.Equal(ReceiptsFault.Unavailable, (await RunAsync(new([Other], [Pruned]))).Fault);
+    }
+
     [Theory]
     [InlineData(7, 128)]
     [InlineData(1_000, 3)]

@@ -22,6 +22,9 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
     /// </summary>
     private const ulong EngineReceiptsDepth = 1_024;
 
+    /// <summary>Minimum time on the Engine port before a request for old receipts has the regular port checked again.</summary>
+    private static readonly TimeSpan RpcRecheckInterval = TimeSpan.FromSeconds(10);
+
     private volatile Port? _port;
     private volatile LinkState _state = Unavailable("not checked yet");
 
@@ -76,7 +79,12 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
             if (port.IsEngine && receipts.Blocks.Any(b => b.Block.Number + EngineReceiptsDepth < node.Head))
             {
                 // A node whose regular port is merely down does not deny the receipts.
-                if (node.Rpc is not null) return new PeerResponse(FetchOutcome.NotAsked, Problem: "its rpc URL did not respond");
+                if (node.Rpc is not null)
+                {
+                    if (Time.GetElapsedTime(port.OpenedAt) >= RpcRecheckInterval) Wake();
+                    return new PeerResponse(FetchOutcome.NotAsked, Problem: "its rpc URL did not respond");
+                }
+
                 return new PeerResponse(
                     FetchOutcome.Unsupported, receipts.ChecksHead ? new ReceiptsDenial() : null,
                     Problem: "old receipts require the node's rpc setting");
@@ -116,7 +124,7 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
         }
 
         RpcSyncClient receipts = new(rpc, endpoint, node.Spec, RpcEndpointLimits.OfNodes.OfReaders, Time);
-        _port = new Port(blocks, receipts, isEngine);
+        _port = new Port(blocks, receipts, isEngine, Time.GetTimestamp());
         _state = new LinkState(
             Connected: true, Problem: "", Identified: true, [node.Setup.ChainId], node.Report.Version ?? "", Order: node.Order);
         return true;
@@ -125,5 +133,5 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
     private static LinkState Unavailable(string problem) => new(Connected: false, problem, Identified: false, [], Agent: "");
 
     /// <summary>The port in use. Receipts have a separate rate limit, so that they cannot slow down a backfill.</summary>
-    private sealed record Port(RpcSyncClient Blocks, RpcSyncClient Receipts, bool IsEngine);
+    private sealed record Port(RpcSyncClient Blocks, RpcSyncClient Receipts, bool IsEngine, long OpenedAt);
 }

@@ -59,7 +59,8 @@ internal sealed class ReceiptDownloader(
     private readonly byte[]?[] _lists = new byte[]?[download.Blocks.Length];
     private readonly HashSet<PeerKey> _exhausted = [];   // retrying these clients would give the same result
     private readonly Dictionary<PeerKey, PeerResponse> _failures = [];   // each client's last response, if it had no receipts
-    private readonly HashSet<int> _oversized = [];
+    private readonly HashSet<int> _oversized = [];   // blocks whose verified list is too large
+    private readonly HashSet<int> _oversizedJson = [];   // blocks for which a client's unverified response was too large
     private readonly long _started = time.GetTimestamp();
     private TimeSpan? _rateLimitDelay;   // retry delay, if a client was rate limited
     private long _bytes;
@@ -83,9 +84,9 @@ internal sealed class ReceiptDownloader(
         int first = Missing.FirstOrDefault(-1);
         if (first < 0) return new ReceiptsPage(_lists);
         if (sources.IsEmpty) return NoSource;
-        bool isDenied = !IsDone && !_oversized.Contains(first) && await FetchAloneAsync(first, sources);
+        bool isDenied = !IsDone && !IsTooLarge(first, sources) && await FetchAloneAsync(first, sources);
         if (_lists[first] is not null) return new ReceiptsPage(_lists);
-        if (_oversized.Contains(first))
+        if (IsTooLarge(first, sources))
         {
             string limit = $"the receipts exceed the limit of {GetReceiptsRequest.JsonBytesMax >> 20} MiB as JSON, "
                 + $"or {GetReceiptsRequest.ListBytesMax >> 20} MiB in binary form";
@@ -178,10 +179,15 @@ internal sealed class ReceiptDownloader(
         return isDenied;
     }
 
+    /// <summary>An unverified response is conclusive only if no other data source may still serve the receipts.</summary>
+    private bool IsTooLarge(int place, ReceiptSources sources) =>
+        _oversized.Contains(place) || (_oversizedJson.Contains(place) && sources.Unavailable is [] && _failures.Values.All(
+            static f => f is { Value: OversizedReceipts } or { Outcome: FetchOutcome.NotFound or FetchOutcome.Unsupported }));
+
     /// <returns>False if the response has no usable list.</returns>
     private bool Accept(PeerKey client, int[] places, PeerResponse response)
     {
-        if (response.Value is OversizedReceipts) _oversized.Add(places[0]);
+        if (response.Value is OversizedReceipts) _oversizedJson.Add(places[0]);
         byte[]?[] lists = (response.Value as ReceiptsResponse)?.Lists ?? [];
         List<byte[]> accepted = [];
         for (int i = 0; i < lists.Length; i++)
@@ -222,6 +228,7 @@ internal sealed class ReceiptDownloader(
 
     private static string Describe(PeerResponse response) => response switch
     {
+        { Value: OversizedReceipts } => $"returned more than {GetReceiptsRequest.JsonBytesMax >> 20} MiB",
         { Outcome: FetchOutcome.NotFound, Problem: "" } => "does not have the receipts",
         { Outcome: FetchOutcome.NotFound } => $"does not have the receipts: {response.Problem}",
         { Outcome: FetchOutcome.OurFault } => "could not be read: a silo is busy, or the response exceeds memoryBudgetMib",

@@ -49,7 +49,7 @@ internal sealed class ReceiptReaderGrain(
     public Task<ReceiptsPage> ReadForStream(StreamReceiptsRequest request) =>
         ReadAsync(request.Blocks, new SlotOwner(request.Caller, request.IsHistory));
 
-    public async Task<bool> HasSources() => !(await FindSourcesAsync()).IsEmpty || await FindUnlistedNodeAsync() is not null;
+    public async Task<bool> HasSources() => !(await FindSourcesAsync()).IsEmpty || await HasUnlistedNodeAsync();
 
     public async Task<LogCandidateBlocks> Find(LogQuery query)
     {
@@ -117,11 +117,11 @@ internal sealed class ReceiptReaderGrain(
         ReceiptsPage page = await provider.ReadAsync(ChainId, blocks, DownloadAsync, stream);
 
         // Only a stream ends if there is no source. JSON-RPC reports that as a transient error.
-        bool isPermanent = page.Fault == ReceiptsFault.Denied || (page.Fault == ReceiptsFault.NoSource && stream is not null);
-        return isPermanent && await FindUnlistedNodeAsync() is { } node
-            ? new ReceiptsPage(page.Lists, $"{node.Value} is not connected yet", ReceiptsFault.Unavailable)
-            : page;
+        return page.Fault == ReceiptsFault.NoSource && stream is not null && await HasSources() ? AwaitNewSource(page) : page;
     }
+
+    private static ReceiptsPage AwaitNewSource(ReceiptsPage page) =>
+        new(page.Lists, "a new data source is not connected yet", ReceiptsFault.Unavailable);
 
     /// <summary>Requests the receipts from each client in sequence.</summary>
     private async Task<ReceiptsPage> DownloadAsync(ReceiptDownload download)
@@ -129,9 +129,15 @@ internal sealed class ReceiptReaderGrain(
         ReceiptDownloader downloader = new(
             download, _sizer, ReceiptProvider.PageBytes,
             (client, request) => failoverClient.SendAsync(ChainId, client, request), time);
-        ReceiptsPage page = await downloader.RunAsync(FindSourcesAsync);
+        ReceiptSources asked = new([], []);
+        ReceiptsPage page = await downloader.RunAsync(async () => asked = await FindSourcesAsync());
         _latest = downloader.Latest ?? _latest;
-        return page;
+        if (page.Fault != ReceiptsFault.Denied) return page;
+
+        // A source may have been added during the download. Check the nodes first, because they become listed meanwhile.
+        if (await HasUnlistedNodeAsync()) return AwaitNewSource(page);
+        ReceiptSources current = await FindSourcesAsync();
+        return current.Available.Concat(current.Unavailable).Except(asked.Available).Any() ? AwaitNewSource(page) : page;
     }
 
     /// <summary>
@@ -163,15 +169,15 @@ internal sealed class ReceiptReaderGrain(
         return new ReceiptSources(available, [.. known.Except(available)]);
     }
 
-    /// <summary>Returns a node that is about to become a data source, which takes a few seconds after it was added.</summary>
-    private async Task<PeerKey?> FindUnlistedNodeAsync()
+    /// <summary>True if a node is about to become a data source, which takes a few seconds after it was added.</summary>
+    private async Task<bool> HasUnlistedNodeAsync()
     {
-        if (!nodeSources.CurrentValue.IsOn) return null;
+        if (!nodeSources.CurrentValue.IsOn) return false;
+        IReadOnlyList<PeerKey> listed = Clients.Listed;
         string[] names = await GrainFactory.GetNodeRegistry().List();
         NodeReport?[] unlisted = await Task.WhenAll(names
-            .Where(name => !Clients.Listed.Contains(NodeSourceKey.Of(name)))
+            .Where(name => !listed.Contains(NodeSourceKey.Of(name)))
             .Select(name => GrainFactory.GetNode(name).GetReport()));
-        NodeReport? found = Array.Find(unlisted, n => n is { Kind: NodeKind.Engine } && n.ChainId == ChainId);
-        return found is null ? null : NodeSourceKey.Of(found.Name);
+        return Array.Exists(unlisted, n => n is { Kind: NodeKind.Engine } && n.ChainId == ChainId);
     }
 }
