@@ -16,7 +16,7 @@ internal static class CallTable
         ["BlockGrain"] = ([], []),
         ["BlockReaderGrain"] = ([], []),
         ["StateReaderGrain"] = (["IBlockReaderGrain", "IChainGrain", "IPeerGrain"], []),
-        ["ReceiptReaderGrain"] = (["IChainGrain", "IPeerGrain"], []),
+        ["ReceiptReaderGrain"] = (["INodeRegistryGrain", "INodeGrain", "IChainGrain", "IPeerGrain"], []),
         ["ReceiptPrefetchGrain"] = (["IHeadGrain", "IReceiptReaderGrain"], []),
         ["PrunerGrain"] = (
             ["INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IChainGrain", "ISyncRangeGrain", "IStateSyncGrain"], []),

@@ -4,6 +4,7 @@ using OpSync.Codec.Receipts;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
+using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Rpc.Logs;
 
@@ -47,7 +48,7 @@ internal sealed class LogSearch(
         if (!RpcCall.TryReadHash(named, out Hash32 hash))
             throw RpcException.InvalidParameters("blockHash must be a 32-byte hash in hex (0x...)");
         (bool isFound, ReceiptsBlockRef place) = await blocks.InspectAsync(call, BlockSelector.Of(hash), BlockLogs.RefOf);
-        if (!isFound) throw RpcException.Server("unknown block");
+        if (!isFound) throw RpcException.Server("unknown block" + await blocks.FindStreamHintAsync(call, hash));
         using IDisposable reading = await logs.EnterAsync(call) ?? throw Busy();
         (Receipt[]?[] receipts, RpcError? error) = await logs.ReadAsync(call.Chain, [place]);
         if (receipts[0] is not { } found) throw new RpcException(error!);
@@ -64,7 +65,12 @@ internal sealed class LogSearch(
     private async Task<(ulong From, ulong To)> ReadRangeAsync(RpcCall call, JsonElement query)
     {
         if (await grains.GetReader(call.Chain.ChainId).GetHead() is not { } head)
-            throw new RpcException(RpcError.TryAgain("no block of this chain is stored yet"));
+        {
+            bool hasHeight = RpcCall.TryReadQuantity(RpcCall.Member(query, "fromBlock"), out ulong first);
+            string hint = hasHeight ? StreamHint.ForMethod(call.Chain, call.Method, first) : "";
+            throw new RpcException(RpcError.TryAgain($"no block of this chain is stored yet{hint}"));
+        }
+
         ulong latestNumber = (await latest.FindAsync(call.Chain.ChainId) ?? head).Number;
         ulong[] ends = [latestNumber, latestNumber];
         for (int i = 0; i < ends.Length; i++)
