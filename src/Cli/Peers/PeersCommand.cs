@@ -18,7 +18,7 @@ internal static class PeersCommand
             "peers", "Manage the peers of a running service.",
             peers.List("List peers with score and counters."),
             Add(remote, peers),
-            peers.Remove("Remove peers."),
+            peers.Remove("Remove peers.", explainKept: ExplainKept),
             peers.One("show", "Show a peer with its addresses, ranges and score history.", HttpMethod.Get, "", PrintMore),
             BlockCommands.Change("block", "Block a peer, an address or a subnet until it is unblocked.", remote, peers),
             BlockCommands.Change(
@@ -54,6 +54,10 @@ internal static class PeersCommand
                 await peers.SendAsync(client, HttpMethod.Post, "", post, isJson, cancellationToken);
             });
     }
+
+    private static string ExplainKept(PeerReport peer) => peer.BannedUntil is null
+        ? $"Removed {peer.PeerId}, but it is listed again."
+        : $"{peer.PeerId} stays listed, because it is {peer.State}. Its addresses are deleted. To remove it, unblock it first.";
 
     private static void PrintMore(PeerReport peer)
     {

@@ -54,9 +54,10 @@ internal sealed class RemoteCommands<T>(
     /// <c>remove</c>: removes the specified items in sequence.
     /// <param name="first">Tried first for each item; returns true if it removed the item.</param>
     /// <param name="done">The verb for the confirmation.</param>
+    /// <param name="explainKept">Describes an item that the service still has afterward; null if it never keeps one.</param>
     public Command Remove(
         string description, Func<GatewayClient, string, CancellationToken, Task<bool>>? first = null, string name = "remove",
-        string done = "Removed")
+        string done = "Removed", Func<T, string>? explainKept = null)
     {
         Argument<string[]> ids = Names();
         ids.Arity = ArgumentArity.OneOrMore;
@@ -84,7 +85,12 @@ internal sealed class RemoteCommands<T>(
 
             await FindAsync(client, id, async found =>
             {
-                await DeleteAsync(client, "/" + Uri.EscapeDataString(found), found, done, isJson, cancellationToken);
+                string item = $"{path}/{Uri.EscapeDataString(found)}";
+                await client.SendAsync(HttpMethod.Delete, item, null, cancellationToken);
+                if (!isJson && explainKept is not null && await client.FindAsync<T>(item, cancellationToken) is { } kept)
+                    await Console.Out.WriteLineAsync(explainKept(kept));
+                else
+                    await PrintRemovedAsync(found, done, isJson);
                 return true;
             }, cancellationToken);
         }

@@ -152,6 +152,7 @@ internal static class RemoteSync
         string speed = hasEnded
             ? took : string.Create(CultureInfo.InvariantCulture, $", {range.BlocksPerSecond:F0} blocks/s{left}");
         string stall = range.StallText.Length > 0 && !isShort ? $": {range.StallText}" : "";
-        return $"{DisplayFormat.Humanize(range.StatusLabel)}: {range.Stored} of {range.Total} blocks{speed}{stall}";
+        string linking = RangeFacts.DescribeLinking(range) is { } link ? $", first linking {link}" : "";
+        return $"{DisplayFormat.Humanize(range.StatusLabel)}: {range.Stored} of {range.Total} blocks{linking}{speed}{stall}";
     }
 }

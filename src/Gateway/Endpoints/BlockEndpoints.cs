@@ -69,10 +69,7 @@ internal static class BlockEndpoints
         bool byHash = Hash32.TryParse(block, out Hash32 hash);
         ulong? height = byHash ? null : HeightParser.ParseNumber(block);
         HeadTag? tag = HeightParser.ParseTag(block);
-        if (!byHash && tag is null && height is not < long.MaxValue)
-            return Problem.Bad("bad-block", $"Invalid block. Expected a hash (0x and 64 hex digits), {BoundFormats}.");
-        if (range is not null && height is null)
-            return Problem.Bad("bad-block", "A block of a range must be specified by its height.");
+        if (FindBlockFault(height, isNamed: byHash || tag is not null, range) is { } invalid) return invalid;
         if (tag is not null)
         {
             (BlockId? head, IResult? fault) = await heads.FindAsync(found, tag.Value);
@@ -110,6 +107,16 @@ internal static class BlockEndpoints
             height = one.Block.Number;   // for the error
             return await grains.GetReader(found.ChainId).GetRank(one.Block) is not null ? one : null;
         }
+    }
+
+    /// <param name="isNamed">True if the block is given as a hash or a tag.</param>
+    private static IResult? FindBlockFault(ulong? height, bool isNamed, string? range)
+    {
+        if (!isNamed && height is not < long.MaxValue)
+            return Problem.Bad("bad-block", $"Invalid block. Expected a hash (0x and 64 hex digits), {BoundFormats}.");
+        return range is not null && height is null
+            ? Problem.Bad("bad-block", "A block of a range must be specified by its height.")
+            : null;
     }
 
     private static IResult? FindRangeFault(RangeReport range, ulong number)

@@ -100,7 +100,8 @@ internal sealed class FollowConfigParser(SettingValues values)
             case RetentionUnit.Blocks:
                 return Math.Min(depth, (ulong)keep.Amount);
             case RetentionUnit.Days:
-                return Math.Min(depth, spec.BlocksIn(TimeSpan.FromDays(keep.Amount), long.MaxValue));
+                TimeSpan span = TimeSpan.FromDays(Math.Min(keep.Amount, TimeSpan.MaxValue.Days));
+                return Math.Min(depth, spec.BlocksIn(span, long.MaxValue));
             default:
                 if (depth == FollowOptions.All)
                     values.AddError(setting, $"'all' does not fit into {keep}: give a number of blocks, or leave it out.");

@@ -1,4 +1,3 @@
-using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
