@@ -114,7 +114,8 @@ public sealed class OpSyncClient : IDisposable
     }
 
     /// <summary>Moves the position, and returns the events for the caller.</summary>
-    private static IReadOnlyList<StreamEvent> Apply(WireRecord record, StreamPosition position, StreamOptions options) => record switch
+    private static IReadOnlyList<StreamEvent> Apply(
+        WireRecord record, StreamPosition position, StreamOptions options) => record switch
     {
         WireRecord.Block block => position.Add(RequireParts(block.Event, options.Include)),
         WireRecord.Reorg reorg => ApplyReorg(reorg.Event, position),

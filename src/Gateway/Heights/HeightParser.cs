@@ -33,7 +33,8 @@ internal static partial class HeightParser
         text = Ungroup(text.Trim());
         bool isHex = text.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
         NumberStyles style = isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.None;
-        return ulong.TryParse(text.AsSpan(isHex ? 2 : 0), style, CultureInfo.InvariantCulture, out ulong number) ? number : null;
+        ReadOnlySpan<char> digits = text.AsSpan(isHex ? 2 : 0);
+        return ulong.TryParse(digits, style, CultureInfo.InvariantCulture, out ulong number) ? number : null;
     }
 
     /// <summary>Parses the name of a head. As in JSON-RPC, <c>latest</c> is the unsafe head.</summary>
