@@ -57,6 +57,23 @@ public sealed class EndpointDoctorTests : IDisposable
         Assert.StartsWith("Look up the error", check.Advice, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Endpoint_that_fails_every_block_is_a_warning_also_beside_a_working_one(bool hasOther)
+    {
+        string[] methods = ["eth_chainId", "eth_getBlockByNumber"];
+        await using RpcEndpoint other = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Listed = methods };
+        await using RpcEndpoint provider =
+            new(DevnetBlocks.ChainId, static _ => Encoding.UTF8.GetBytes($"null,{Error}")) { Listed = methods };
+
+        IReadOnlyList<CheckResult> checks = await RunAsync(hasOther ? [provider, other] : [provider]);
+
+        CheckResult check =
+            Assert.Single(checks, static c => c.Text.Contains("project *** is archived", StringComparison.Ordinal));
+        Assert.Equal(Severity.Warning, check.Level);
+    }
+
     private async Task<IReadOnlyList<CheckResult>> RunAsync(params RpcEndpoint[] endpoints)
     {
         string urls = string.Join(", ", endpoints.Select(static e => $"\"{e.Url}shortkey\""));

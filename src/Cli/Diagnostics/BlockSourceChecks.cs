@@ -49,9 +49,9 @@ internal sealed class BlockSourceChecks(
     {
         ulong genesis = chain.Spec.Genesis.Number;
         ulong? highest = probed.Values.Where(n => n.ChainId == chain.Spec.ChainId).Max(static n => n.Head?.Number);
-        if (highest is not { } tip || tip <= genesis) return [CheckResult.Skipped(About, "no node reports a block to request.")];
-
         BlockSource[] sources = [.. ListSources(cancellationToken)];
+        if (highest is not { } tip || tip <= genesis) return [await CheckWithoutTipAsync(sources)];
+
         CheckResult? result = await CheckUnbatchedBlockAsync(sources);
 
         // The status shows that an endpoint responds, but not that it has old blocks. The list begins with the endpoints.
@@ -62,13 +62,23 @@ internal sealed class BlockSourceChecks(
 
         // Without a service, lacking a block matters only if no data source has it. An endpoint's own check reports its outage.
         bool IsUnreported(Attempt attempt) => IsInService
-            || (attempt is { Failure.Advice: not null, Source.Head: not null }
+            || (attempt is { Failure.Advice: not null, Source.IsResponding: true }
                 && result?.Text.Contains(attempt.Text, StringComparison.Ordinal) != true);
 
         Task<Attempt[]> TryOldBlockAsync(IEnumerable<BlockSource> some) =>
             Task.WhenAll(some.Select(s => s.TryAsync(OldHeight(s.Head ?? tip))));
 
         ulong OldHeight(ulong head) => head > genesis + Depth ? head - Depth : genesis + 1;
+    }
+
+    /// <summary>No tip may be known because an endpoint fails every request for a block, also for its latest one.</summary>
+    private async Task<CheckResult> CheckWithoutTipAsync(BlockSource[] sources)
+    {
+        Attempt[] attempts = await Task.WhenAll(
+            sources.Where(static s => s is { IsResponding: true, Head: null })
+                .Select(s => s.TryAsync(chain.Spec.Genesis.Number + 1)));
+        return FindFailures(Array.FindAll(attempts, static a => a.FailsEveryBlock))
+            ?? CheckResult.Skipped(About, "no node reports a block to request.");
     }
 
     /// <summary>
@@ -114,8 +124,9 @@ internal sealed class BlockSourceChecks(
     private CheckResult? FindFailures(Attempt[] attempts)
     {
         string[] failures = [.. attempts.Where(static a => a.Failure is not null).Select(static a => a.Text)];
+        Severity level = attempts.Any(static a => a.FailsEveryBlock) ? Severity.Warning : Severity.Notice;
         return failures is [] ? null : new CheckResult(
-            $"endpoints of {chain.Name}", Severity.Notice, string.Join(' ', failures),
+            $"endpoints of {chain.Name}", level, string.Join(' ', failures),
             FindAdvice(attempts)
                 ?? "Use an endpoint that keeps old blocks, or restored replicas and old ranges depend on other data sources.");
     }
@@ -157,7 +168,8 @@ internal sealed class BlockSourceChecks(
     {
         foreach (BlockEndpoint endpoint in chain.Endpoints)
         {
-            ulong? head = probed.GetValueOrDefault(endpoint.Url)?.Head?.Number;
+            ProbedNode? found = probed.GetValueOrDefault(endpoint.Url);
+            ulong? head = found?.Head?.Number;
             FleetClient? client = _clients
                 .Where(c => c.Setup.Rpc is { } rpc && new Uri(rpc) == endpoint.Url && IsSameHead(HeadOf(c.Setup), head))
                 .Select(ToClient).FirstOrDefault();
@@ -165,6 +177,7 @@ internal sealed class BlockSourceChecks(
                 $"endpoint {endpoint.Address}", client, head, n => probe.FetchAsync(endpoint.Url, null, n, cancellationToken))
             {
                 Host = endpoint.Url.IdnHost,
+                IsResponding = found?.ChainId == chain.Spec.ChainId,
             };
         }
 
@@ -201,6 +214,9 @@ internal sealed class BlockSourceChecks(
         /// <inheritdoc cref="DataSource.Host"/>
         public string? Host { get; init; }
 
+        /// <summary>True for an RPC endpoint that has reported this chain's ID.</summary>
+        public bool IsResponding { get; init; }
+
         public bool IsDriven => Client is { IsDriven: true };
 
         public async Task<Attempt> TryAsync(ulong number) => new(this, number, await Fetch(number));
@@ -222,6 +238,9 @@ internal sealed class BlockSourceChecks(
 
         /// <summary>The suggested action for an RPC endpoint whose call failed. A node has its own check.</summary>
         public string? Advice => Source.Host is null ? null : Failure?.Advice;
+
+        /// <summary>True if an RPC endpoint responds, but its calls fail for this block and for its latest one.</summary>
+        public bool FailsEveryBlock => Source is { IsResponding: true, Head: null } && Advice is not null;
 
         public DataSource ToDataSource() => new(Serves, Text, Source.Client) { Host = Source.Host, Advice = Advice };
     }
