@@ -1,6 +1,7 @@
 using System.Text;
 using OpSync.Cli.Diagnostics;
 using OpSync.Hosting.Configuration;
+using OpSync.Model;
 using OpSync.TestKit;
 using Xunit;
 
