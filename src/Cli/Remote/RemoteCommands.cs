@@ -209,8 +209,8 @@ internal sealed class RemoteCommands<T>(
             string others = Others is { } o && parsed.GetValue(o.Flag) ? o.Filter : "";
             IReadOnlyList<T> all = await AllAsync(
                 client, hasChains ? parsed.GetValue(_chain) : null, cancellationToken, others);
-            if (isJson)
-                await Console.Out.WriteLineAsync(GatewayClient.ToJson(new PageJson<T>([.. all], null)), CancellationToken.None);
+            PageJson<T> page = new([.. all], Next: null) { Total = all.Count };
+            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(page), CancellationToken.None);
             else if (all.Count > 0 || Terminal.Width is null) print(all);
             else Terminal.WriteError($"No {resourceName}s found.");
         });
