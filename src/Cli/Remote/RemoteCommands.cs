@@ -158,19 +158,25 @@ internal sealed class RemoteCommands<T>(
     /// <summary>Fetches all pages of the collection.</summary>
     /// <param name="others">An additional query filter, or empty.</param>
     public async Task<IReadOnlyList<T>> AllAsync(
-        GatewayClient client, string? chain, CancellationToken cancellationToken, string others = "")
+        GatewayClient client, string? chain, CancellationToken cancellationToken, string others = "") =>
+        (await JoinPagesAsync(client, chain, others, cancellationToken)).Items;
+
+    private async Task<PageJson<T>> JoinPagesAsync(
+        GatewayClient client, string? chain, string others, CancellationToken cancellationToken)
     {
         string filter = others + (chain is null ? "" : "&chain=" + Uri.EscapeDataString(chain));
         List<T> all = [];
+        bool isCounted = false;
         for (string? cursor = ""; cursor is not null;)
         {
             string from = cursor.Length > 0 ? "&cursor=" + Uri.EscapeDataString(cursor) : "";
             PageJson<T> page = await client.GetAsync<PageJson<T>>($"{path}?limit={PageSize}{filter}{from}", cancellationToken);
             all.AddRange(page.Items);
+            isCounted = page.Total is not null;
             cursor = page.Next;
         }
 
-        return all;
+        return new PageJson<T>([.. all], Next: null) { Total = isCounted ? all.Count : null };
     }
 
     /// <summary>Sends a request that returns one item, and prints the item.</summary>
@@ -207,11 +213,9 @@ internal sealed class RemoteCommands<T>(
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             string others = Others is { } o && parsed.GetValue(o.Flag) ? o.Filter : "";
-            IReadOnlyList<T> all = await AllAsync(
-                client, hasChains ? parsed.GetValue(_chain) : null, cancellationToken, others);
-            PageJson<T> page = new([.. all], Next: null) { Total = all.Count };
-            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(page), CancellationToken.None);
-            else if (all.Count > 0 || Terminal.Width is null) print(all);
+            PageJson<T> all = await JoinPagesAsync(client, hasChains ? parsed.GetValue(_chain) : null, others, cancellationToken);
+            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(all), CancellationToken.None);
+            else if (all.Items.Length > 0 || Terminal.Width is null) print(all.Items);
             else Terminal.WriteError($"No {resourceName}s found.");
         });
     }
