@@ -115,14 +115,15 @@ public sealed class OpSyncClient : IDisposable
 
     /// <summary>Moves the position, and returns the events for the caller.</summary>
     private static IReadOnlyList<StreamEvent> Apply(
-        WireRecord record, StreamPosition position, StreamOptions options) => record switch
-    {
-        WireRecord.Block block => position.Add(RequireParts(block.Event, options.Include)),
-        WireRecord.Reorg reorg => ApplyReorg(reorg.Event, position),
-        WireRecord.Heads heads => ApplyHeads(heads.Event, position),
-        WireRecord.Progress progress => ApplyProgress(progress, position, options),
-        WireRecord.End or WireRecord.Failure or WireRecord.Unknown => [],
-    };
+        WireRecord record, StreamPosition position, StreamOptions options) =>
+        record switch
+        {
+            WireRecord.Block block => position.Add(RequireParts(block.Event, options.Include)),
+            WireRecord.Reorg reorg => ApplyReorg(reorg.Event, position),
+            WireRecord.Heads heads => ApplyHeads(heads.Event, position),
+            WireRecord.Progress progress => ApplyProgress(progress, position, options),
+            WireRecord.End or WireRecord.Failure or WireRecord.Unknown => [],
+        };
 
     /// <summary>Rejects a block without a requested part, so that missing logs never appear as a block that has none.</summary>
     private static BlockEvent RequireParts(BlockEvent block, BlockParts missing)
