@@ -10,10 +10,9 @@ internal static class FleetConfig
     public static string ChainDirectory(string directory, ChainSpec chain) => Path.Combine(directory, "data", $"{chain.ChainId}");
 
     /// <param name="database">A PostgreSQL connection string; null for SQLite.</param>
-    /// <param name="source">The URL of a trusted source, or null.</param>
     /// <returns>The path of the file.</returns>
     public static async Task<string> WriteAsync(
-        string directory, ChainSpec chain, GossipOpNode opNode, IEnumerable<string> engines, string? database, Uri? source = null)
+        string directory, ChainSpec chain, GossipOpNode opNode, IEnumerable<string> engines, string? database)
     {
         await File.WriteAllBytesAsync(Path.Combine(directory, "rollup.json"), RollupConfig.Write(chain));
         await File.WriteAllTextAsync(Path.Combine(directory, "jwt.hex"), new string('7', 64));
@@ -24,7 +23,6 @@ internal static class FleetConfig
             ["peers"] = new JsonArray(opNode.Address),
             ["receipts"] = "none",   // the stub clients have none
         };
-        if (source is not null) followed["source"] = $"{source}";
         JsonObject config = new()
         {
             ["dataDir"] = "data",

@@ -10,11 +10,11 @@ const string Usage = """
            median RUNS SECONDS BLOCK-MILLISECONDS CLIENTS [DLL]   medians of all modes but failover; DLL is another build
            [MODE] CHAINS BLOCK-MILLISECONDS SECONDS PEERS [CLIENTS [WORK]], such as 1 200 60 8, or plain 1 200 60 1 40
            catch-up RUNS CLIENTS KILOBYTES LAG WORK sqlite|postgres [OPSYNC...]   a lagging fleet, such as 5 400 60 600 0 sqlite
-           tip-cpu RUNS SECONDS [OPSYNC...]   four clients at the tip; OPSYNC is an executable, by default that of this build
            chains CHAINS SILOS,... BLOCK-SECONDS SECONDS CONTAINER-MIB [OPSYNC...]   a cluster, such as 12 1,3 2 20 512
            soak CHAINS BLOCK-SECONDS MINUTES CONTAINER-MIB [OPSYNC]   with receipts and pruning, such as 100 2 60 1024
-           scale RUNS [GROUP,...|all] OPSYNC [OPSYNC]   streams and backfills, in alternating runs; the groups are
-               streams, followers, backfill, tip, restart, sqlite, distant, endpoint, gzip and indexer
+           scale RUNS [GROUP,...|all] OPSYNC [OPSYNC]   compares published programs; the groups are
+               streams, followers, backfill, tip, restart, sqlite, distant, endpoint, gzip, indexer,
+               scaling, cpu, formats, start, busy and idle
            memory BLOCKS,... [OPSYNC]   memory after streaming this many small blocks, such as 100000,1000000
            locks CHAINS DAYS [OPSYNC...]   locks per query with many partitions, such as 12 365
     modes:
@@ -41,10 +41,6 @@ switch (args)
         int[] sizes = Array.ConvertAll(args[1..6], int.Parse);
         CatchUpLoad fleet = new(sizes[1], sizes[2], sizes[3], sizes[4], UsesPostgres: args[6] == "postgres");
         await CatchUpComparison.RunAsync(runs: sizes[0], fleet, OrThisBuild(programs));
-        return 0;
-    case ["tip-cpu", _, _, .. string[] programs] when args[1..3].All(IsNumber):
-        int[] periods = Array.ConvertAll(args[1..3], int.Parse);
-        await TipCpuRun.RunAsync(runs: periods[0], seconds: periods[1], OrThisBuild(programs));
         return 0;
     case ["chains", string chains, string silos, string blockSeconds, string duration, string memory, .. string[] programs]
         when ((string[])[chains, .. silos.Split(','), blockSeconds, duration, memory]).All(IsNumber):

@@ -15,6 +15,11 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
     private readonly TempDirectory _directory = new();
     private readonly ConcurrentQueue<string> _warnings = new();
     private readonly List<Func<ChildProcess>> _siloFactories = [];
+    private string[] _siloFlags = [];
+    private (string, string)[] _siloLimits = [];
+
+    /// <summary>Environment variables of each silo.</summary>
+    public (string, string)[] SiloVariables { get; init; } = [];
 
     public List<DrivenChain> Chains { get; } = [];
 
@@ -24,6 +29,8 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
 
     public string Database => postgres.ConnectionString;
 
+    public TimeSpan SiloTime => Silos.Aggregate(TimeSpan.Zero, static (sum, silo) => sum + silo.ProcessorTime);
+
     public TimeSpan PostgresTime => PostgresCpu.Read(postgres);
 
     public long Blocks => Chains.Sum(static c => (long)c.Head);
@@ -31,9 +38,9 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
     /// <summary>Number of warnings and errors that the silos and the gateway have logged.</summary>
     public int Warnings => _warnings.Count;
 
-    public async Task<DrivenChain> AddChainAsync(int index, int blockMilliseconds, int? blockBytes = null)
+    public async Task<DrivenChain> AddChainAsync(DrivenChainOptions options)
     {
-        Chains.Add(await DrivenChain.StartAsync(_directory.Path, index, blockMilliseconds, blockBytes));
+        Chains.Add(await DrivenChain.StartAsync(_directory.Path, options));
         return Chains[^1];
     }
 
@@ -53,21 +60,26 @@ internal sealed class BenchCluster(string program, PostgresServer postgres) : IA
 
         // In a container, .NET limits its heap to 75% of the memory.
         long bytes = (long)containerMib << 20;
-        (string, string)[] limits =
+        _siloLimits =
             bytes == 0 ? [] : [("DOTNET_GCTotalPhysicalMemory", $"{bytes:x}"), ("DOTNET_GCHeapHardLimit", $"{bytes * 3 / 4:x}")];
-        for (int i = 0; i < count; i++)
-        {
-            string[] arguments =
-            [
-                "silo", "--config", _directory["opsync.json"], "--data-dir", _directory[$"silo-{i}"],
-                "--cluster-silo-name", $"silo-{i}", "--cluster-silo-port", $"{FreePort.Find()}",
-                "--cluster-gateway-port", $"{FreePort.Find()}", "--health-listen", $"127.0.0.1:{FreePort.Find()}",
-                "--p2p-listen", $"/ip4/127.0.0.1/tcp/{FreePort.Find()}", .. flags,
-            ];
-            _siloFactories.Add(() => new ChildProcess(program, arguments, _warnings.Enqueue, limits));
-            Silos.Add(_siloFactories[i]());
-            await WaitUntilReadyAsync(Silos[i]);
-        }
+        _siloFlags = flags;
+        for (int i = 0; i < count; i++) await AddSiloAsync();
+    }
+
+    /// <summary>Starts another silo with the settings of <see cref="StartSilosAsync"/>.</summary>
+    public async Task AddSiloAsync()
+    {
+        string name = $"silo-{Silos.Count}";
+        string[] arguments =
+        [
+            "silo", "--config", _directory["opsync.json"], "--data-dir", _directory[name],
+            "--cluster-silo-name", name, "--cluster-silo-port", $"{FreePort.Find()}",
+            "--cluster-gateway-port", $"{FreePort.Find()}", "--health-listen", $"127.0.0.1:{FreePort.Find()}",
+            "--p2p-listen", $"/ip4/127.0.0.1/tcp/{FreePort.Find()}", .. _siloFlags,
+        ];
+        _siloFactories.Add(() => new ChildProcess(program, arguments, _warnings.Enqueue, [.. _siloLimits, .. SiloVariables]));
+        Silos.Add(_siloFactories[^1]());
+        await WaitUntilReadyAsync(Silos[^1]);
     }
 
     /// <summary>Stops a silo gracefully, and starts it again with the same name and ports.</summary>

@@ -25,7 +25,8 @@ internal static class ChainsRun
     public static async Task<ChainsResult> MeasureAsync(ChainsLoad load, string program, int silos)
     {
         await using BenchCluster cluster = new(program, await PostgresServer.StartAsync(countsStatements: true));
-        for (int i = 0; i < load.Chains; i++) await cluster.AddChainAsync(i, 1_000 * load.BlockSeconds);
+        for (int i = 0; i < load.Chains; i++)
+            await cluster.AddChainAsync(new DrivenChainOptions(i, 1_000 * load.BlockSeconds));
 
         long started = Stopwatch.GetTimestamp();
         await cluster.StartSilosAsync(silos, cluster.Chains.Select(static c => c.ToChainSettings()), load.ContainerMib);

@@ -13,12 +13,13 @@ namespace OpSync.Bench.Gossip.ManyChains;
 /// <summary>A live chain with its stub clients. Its source reports new safe and finalized heads with every block.</summary>
 internal sealed class DrivenChain : IAsyncDisposable
 {
-    private const int Clients = 3;
     private const ulong SafeLag = 5;
     private const ulong FinalizedLag = 10;
 
     /// <summary>A poll and the proof take a few more blocks than <see cref="FinalizedLag"/>.</summary>
     private const ulong FinalityLagMax = 20;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly RecentBlocks _blocks;
     private readonly GossipOpNode _opNode;
@@ -26,11 +27,11 @@ internal sealed class DrivenChain : IAsyncDisposable
     private readonly RpcEndpoint _source;
     private readonly RpcEndpoint _endpoint;
     private readonly QuickEngine[] _clients;
-    private readonly ConcurrentQueue<ulong> _undelivered = new();
+    private readonly Deliveries[] _deliveries;
     private readonly CancellationTokenSource _halt = new();
     private readonly Task _producing;
 
-    private DrivenChain(RecentBlocks blocks, GossipOpNode opNode, string rollup)
+    private DrivenChain(RecentBlocks blocks, GossipOpNode opNode, string rollup, DrivenChainOptions options)
     {
         _blocks = blocks;
         _opNode = opNode;
@@ -41,9 +42,12 @@ internal sealed class DrivenChain : IAsyncDisposable
             Method = RespondAsEndpoint,
             Receipts = _ => blocks.Receipts.Json,
         };
-        _clients = [.. Enumerable.Range(0, Clients).Select(_ => new QuickEngine(Spec.ChainId, blocks.Head, blocks.ByHash))];
-        _clients[0].HeadTold = RecordDelays;
-        _producing = Task.Run(ProduceAsync);
+        _deliveries = [.. Enumerable.Range(0, options.Clients).Select(static _ => new Deliveries(new(), new()))];
+        _clients = Array.ConvertAll(_deliveries, deliveries => new QuickEngine(Spec.ChainId, blocks.Head, blocks.ByHash)
+        {
+            HeadTold = hash => RecordDelays(deliveries, hash),
+        });
+        _producing = Task.Run(() => ProduceAsync(options.Offset));
     }
 
     public ChainSpec Spec => _blocks.Spec;
@@ -55,17 +59,17 @@ internal sealed class DrivenChain : IAsyncDisposable
     public bool IsFinalizing => _clients.All(c => c.Finalized > 0 && c.Finalized + FinalityLagMax >= Head);
 
     /// <summary>For each height, the milliseconds from its gossip until the first client's head reached it.</summary>
-    public ConcurrentDictionary<ulong, double> Delays { get; } = new();
+    public ConcurrentDictionary<ulong, double> Delays => _deliveries[0].Delays;
 
     /// <summary>For each height, the <see cref="Stopwatch"/> timestamp of its gossip.</summary>
     public ConcurrentDictionary<ulong, long> GossipedAt { get; } = new();
 
-    public static async Task<DrivenChain> StartAsync(string directory, int index, int blockMilliseconds, int? blockBytes)
+    public static async Task<DrivenChain> StartAsync(string directory, DrivenChainOptions options)
     {
-        RecentBlocks blocks = new(index, blockMilliseconds, blockBytes);
-        string rollup = Path.Combine(directory, $"rollup-{index}.json");
+        RecentBlocks blocks = new(options);
+        string rollup = Path.Combine(directory, $"rollup-{options.Index}.json");
         await File.WriteAllBytesAsync(rollup, RollupConfig.Write(blocks.Spec));
-        return new DrivenChain(blocks, await GossipOpNode.StartAsync(blocks.Spec), rollup);
+        return new DrivenChain(blocks, await GossipOpNode.StartAsync(blocks.Spec), rollup, options);
     }
 
     public JsonNode ToChainSettings(string receipts = "none", string keep = "all") => new JsonObject
@@ -88,6 +92,27 @@ internal sealed class DrivenChain : IAsyncDisposable
         ["driver"] = "opsync",
     });
 
+    /// <summary>Waits until the head of every client has reached a gossiped block.</summary>
+    public async Task WaitForDeliveryAsync(ulong number)
+    {
+        long started = Stopwatch.GetTimestamp();
+        while (!_deliveries.All(d => d.Delays.ContainsKey(number)))
+        {
+            if (Stopwatch.GetElapsedTime(started) > MeasuredProcess.PhaseTimeout)
+                throw new IOException($"A client did not receive block {number}.");
+            await Task.Delay(PollInterval);
+        }
+    }
+
+    /// <summary>Returns the median milliseconds until the last client had a block, from a height up to the head.</summary>
+    public async Task<double> MedianDelayToAllAsync(ulong first)
+    {
+        ulong last = Math.Max(first, Head);
+        await WaitForDeliveryAsync(last);
+        IEnumerable<ulong> heights = GossipedAt.Keys.Where(number => number >= first && number <= last);
+        return Measurement.Median(heights.Select(number => _deliveries.Max(d => d.Delays[number])));
+    }
+
     /// <summary>Stops the sequencer.</summary>
     public Task HaltAsync() => _halt.CancelAsync();
 
@@ -103,26 +128,26 @@ internal sealed class DrivenChain : IAsyncDisposable
         _halt.Dispose();
     }
 
-    private async Task ProduceAsync()
+    private async Task ProduceAsync(TimeSpan offset)
     {
         while (!_halt.IsCancellationRequested)
         {
-            TimeSpan wait = Spec.TimeOf(Head + 1) - TimeProvider.System.GetUtcNow();
+            TimeSpan wait = Spec.TimeOf(Head + 1) + offset - TimeProvider.System.GetUtcNow();
             if (wait > TimeSpan.Zero) await Task.Delay(wait, _halt.Token);
             SampleBlock block = _blocks.Produce();
             Func<Task> gossip = _opNode.Prepare(block.Facts.Version, block.Ssz);
             GossipedAt[block.Facts.Number] = Stopwatch.GetTimestamp();
-            _undelivered.Enqueue(block.Facts.Number);
+            foreach (Deliveries deliveries in _deliveries) deliveries.Pending.Enqueue(block.Facts.Number);
             await gossip();
         }
     }
 
-    private void RecordDelays(string hash)
+    private void RecordDelays(Deliveries deliveries, string hash)
     {
         ulong head = _blocks.ByHash[hash].Number;
-        while (_undelivered.TryPeek(out ulong number) && number <= head && _undelivered.TryDequeue(out number))
+        while (deliveries.Pending.TryPeek(out ulong number) && number <= head && deliveries.Pending.TryDequeue(out number))
         {
-            Delays[number] = Stopwatch.GetElapsedTime(GossipedAt[number]).TotalMilliseconds;
+            deliveries.Delays[number] = Stopwatch.GetElapsedTime(GossipedAt[number]).TotalMilliseconds;
         }
     }
 
@@ -176,4 +201,7 @@ internal sealed class DrivenChain : IAsyncDisposable
 
     private static string NotAvailable(string method) =>
         $"\"error\":{{\"code\":-32601,\"message\":\"the method {method} does not exist/is not available\"}}";
+
+    /// <summary>The gossiped heights that one client's head has not reached, and the milliseconds that the others took.</summary>
+    private sealed record Deliveries(ConcurrentQueue<ulong> Pending, ConcurrentDictionary<ulong, double> Delays);
 }

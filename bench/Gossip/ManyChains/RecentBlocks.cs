@@ -23,12 +23,14 @@ internal sealed class RecentBlocks : IDisposable
 
     private readonly ConcurrentDictionary<ulong, SampleBlock> _payloads = new();
     private readonly IEnumerator<SampleBlock> _samples;
+    private readonly int? _recordedBytes;
     private volatile SampleBlock _latest;
 
-    /// <param name="index">Selects the chain ID, the default block size, and the second in which blocks are due.</param>
-    public RecentBlocks(int index, int blockMilliseconds, int? blockBytes)
+    public RecentBlocks(DrivenChainOptions options)
     {
-        int bytes = blockBytes ?? 30_000 + (10_000 * (index % 8));
+        (int index, int blockMilliseconds) = options;
+        int bytes = options.BlockBytes ?? 30_000 + (10_000 * (index % 8));
+        _recordedBytes = options.IsRecorded ? bytes : null;
         long now = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
         int period = Math.Max(1, blockMilliseconds / 1_000);
         ulong age = (SkippedHeights + InitialBlocks) * (ulong)blockMilliseconds / 1_000;
@@ -66,7 +68,8 @@ internal sealed class RecentBlocks : IDisposable
         payload.Timestamp = Spec.TimestampOf(payload.BlockNumber);
         if (sample.Number > 1) payload.ParentHash = Head.Hash;
         else payload.ParentHash = payload.StateRoot;   // any hash that no block has
-        InvalidateSignatures(payload);
+        if (_recordedBytes is { } bytes) RecordedTransactions.Fill(payload, sample.Version, bytes);
+        else InvalidateSignatures(payload);
         payload.ReceiptsRoot = Receipts.Root;
         payload.BlockHash = payload.ComputeBlockHash(sample.Version);
         BlockInfo facts = sample with

@@ -18,7 +18,8 @@ internal static class SoakRun
     public static async Task RunAsync(ChainsLoad load, string program)
     {
         await using BenchCluster cluster = new(program, await PostgresServer.StartAsync(isDurable: true));
-        for (int i = 0; i < load.Chains; i++) await cluster.AddChainAsync(i, 1_000 * load.BlockSeconds);
+        for (int i = 0; i < load.Chains; i++)
+            await cluster.AddChainAsync(new DrivenChainOptions(i, 1_000 * load.BlockSeconds));
         string keep = $"{RetentionPolicy.NewestKept}";
         Stopwatch time = Stopwatch.StartNew();
         await cluster.StartSilosAsync(1, cluster.Chains.Select(c => c.ToChainSettings(receipts: keep, keep)), load.ContainerMib);

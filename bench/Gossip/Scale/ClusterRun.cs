@@ -15,16 +15,16 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
     private const int Peers = 6;
 
     // Each backfill has its own heights of the old chain.
-    private static readonly BlockRange Posted = After(StreamLoad.Stored, 3_072);
-    private static readonly BlockRange MissingWarmUp = After(Posted, 512);
-    private static readonly BlockRange PostedBefore = After(MissingWarmUp, Posted.Count);
-    private static readonly BlockRange Missing = After(PostedBefore, Posted.Count);
-    private static readonly BlockRange PostedAfter = After(Missing, Posted.Count);
-    private static readonly BlockRange BesideStreams = After(PostedAfter, 4_096);
-    private static readonly BlockRange AfterRestart = After(BesideStreams, 2_048);
+    private static readonly BlockRange Posted = StreamLoad.Stored.Next(3_072);
+    private static readonly BlockRange MissingWarmUp = Posted.Next(512);
+    private static readonly BlockRange PostedBefore = MissingWarmUp.Next(Posted.Count);
+    private static readonly BlockRange Missing = PostedBefore.Next(Posted.Count);
+    private static readonly BlockRange PostedAfter = Missing.Next(Posted.Count);
+    private static readonly BlockRange BesideStreams = PostedAfter.Next(4_096);
+    private static readonly BlockRange AfterRestart = BesideStreams.Next(2_048);
 
     /// <summary>Time after a silo has joined in which grains move to it: 10 s of probes, then one peer per second.</summary>
-    private static readonly TimeSpan RebalanceTime = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan RebalanceTime = TimeSpan.FromSeconds(20);
 
     private DrivenChain LiveChain => cluster.Chains[0];
 
@@ -41,7 +41,8 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
 
         PostgresServer postgres = await PostgresServer.StartAsync(isDurable: true, countsStatements: true);
         await using BenchCluster cluster = new(figures.Program, postgres);
-        DrivenChain live = await cluster.AddChainAsync(index: 1, blockMilliseconds: 1_000, BlockBytes);
+        DrivenChain live = await cluster.AddChainAsync(
+            new DrivenChainOptions(Index: 1, BlockMilliseconds: 1_000) { BlockBytes = BlockBytes });
         await cluster.StartSilosAsync(Silos, [live.ToChainSettings(), old], containerMib: 0, "--p2p-peer-rate", RateMax);
         Task rebalanced = Task.Delay(RebalanceTime);
         using GatewayClient gateway = new(await cluster.StartGatewayAsync(GatewayClient.TokenFlags));
@@ -67,8 +68,6 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
         if (groups.HasFlag(FigureGroups.Tip)) await run.MeasureTipAsync();
         if (groups.HasFlag(FigureGroups.Restart)) await run.MeasureRestartAsync();
     }
-
-    private static BlockRange After(BlockRange previous, ulong blocks) => new(previous.Last + 1, previous.Last + blocks);
 
     private async Task MeasureFollowersAsync()
     {
@@ -170,6 +169,5 @@ internal sealed class ClusterRun(Figures figures, BenchCluster cluster, GatewayC
         [.. cluster.Silos.Select(silo => now.ReceivedSince(before, silo, peers.Listeners.Select(static l => l.Port)))];
 
     /// <summary>Returns the processor time of the silos, the gateway and PostgreSQL.</summary>
-    private TimeSpan ReadCpu() =>
-        cluster.Silos.Append(cluster.Gateway!).Aggregate(cluster.PostgresTime, static (sum, p) => sum + p.ProcessorTime);
+    private TimeSpan ReadCpu() => cluster.SiloTime + cluster.Gateway!.ProcessorTime + cluster.PostgresTime;
 }

@@ -1,6 +1,6 @@
 namespace OpSync.Bench.Gossip.Scale;
 
-/// <summary>The parts of the benchmark that can be selected. The first five share one cluster.</summary>
+/// <summary>The parts of the benchmark that can be selected. Those of one combined value share processes.</summary>
 [Flags]
 internal enum FigureGroups
 {
@@ -14,6 +14,14 @@ internal enum FigureGroups
     Endpoint = 1 << 7,
     Gzip = 1 << 8,
     Indexer = 1 << 9,
+    Scaling = 1 << 10,
+    Cpu = 1 << 11,
+    Formats = 1 << 12,
+    Start = 1 << 13,
+    Busy = 1 << 14,
+    Idle = 1 << 15,
     Cluster = Streams | Followers | Backfill | Tip | Restart,
-    All = Cluster | Sqlite | Distant | Endpoint | Gzip | Indexer,
+    Silos = Scaling | Cpu,
+    Instance = Formats | Start | Busy,
+    All = Cluster | Sqlite | Distant | Endpoint | Gzip | Indexer | Silos | Instance | Idle,
 }

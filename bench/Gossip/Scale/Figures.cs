@@ -17,10 +17,18 @@ internal sealed class Figures(string program)
     public void Add(string name, double value, StreamRoute? route = null)
     {
         Figure figure = new(name, route);
-        _values.TryAdd(figure, []);
-        _values[figure].Add(value);
-        PrintLine($"{Clock.Elapsed.TotalSeconds,5:0} s  {figure}: {Format(value)}");
+        lock (_values)
+        {
+            _values.TryAdd(figure, []);
+            _values[figure].Add(value);
+        }
+
+        Print($"{figure}: {Format(value)}");
     }
+
+    /// <summary>Prints the IDs of the processes that are about to be measured, so that a profiler can attach to them.</summary>
+    public void Announce(string subject, IEnumerable<ChildProcess> processes) =>
+        Print($"Measuring {subject} in {string.Join(',', processes.Select(static p => p.Id))}");
 
     /// <summary>Prints each program's median and, for two programs, the ratio of the second to the first.</summary>
     public static void PrintTable(Figures[] programs)
@@ -43,6 +51,8 @@ internal sealed class Figures(string program)
         >= 10 => FormattableString.Invariant($"{value:0.0}"),
         _ => FormattableString.Invariant($"{value:0.000}"),
     };
+
+    private void Print(string line) => PrintLine($"{Clock.Elapsed.TotalSeconds,5:0} s  {program}  {line}");
 
     private string Describe(Figure figure) => _values.GetValueOrDefault(figure) switch
     {

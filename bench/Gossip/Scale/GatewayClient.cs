@@ -34,8 +34,9 @@ internal sealed class GatewayClient : IDisposable
     ];
 
     /// <summary>Posts a range, waits until all of it is stored, and returns the blocks per second.</summary>
+    /// <param name="onProgress">Receives the number of stored blocks at each poll.</param>
     /// <exception cref="IOException">The range was already stored, or did not complete.</exception>
-    public async Task<double> BackfillAsync(BlockRange range)
+    public async Task<double> BackfillAsync(BlockRange range, Action<ulong>? onProgress = null)
     {
         await RequireStatusAsync(range.First, HttpStatusCode.NotFound);
         Stopwatch time = Stopwatch.StartNew();
@@ -47,6 +48,7 @@ internal sealed class GatewayClient : IDisposable
         {
             await Task.Delay(PollInterval);
             status = (await _http.GetFromJsonAsync<JsonNode>($"/v1/ranges/{status["id"]}"))!;
+            onProgress?.Invoke((ulong?)status["stored"] ?? 0);
         }
 
         time.Stop();
@@ -76,7 +78,12 @@ internal sealed class GatewayClient : IDisposable
     }
 
     /// <summary>Sends a request, and returns the response once its headers have arrived.</summary>
-    public Task<HttpResponseMessage> GetAsync(string path) => _http.GetAsync(path, HttpCompletionOption.ResponseHeadersRead);
+    public async Task<HttpResponseMessage> GetAsync(string path, string? acceptEncoding = null)
+    {
+        using HttpRequestMessage request = new(HttpMethod.Get, path);
+        if (acceptEncoding is not null) request.Headers.Add("Accept-Encoding", acceptEncoding);
+        return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+    }
 
     /// <summary>Calls a JSON-RPC method of the old chain, and returns the whole response.</summary>
     public async Task<JsonDocument> CallAsync(string method, params object[] parameters)

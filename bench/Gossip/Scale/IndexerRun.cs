@@ -15,8 +15,6 @@ internal sealed class IndexerRun
     private const string AbsentAddress = "0x4444444444444444444444444444444444444444";
 
     private static readonly TimeSpan RoundTrip = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan WarmUpTime = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan MeasuredTime = TimeSpan.FromSeconds(3);
 
     private readonly int _transactions;
     private readonly Lazy<EndpointChain> _chain;
@@ -34,13 +32,11 @@ internal sealed class IndexerRun
     {
         _transactions = transactions;
         _filtered = new BlockRange(1, unit);
-        _shared = Above(_filtered, unit);
-        _timed = Above(_shared, 4 * unit);
-        _warmUp = Above(_timed, 2 * unit);
-        _stored = Above(_warmUp, 2 * unit);
+        _shared = _filtered.Next(unit);
+        _timed = _shared.Next(4 * unit);
+        _warmUp = _timed.Next(2 * unit);
+        _stored = _warmUp.Next(2 * unit);
         _chain = new Lazy<EndpointChain>(() => EndpointChain.WithReceipts(transactions, _stored.Last));
-
-        static BlockRange Above(BlockRange lower, ulong count) => new(lower.Last + 1, lower.Last + count);
     }
 
     private int LogsPerBlock => _transactions - 1;
@@ -62,10 +58,10 @@ internal sealed class IndexerRun
         IndexerClient client = new(opsync.Gateway);
 
         // The first pass also fetches and stores the receipts.
-        double cpu = await MeasureCpuAsync(opsync, () => client.GetLogsAsync(_stored, LogsPerBlock));
+        double cpu = await opsync.MeasureCpuAsync(_stored, () => client.GetLogsAsync(_stored, LogsPerBlock));
         Add(figures, "CPU per stored block of `eth_getLogs`, ms", cpu);
         bool streamsLogs = await client.StreamsLogsAsync(_stored.First);
-        if (streamsLogs) cpu = await MeasureCpuAsync(opsync, () => client.StreamAsync(_stored, "logs", LogsPerBlock));
+        if (streamsLogs) cpu = await opsync.MeasureCpuAsync(_stored, () => client.StreamAsync(_stored, "logs", LogsPerBlock));
         Add(figures, "CPU per stored block of `include=logs`, or of `eth_getLogs` in a program without it, ms", cpu);
         if (streamsLogs) await MeasureMissingAsync(figures, opsync.Gateway, endpoint.Url, calls);
     }
@@ -97,23 +93,6 @@ internal sealed class IndexerRun
         long started = Stopwatch.GetTimestamp();
         await read();
         return _timed.Count / Stopwatch.GetElapsedTime(started).TotalSeconds;
-    }
-
-    /// <summary>Returns OpSync's processor time per block in milliseconds, over repeated passes of the stored range.</summary>
-    private async Task<double> MeasureCpuAsync(SingleProcess opsync, Func<Task> read)
-    {
-        await read();
-        await RepeatAsync(read, WarmUpTime);
-        TimeSpan before = opsync.ProcessorTime;
-        int passes = await RepeatAsync(read, MeasuredTime);
-        return (opsync.ProcessorTime - before).TotalMilliseconds / passes / _stored.Count;
-    }
-
-    private static async Task<int> RepeatAsync(Func<Task> read, TimeSpan duration)
-    {
-        int passes = 0;
-        for (long started = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(started) < duration; passes++) await read();
-        return passes;
     }
 
     private void Add(Figures figures, string name, double value) => figures.Add($"{_transactions} transactions: {name}", value);

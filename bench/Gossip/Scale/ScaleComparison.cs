@@ -2,7 +2,7 @@ using static OpSync.Bench.Gossip.Measurement;
 
 namespace OpSync.Bench.Gossip.Scale;
 
-/// <summary>Measures streams and backfills of published programs from the outside, in alternating runs.</summary>
+/// <summary>Measures published programs from the outside, in alternating runs.</summary>
 internal static class ScaleComparison
 {
     /// <summary>Size of a block, unless a figure states another.</summary>
@@ -22,6 +22,10 @@ internal static class ScaleComparison
         return programs.Length is 1 or 2 && programs.All(File.Exists) ? (hasGroups ? groups : FigureGroups.All, programs) : null;
     }
 
+    /// <summary>Returns the number in an environment variable, or a default.</summary>
+    public static int Setting(string variable, int defaultValue) =>
+        Environment.GetEnvironmentVariable(variable) is { } value ? int.Parse(value) : defaultValue;
+
     /// <returns>False if a run failed. The table then lacks that run's remaining figures.</returns>
     public static async Task<bool> RunAsync(int runs, FigureGroups groups, string[] programs)
     {
@@ -34,6 +38,8 @@ internal static class ScaleComparison
             (FigureGroups.Gzip, SingleProcessRun.MeasureGzipAsync),
             (FigureGroups.Indexer, new IndexerRun(transactions: 7, unit: 512).MeasureAsync),
             (FigureGroups.Indexer, new IndexerRun(transactions: 150, unit: 64).MeasureAsync),
+            (FigureGroups.Silos, figures => SilosRun.MeasureAsync(figures, groups)),
+            (FigureGroups.Instance, figures => InstanceRun.MeasureAsync(figures, groups)),
         ];
         Figures[] results = Array.ConvertAll(programs, static program => new Figures(program));
         int failures = 0;
@@ -45,22 +51,35 @@ internal static class ScaleComparison
                 {
                     PrintLine($"== Run {run}, {scenario.Groups & groups}, {figures.Program}");
                     figures.Clock.Restart();
-                    try
-                    {
-                        await scenario.MeasureAsync(figures);
-                    }
-                    catch (Exception e) when (
-                        e is IOException or HttpRequestException or TimeoutException or OperationCanceledException)
-                    {
-                        failures++;
-                        PrintLine($"The run failed: {e}");
-                    }
+                    if (!await TryAsync(() => scenario.MeasureAsync(figures))) failures++;
                 }
             }
+        }
+
+        // Its figures already cover hundreds of blocks, so it runs once.
+        if (groups.HasFlag(FigureGroups.Idle))
+        {
+            PrintLine($"== {FigureGroups.Idle}");
+            foreach (Figures figures in results) figures.Clock.Restart();
+            if (!await TryAsync(() => IdleRun.MeasureAsync(results))) failures++;
         }
 
         Figures.PrintTable(results);
         if (failures > 0) PrintLine($"\nFailed runs: {failures}.");
         return failures == 0;
+    }
+
+    private static async Task<bool> TryAsync(Func<Task> measure)
+    {
+        try
+        {
+            await measure();
+            return true;
+        }
+        catch (Exception e) when (e is IOException or HttpRequestException or TimeoutException or OperationCanceledException)
+        {
+            PrintLine($"The run failed: {e}");
+            return false;
+        }
     }
 }

@@ -13,19 +13,25 @@ internal sealed record StoredChain(ChainSpec Spec, string DataDir)
 {
     private const int GroupBlocks = 64;
 
-    public static async Task<StoredChain> OpenAsync(int blockBytes, ulong blocks)
+    public static Task<StoredChain> OpenAsync(int blockBytes, ulong blocks)
     {
         SampleChain sample = new(new SampleChainOptions { BlockBytes = blockBytes });
-        string directory = RepositoryRoot.Combine("artifacts", "scale", $"{blocks}x{blockBytes}");
+        return OpenAsync($"{blocks}x{blockBytes}", sample.Spec, sample.Blocks(blocks));
+    }
+
+    /// <param name="blocks">Enumerated only if no chain of this name exists.</param>
+    public static async Task<StoredChain> OpenAsync(string name, ChainSpec spec, IEnumerable<SampleBlock> blocks)
+    {
+        string directory = RepositoryRoot.Combine("artifacts", "scale", name);
         if (!Directory.Exists(directory))
         {
             // An interrupted run must not leave a directory that looks complete.
             PrintLine($"Generating {directory}");
-            await WriteAsync(sample, blocks, $"{directory}.partial");
+            await WriteAsync(spec, blocks, $"{directory}.partial");
             Directory.Move($"{directory}.partial", directory);
         }
 
-        return new StoredChain(sample.Spec, directory);
+        return new StoredChain(spec, directory);
     }
 
     /// <summary>Returns the settings of a chain that can fetch these ranges from these peers.</summary>
@@ -44,11 +50,11 @@ internal sealed record StoredChain(ChainSpec Spec, string DataDir)
         };
     }
 
-    private static async Task WriteAsync(SampleChain sample, ulong blocks, string directory)
+    private static async Task WriteAsync(ChainSpec spec, IEnumerable<SampleBlock> blocks, string directory)
     {
-        await using DataDirectory store = DataDirectory.OpenWriter(directory, ChainIdentity.Of(sample.Spec));
-        PayloadResponseReader reader = new(sample.Spec);
-        foreach (AppendItem[] group in sample.Blocks(blocks).Select(ToItem).Chunk(GroupBlocks))
+        await using DataDirectory store = DataDirectory.OpenWriter(directory, ChainIdentity.Of(spec));
+        PayloadResponseReader reader = new(spec);
+        foreach (AppendItem[] group in blocks.Select(ToItem).Chunk(GroupBlocks))
             await store.Blocks.AppendAsync(group, default);
 
         AppendItem ToItem(SampleBlock block)
