@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -7,6 +8,7 @@ using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Grains.Cluster;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Cluster;
 using OpSync.Silo.Fetching;
 
 namespace OpSync.Modules.Fleet.Reading;
@@ -21,14 +23,19 @@ namespace OpSync.Modules.Fleet.Reading;
 /// </remarks>
 internal sealed class NodeSourceRegistrar(
     NodeSourceTransport transport, ChainRegistry chains, IGrainFactory grains, IOptionsMonitor<NodeSourceOptions> options,
-    NodeSnapshotCache snapshots, TimeProvider time, ILogger<NodeSourceRegistrar> log) : BackgroundService
+    NodeSnapshotCache snapshots, ClusterMonitor cluster, LocalActivations activations, TimeProvider time,
+    ILogger<NodeSourceRegistrar> log) : BackgroundService
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>Timeout for the calls about one node, so that a grain on a dead silo does not delay the others.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>Interval for calling a registered peer grain while nothing suggests that it was lost.</summary>
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(30);
+
     private readonly PendingCalls _calls = new();
+    private readonly ConcurrentDictionary<PeerKey, Registration> _registered = new();
 
     /// <summary>True once the setting is off and no chain lists a node, which leaves nothing to register.</summary>
     private bool _isIdle;
@@ -43,6 +50,7 @@ internal sealed class NodeSourceRegistrar(
         string[] names = await grains.GetNodeRegistry().List().ConfigureAwait(false);
         snapshots.Retain(names);
         foreach (PeerKey removed in transport.Keys.Except(isOn ? names.Select(NodeSourceKey.Of) : [])) transport.Remove(removed);
+        foreach (PeerKey removed in _registered.Keys.Except(transport.Keys)) _registered.TryRemove(removed, out _);
         HashSet<PeerKey> failed = await ReadNodesAsync(names).ConfigureAwait(false);
         if (!isOn && _isIdle && !hasEndpoints) return;
         _isIdle = false;
@@ -129,12 +137,30 @@ internal sealed class NodeSourceRegistrar(
             return;
         }
 
+        bool isLocal = activations.Find(peer) is not null;
+        if (_registered.TryRemove(key, out Registration last) && isListed && IsCurrent(last, node.Report.Address, isLocal))
+        {
+            _registered[key] = last with { IsLocal = isLocal };
+            return;
+        }
+
         // This call also reactivates a grain whose silo has died.
         PeerReport known = await _calls.JoinOrStartAsync(key, peer.GetReport).ConfigureAwait(false);
-        if (isListed && known.Addresses.Contains(node.Report.Address)) return;
+        if (isListed && known.Addresses.Contains(node.Report.Address))
+        {
+            _registered[key] = new Registration(node.Report.Address, activations.Find(peer) is not null, time.GetTimestamp());
+            return;
+        }
 
         // Not stored as configured, because a configured peer cannot be forgotten when its node is removed.
         await owner.AddPeer(key.Value, [node.Report.Address], configured: false).ConfigureAwait(false);
+    }
+
+    /// <summary>The silo that hosted a grain notices its deactivation, and all silos notice the loss of a silo.</summary>
+    private bool IsCurrent(Registration last, string address, bool isLocal)
+    {
+        bool mayBeLost = (last.IsLocal && !isLocal) || cluster.HasRecentMembershipChange;
+        return !mayBeLost && last.Address == address && time.GetElapsedTime(last.CheckedAt) < RecheckInterval;
     }
 
     private async Task<bool> TryAsync(Task calls)
@@ -152,4 +178,8 @@ internal sealed class NodeSourceRegistrar(
     }
 
     private void LogFailure(Exception e) => Log.NodeSourcesNotRefreshed(log, e.Message);
+
+    /// <summary>An address that a node's peer grain has confirmed.</summary>
+    /// <param name="IsLocal">True if the grain was active on this silo at the last refresh.</param>
+    private readonly record struct Registration(string Address, bool IsLocal, long CheckedAt);
 }
