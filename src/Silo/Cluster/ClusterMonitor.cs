@@ -68,6 +68,15 @@ internal sealed class ClusterMonitor(
     /// <summary>Probes the database now, for a decision that cannot use the result of the last round.</summary>
     public Task<bool> ProbeStoreAsync(CancellationToken stop) => SucceedsAsync(CallStoreAsync(), Period, stop);
 
+    /// <summary>Runs periodic work once another silo has joined, so that a lone silo has no timer for it.</summary>
+    public async Task RunWithOtherSilosAsync(
+        TimeSpan period, Func<CancellationToken, Task> work, Action<Exception> onError, CancellationToken stop)
+    {
+        Task joined = membership.MembershipUpdates.AnyAsync(static table => table.Members.Count > 1, stop).AsTask();
+        await joined.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Loop.RunPeriodicAsync(period, time, work, onError, stop).ConfigureAwait(false);
+    }
+
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         Loop.RunPeriodicAsync(Period, time, ProbeAsync, e => SharedLog.Failed(log, nameof(ClusterMonitor), e), stoppingToken);
 

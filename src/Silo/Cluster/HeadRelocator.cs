@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Heads;
@@ -11,12 +10,12 @@ namespace OpSync.Silo.Cluster;
 /// <summary>Migrates a chain's head grain if this silo reaches none of its trusted sources, and another silo does.</summary>
 internal sealed class HeadRelocator(
     ChainRegistry chains, ClusterMonitor cluster, LocalActivations activations, NodePlacement placement, IGrainFactory grains,
-    [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time, ILogger<HeadRelocator> log) : BackgroundService
+    ILogger<HeadRelocator> log) : BackgroundService
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
-        Period, time, stop => Task.WhenAll(chains.Chains.Select(CheckAsync)).WaitAsync(stop),
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => cluster.RunWithOtherSilosAsync(
+        Period, stop => Task.WhenAll(chains.Chains.Select(CheckAsync)).WaitAsync(stop),
         e => SharedLog.DeliveryFailed(log, nameof(IHeadGrain), 1, e), stoppingToken);
 
     private async Task CheckAsync(ServedChain chain)

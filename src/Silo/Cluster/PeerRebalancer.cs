@@ -70,7 +70,7 @@ internal sealed class PeerRebalancer(
     }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        Loop.RunPeriodicAsync(ClusterMonitor.Period, time, CheckAsync, LogFailure, stoppingToken);
+        cluster.RunWithOtherSilosAsync(ClusterMonitor.Period, CheckAsync, LogFailure, stoppingToken);
 
     /// <summary>Does not wait for the move, so that the counts stay current.</summary>
     private Task CheckAsync(CancellationToken stop)

@@ -44,8 +44,8 @@ internal sealed class SiloEvacuator(
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
-        ClusterMonitor.Period, time, CheckAsync, e => SharedLog.Failed(log, nameof(SiloEvacuator), e), stoppingToken);
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => cluster.RunWithOtherSilosAsync(
+        ClusterMonitor.Period, CheckAsync, e => SharedLog.Failed(log, nameof(SiloEvacuator), e), stoppingToken);
 
     private static bool Migrates(IGrainContext grain) =>
         grain.GrainId.Type == LocalActivations.NodeType || grain.GrainId.Type == LocalActivations.HeadType;

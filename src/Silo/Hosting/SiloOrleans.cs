@@ -22,6 +22,18 @@ internal static class SiloOrleans
     /// </summary>
     private const int DirectoryCacheSize = 10_000;
 
+    /// <summary>
+    /// Interval for deactivating surplus stateless workers, which hold little memory. By default, each such grain wakes the
+    /// process twice per second.
+    /// </summary>
+    private static readonly TimeSpan IdleWorkerPeriod = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// Interval at which each silo sends its load to every other one; by default a second. The load only selects among healthy
+    /// silos, and the grains that work on every block are assigned by hashing or by count.
+    /// </summary>
+    private static readonly TimeSpan LoadPeriod = TimeSpan.FromSeconds(5);
+
     /// <summary>Why this silo is not a member of its cluster, or null if it is.</summary>
     public static string? MembershipProblem(IServiceProvider services)
     {
@@ -37,7 +49,7 @@ internal static class SiloOrleans
         Add(builder, settings, silo =>
         {
             if (settings.Cluster is { } cluster) Join(silo, cluster, DatabaseOf(settings).Source);
-            else UseStandalone(silo);
+            else StandaloneOrleans.Configure(silo);
             AddReminders(silo, settings);
         });
     }
@@ -70,6 +82,7 @@ internal static class SiloOrleans
             silo.AddOutgoingGrainCallFilter<FailedCallFilter>();
             join(silo);
             silo.Configure<GrainDirectoryOptions>(static o => o.CacheSize = DirectoryCacheSize);
+            silo.Configure<StatelessWorkerOptions>(static o => o.IdleWorkersInspectionPeriod = IdleWorkerPeriod);
 
             // Otherwise these exceptions lose their type between silos, and our catch clauses miss them.
             silo.Configure<ExceptionSerializationOptions>(
@@ -108,14 +121,8 @@ internal static class SiloOrleans
         else silo.ConfigureEndpoints(cluster.SiloPort, cluster.GatewayPort);
         silo.UseTls(cluster.Tls);
         silo.AddActivityPropagation();
+        silo.Configure<DeploymentLoadPublisherOptions>(static o => o.DeploymentLoadPublisherRefreshTime = LoadPeriod);
         silo.Configure<ClusterMembershipOptions>(
             cluster.FastFailover ? FailureDetection.ConfigureFast : FailureDetection.Configure);
-    }
-
-    /// <summary>Configures a single-silo cluster that opens no port. Its address is only an identifier.</summary>
-    private static void UseStandalone(ISiloBuilder silo)
-    {
-        silo.UseLocalhostClustering(siloPort: 1, gatewayPort: 0, serviceId: "opsync", clusterId: "opsync");
-        NullConnectionListener.Replace(silo.Services);
     }
 }

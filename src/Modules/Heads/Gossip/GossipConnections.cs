@@ -35,8 +35,8 @@ internal sealed class GossipConnections(
                select silo.Address.Endpoint.ToString();
     }
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        Loop.RunPeriodicAsync(Period, time, Maintain, e => SharedLog.Failed(log, nameof(GossipConnections), e), stoppingToken);
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => cluster.RunWithOtherSilosAsync(
+        Period, Maintain, e => SharedLog.Failed(log, nameof(GossipConnections), e), stoppingToken);
 
     private Task Maintain(CancellationToken stop)
     {

@@ -26,7 +26,7 @@ internal sealed class SignerRefresher(
     private readonly Dictionary<ulong, (long StartedAt, Task Read)> _reads = [];
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        Loop.RunPeriodicAsync(CheckPeriod, time, StartDueReads, LogFailure, stoppingToken);
+        cluster.RunWithOtherSilosAsync(CheckPeriod, StartDueReads, LogFailure, stoppingToken);
 
     /// <summary>Does not wait for the reads, so that one chain's slow L1 endpoint delays no other chain.</summary>
     private Task StartDueReads(CancellationToken stop)
