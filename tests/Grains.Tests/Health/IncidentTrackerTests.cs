@@ -12,19 +12,26 @@ public sealed class IncidentTrackerTests
     private static readonly DateTimeOffset Start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
     private readonly HealthMonitorDocument _document = new();
 
-    [Fact]
-    public void Warning_resolves_and_becomes_a_notice_once_only_a_harmless_finding_remains()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Notice_replaces_a_warning_without_a_gap_once_only_a_harmless_finding_remains(bool restarts)
     {
         IncidentTracker tracker = new(_document);
         HealthFinding serious = new(Conditions.PairMismatch, "drivers differ");
         HealthFinding harmless = serious with { IsMinor = true, ResolvesWarning = true };
         for (int second = 0; second < 120; second += 5) Take(tracker, second, [serious]);
+        if (restarts) tracker = new IncidentTracker(_document);
 
         List<Incident> changes = [];
-        for (int second = 120; second < 600; second += 5) changes.AddRange(Take(tracker, second, [harmless]));
+        for (int second = 120; second < 600; second += 5)
+        {
+            changes.AddRange(Take(tracker, second, [harmless]));
+            Assert.Equal(Severity.Notice, Assert.Single(tracker.Summary.Troubles).Level);
+        }
 
-        Assert.Contains(changes, static incident => incident is { Level: Severity.Warning, Ended: not null });
-        Assert.Equal(Severity.Notice, Assert.Single(tracker.Summary.Troubles).Level);
+        (Severity Level, bool IsResolved)[] expected = [(Severity.Warning, true), (Severity.Notice, false)];
+        Assert.Equal(expected, changes.Select(static i => (i.Level, i.Ended.HasValue)));
     }
 
     [Fact]

@@ -69,7 +69,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
             .Select(i => document.Cleared.TryGetValue(i.Id, out DateTimeOffset ended) ? i with { Ended = ended } : i),
     ];
 
-    /// <summary>Applies the findings of an evaluation.</summary>
+    /// <summary>Applies the findings of an evaluation. Of two findings with the same key, the first counts.</summary>
     /// <param name="now">Wall-clock time, for display.</param>
     /// <param name="clock">Monotonic time, for measuring durations.</param>
     /// <param name="isUnknown">Returns true if the evaluation lacked the inputs to check an incident.</param>
@@ -82,8 +82,10 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         TimeSpan previous = _evaluatedAt;
         _evaluatedAt = clock;
         _startedAt ??= clock;
-        OrderedDictionary<IncidentKey, HealthFinding> seen = Track(findings, now, clock);
-        List<Incident> changed = OpenOrUpdate(seen, now, clock);
+        HealthFinding[] distinct = [.. findings.DistinctBy(static f => f.Key)];
+        List<Incident> changed = ResolveDisprovedWarnings(distinct, now, clock);
+        OrderedDictionary<IncidentKey, HealthFinding> seen = Track(distinct, now, clock);
+        changed.AddRange(OpenOrUpdate(seen, now, clock));
         Pending = [.. seen.Where(s => _problems[s.Key].Incident is null && !s.Value.IsPlanned).Select(static s => s.Value)];
         SaveGracePeriods(seen.Values, clock);
         List<Incident> present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
@@ -160,17 +162,32 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         document.MarkChanged();
     }
 
-    /// <summary>Records that the findings' problems are present, and returns the first finding of each.</summary>
-    private OrderedDictionary<IncidentKey, HealthFinding> Track(
-        IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock)
+    /// <summary>
+    /// Resolves the warnings of problems that have become minor, and makes their notices due. Neither the resolve delay nor the
+    /// grace period applies, because the problem persists and would have no incident meanwhile.
+    /// </summary>
+    /// <returns>The resolved warnings.</returns>
+    private List<Incident> ResolveDisprovedWarnings(HealthFinding[] findings, DateTimeOffset now, TimeSpan clock)
+    {
+        List<Incident> resolved = [];
+        foreach (HealthFinding finding in findings.Where(static f => f.ResolvesWarning))
+        {
+            if (_problems.GetValueOrDefault(finding.Key) is not { Incident: { Level: > Severity.Notice } warning } problem)
+                continue;
+            resolved.Add(Resolve(problem, warning, now));
+            _problems[finding.Key] = new TrackedProblem(now) { BeganAt = clock - finding.GracePeriod };
+        }
+
+        return resolved;
+    }
+
+    /// <summary>Records that the findings' problems are present, and returns the finding of each.</summary>
+    private OrderedDictionary<IncidentKey, HealthFinding> Track(HealthFinding[] findings, DateTimeOffset now, TimeSpan clock)
     {
         OrderedDictionary<IncidentKey, HealthFinding> seen = [];
         foreach (HealthFinding finding in findings)
         {
-            // Once the warning has resolved, the finding opens a notice.
-            bool hasWarning = _problems.GetValueOrDefault(finding.Key)?.Incident?.Level > Severity.Notice;
-            if (finding.ResolvesWarning && hasWarning) continue;
-            if (!seen.TryAdd(finding.Key, finding)) continue;
+            seen.Add(finding.Key, finding);
             if (!_problems.TryGetValue(finding.Key, out TrackedProblem? problem))
             {
                 DateTimeOffset began = finding.Since < now ? finding.Since.Value : now;
@@ -293,11 +310,17 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
 
         if (problem.Incident is not null && clock - problem.SeenLast < ResolveDelay) return null;
         _problems.Remove(key);
-        if (problem.Incident is not { } open) return null;
-        DateTimeOffset seenAt = document.Cleared.Remove(open.Id, out DateTimeOffset cleared) ? cleared : problem.SeenAt.Value;
+        return problem.Incident is { } open ? Resolve(problem, open, now) : null;
+    }
+
+    /// <summary>Ends an incident at the time of its last finding.</summary>
+    private Incident Resolve(TrackedProblem problem, Incident open, DateTimeOffset now)
+    {
+        DateTimeOffset seenAt = document.Cleared.Remove(open.Id, out DateTimeOffset cleared) ? cleared : problem.SeenAt ?? now;
         DateTimeOffset ended = seenAt < now ? seenAt : now;
-        Replace(problem, open with { Began = open.Began < ended ? open.Began : ended, Ended = ended });
-        return problem.Incident;
+        Incident resolved = open with { Began = open.Began < ended ? open.Began : ended, Ended = ended };
+        Replace(problem, resolved);
+        return resolved;
     }
 
     private Incident Begin(TrackedProblem problem, HealthFinding finding)
