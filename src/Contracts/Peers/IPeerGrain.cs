@@ -157,7 +157,7 @@ public sealed record FetchBatchResult(
 }
 
 /// <summary>Completed requests of one peer.</summary>
-/// <param name="Items">At most 64, in completion order.</param>
+/// <param name="Items">At most 256, in completion order.</param>
 /// <param name="Sender">Identifies the silo process for its lifetime.</param>
 /// <param name="Sequence">
 /// Increases with each batch from a sender to a peer. A resent batch keeps its number and is applied once.

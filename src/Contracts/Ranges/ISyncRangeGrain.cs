@@ -152,7 +152,7 @@ public sealed record RangeContext(
 }
 
 /// <summary>Outcomes of requests of one range.</summary>
-/// <param name="Items">At most 64.</param>
+/// <param name="Items">At most 256.</param>
 [GenerateSerializer, Immutable, Alias("opsync.replies")]
 public sealed record ReplyBatch([property: Id(0)] long Generation, [property: Id(1)] FetchReply[] Items);
 

@@ -20,6 +20,9 @@ public interface INodePlacement
     /// <summary>True while another silo may have activated a grain of this one, and the store can resolve that.</summary>
     bool MayHaveDuplicates => false;
 
+    /// <summary>Number of active silos, including this one.</summary>
+    int Silos => 1;
+
     /// <summary>Number of silos that this one has seen end without a graceful stop.</summary>
     int LostSilos => 0;
 

@@ -10,10 +10,10 @@ namespace OpSync.Grains.Ranges;
 /// Downloads a range's headers in descending order ahead of its blocks, one request at a time, within the turns of the range's
 /// grain. If no peer serves headers, it does nothing, and the range links its blocks in quarantine.
 /// </summary>
-/// <param name="onHashesKnown">Reports verified hashes to the range core.</param>
+/// <param name="report">Reports expected and verified hashes to the range core.</param>
 internal sealed class HeaderDownloader(
     RangeKey range, HeaderSyncCursor headerCursor, SourceFailoverClient failoverClient,
-    TimeProvider time, Action<RangeEvent> onHashesKnown)
+    TimeProvider time, Action<RangeEvent> report)
 {
     /// <summary>
     /// A response with fewer headers than this, although more are available, triggers a backoff. This avoids a tight loop with a
@@ -26,6 +26,9 @@ internal sealed class HeaderDownloader(
     /// <summary>Initial backoff if no peer has the next headers. Doubles up to 8 times this value.</summary>
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
 
+    /// <summary>Blocks wait this long for their headers. After a slower or shorter response, they no longer wait.</summary>
+    private static readonly TimeSpan FastResponseMax = TimeSpan.FromSeconds(1);
+
     private static readonly SourceRetryOptions RetryOptions = new(TimeSpan.FromSeconds(5))
     {
         DoublingsMax = 2,
@@ -35,6 +38,7 @@ internal sealed class HeaderDownloader(
 
     private List<PeerKey> _sources = [];   // peers that serve headers stay in front
     private bool _isRequesting;
+    private bool _isFast = true;
     private int _failures;
 
     /// <summary>Headers linked so far.</summary>
@@ -58,8 +62,11 @@ internal sealed class HeaderDownloader(
         }
 
         _isRequesting = true;
+        long started = time.GetTimestamp();
+        if (_isFast) report(new RangeEvent.HashesExpected(FastResponseMax));
         HeadersResponse? found = null;
         bool isTooSmall = false;
+        int untried = _sources.Count;
         GetHeadersRequest request = new(from.Number, from.Hash, count) { Range = range };
         await foreach ((PeerKey source, PeerResponse response) in failoverClient.SendAsync(
             range.ChainId, request, RetryOptions, [.. _sources]))
@@ -67,10 +74,12 @@ internal sealed class HeaderDownloader(
             found = response.Value as HeadersResponse;
             isTooSmall = found is { HasMore: true, Hashes.Length: < SmallResponseThreshold };
             if (found is not null && !isTooSmall) break;
+            if (--untried == 0) report(new RangeEvent.HashesExpected(TimeSpan.Zero));
             if (_sources.Remove(source)) _sources.Add(source);
             if (isTooSmall) break;
         }
 
+        _isFast = found?.Hashes.Length >= count / 2 && time.GetElapsedTime(started) < FastResponseMax;
         if (found is null || isTooSmall) await Task.Delay(new Backoff(InitialBackoff, DoublingsMax).After(_failures++), time);
         else _failures = 0;
         _isRequesting = false;
@@ -79,6 +88,6 @@ internal sealed class HeaderDownloader(
         Linked += found.Hashes.Length;
         Hash32[] hashes = [.. found.Hashes, found.BottomParent];
         headerCursor.MoveTo(from.Number, hashes);
-        onHashesKnown(new RangeEvent.HashesKnown(from.Number, hashes));
+        report(new RangeEvent.HashesKnown(from.Number, hashes));
     }
 }

@@ -11,14 +11,10 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
 {
     private const int ConflictsMax = 16;
 
-    /// <summary>Maximum number of peers whose silo is recorded. The record then starts again with the next requests.</summary>
-    private const int PeersMax = 1_024;
-
     private const string AwaitsPruningText =
         "Blocks at these heights are about to be pruned. The range fetches them afterward, so that they stay readable.";
 
     private readonly List<HashConflict> _conflicts = [];
-    private readonly Dictionary<PeerKey, string?> _peerSilos = [];
     private RunnerFigures? _final;
 
     public long BytesReceived { get; set; }
@@ -37,13 +33,6 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
         if (!isInternal) Log.HashConflictFound(log, rangeId, found.Number, found.Expected, found.Source, found.Found);
         if (_conflicts.Count == ConflictsMax) _conflicts.RemoveAt(0);
         _conflicts.Add(found);
-    }
-
-    /// <summary>Records the silo that has accepted requests for a peer.</summary>
-    public void RecordPeerSilo(PeerKey peer, string? name)
-    {
-        if (_peerSilos.Count == PeersMax && !_peerSilos.ContainsKey(peer)) _peerSilos.Clear();
-        _peerSilos[peer] = name;
     }
 
     /// <summary>Copies the totals of an ended range to its document, for the reports of later activations.</summary>
@@ -99,7 +88,7 @@ internal sealed class RangeReporter(string? silo, TimeProvider time, ILogger log
             TimeLeftLow = status.TimeLeft.Low,
             TimeLeftHigh = status.TimeLeft.High,
             TimeLeftUnknown = status.TimeLeft.Unknown ?? "",
-            Shares = [.. status.Shares.Select(s => s with { Silo = isOpen ? _peerSilos.GetValueOrDefault(s.Peer) : null })],
+            Shares = [.. status.Shares.Select(s => isOpen ? s : s with { Silo = null })],
             Requests = status.Requests,
             Copies = status.Hedges,
             Priority = progress.Priority,

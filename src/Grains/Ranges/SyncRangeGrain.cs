@@ -339,7 +339,8 @@ internal sealed class SyncRangeGrain(
         Log.RangeStarts(
             log, RangeLogLevel, rangeId, chainId, document.First, document.Last, target.Anchor.Block, document.Generation);
         int seed = unchecked((int)(this.GetGrainId().GetUniformHashCode() + document.Generation));
-        RangeSync core = new(target, options.Value, runs, seed, stores.SpecOf(chainId)?.Network);
+        RangeSyncOptions limits = options.Value.ForCluster(placement.Silos, new WindowShare(shares.Bytes, shares.Blocks));
+        RangeSync core = new(target, limits, runs, seed, stores.SpecOf(chainId)?.Network);
         _runner = new RangeRunner(core, this);
         _headers = new HeaderDownloader(
             _key, new HeaderSyncCursor(target.Anchor.Block, target.Range.First, runs), failoverClient, time, Step);
@@ -412,8 +413,7 @@ internal sealed class SyncRangeGrain(
         // If this activation was frozen, another one may have replaced it. Send nothing until the next tick has checked.
         FetchBatchResult? response = Epoch.IsHeld ? await Calls.FetchAsync(peer, batch) : null;
         response ??= new FetchBatchResult(0, CallRetryDelay, RefusalReason.Unreachable);
-        if (response.Accepted > 0) _reporter.RecordPeerSilo(peer, response.Silo);
-        _runner?.OnAccepted(peer, batch.Items, response.Accepted, response.RetryAfter, response.Reason);
+        _runner?.OnAccepted(peer, batch.Items, response.Accepted, response.RetryAfter, response.Reason, response.Silo);
     }
 
     private async Task PromoteAsync(BlockId[] blocks)

@@ -24,6 +24,8 @@ internal sealed class NodePlacement(
     public bool MayHaveDuplicates => cluster is { HasRecentMembershipChange: true, IsStopping: false }
         && cluster.Current is { HasStore: true, HasMissedStoreProbe: false };
 
+    public int Silos => 1 + cluster.Current.Others.Count;
+
     public int LostSilos => cluster.LostSilos;
 
     public bool IsOnlyServedElsewhere(ulong chainId) => chains.IsOnlyServedElsewhere(chainId);

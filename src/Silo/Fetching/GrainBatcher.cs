@@ -19,7 +19,7 @@ internal sealed class GrainBatcher<TKey, TItem>(
     where TKey : notnull
 {
     /// <summary>Maximum number of items per call.</summary>
-    public const int BatchMax = 64;
+    public const int BatchMax = 256;
 
     /// <summary>Maximum number of queued items per lane; more are dropped. Other limits keep the count far below this.</summary>
     public const int LaneMax = 16_384;
@@ -28,6 +28,12 @@ internal sealed class GrainBatcher<TKey, TItem>(
 
     /// <summary>A batch that is not full waits this long for more items.</summary>
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(2);
+
+    /// <summary>A lane is busy once it has sent this many items without running empty.</summary>
+    private const int BusyItemsMin = 16;
+
+    /// <summary>The wait of a busy lane. A call costs as much CPU as several small blocks, so a backfill needs few.</summary>
+    private static readonly TimeSpan BusyLinger = TimeSpan.FromMilliseconds(8);
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
 
@@ -71,11 +77,12 @@ internal sealed class GrainBatcher<TKey, TItem>(
 
     private async Task RunAsync(TKey key, Lane lane)
     {
+        long sent = 0;
         while (true)
         {
             int waiting;
             lock (lane) waiting = lane.Items.Count;
-            if (waiting < BatchMax) await Task.Delay(Linger, time).ConfigureAwait(false);
+            if (waiting < BatchMax) await Task.Delay(sent < BusyItemsMin ? Linger : BusyLinger, time).ConfigureAwait(false);
 
             TItem[] batch;
             lock (lane)
@@ -94,6 +101,7 @@ internal sealed class GrainBatcher<TKey, TItem>(
             }
 
             await SendAsync(key, batch).ConfigureAwait(false);
+            sent += batch.Length;
         }
     }
 

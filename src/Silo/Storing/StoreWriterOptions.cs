@@ -1,3 +1,5 @@
+using OpSync.Sync.Storing;
+
 namespace OpSync.Silo.Storing;
 
 /// <summary>Group commit settings of the silo's store writer.</summary>
@@ -7,17 +9,17 @@ public sealed record StoreWriterOptions
     public int QueueMax { get; init; } = 4_096;
 
     /// <summary>Maximum number of blocks per commit.</summary>
-    public int GroupBlocksMax { get; init; } = 256;
+    public int GroupBlocksMax { get; init; } = CommitGroup.BlocksMax;
 
     /// <summary>A group with this many wire bytes takes no more blocks.</summary>
-    public long GroupBytesMax { get; init; } = 8 << 20;
+    public long GroupBytesMax { get; init; } = CommitGroup.BytesMax;
 
     /// <summary>A small group waits this long for more blocks. If none come, it is committed.</summary>
     public TimeSpan Linger { get; init; } = TimeSpan.FromMilliseconds(10);
 
     /// <summary>While blocks keep coming, a group waits until it has this many. Otherwise a sync at full rate would pay a disk
     /// flush for a handful of blocks.</summary>
-    public int GroupBlocksWanted { get; init; } = 64;
+    public int GroupBlocksWanted { get; init; } = 128;
 
     /// <summary>Longest wait of a group after its first block, even if blocks keep coming.</summary>
     public TimeSpan LingerMax { get; init; } = TimeSpan.FromMilliseconds(50);

@@ -23,6 +23,7 @@ internal static class PostgresBlockUploader
         ON CONFLICT DO NOTHING RETURNING number, hash
         """;
 
+    /// <remarks>The driver reads the payloads from their pooled buffers, which must stay valid until the task ends.</remarks>
     /// <returns>The blocks that were not stored before.</returns>
     public static async Task<HashSet<BlockId>> InsertAsync(
         NpgsqlConnection connection, long chain, IReadOnlyList<StoredBlock> blocks)
@@ -37,7 +38,7 @@ internal static class PostgresBlockUploader
             await using NpgsqlCommand command = connection.Command(
                 Insert, chain, Column(part, static b => (long)b.Number), Column(part, static b => unchecked((long)b.Timestamp)),
                 Column(part, static b => b.Hash.ToArray()), Column(part, static b => b.ParentHash.ToArray()),
-                Column(part, static b => b.Signature), Column(part, static b => b.Header), Column(part, static b => b.WireArray));
+                Column(part, static b => b.Signature), Column(part, static b => b.Header), Column(part, static b => b.Wire));
             await command.PrepareAsync().ConfigureAwait(false);
             await using NpgsqlDataReader reader = await command.ExecuteReaderAsync().ConfigureAwait(false);
             inserted.UnionWith(await reader.ListAsync(static r => r.Block(0)).ConfigureAwait(false));

@@ -196,9 +196,9 @@ internal static class PostgresBlockWriter
             [
                 chain, .. Claims(group.Claims), (long)block.Number, unchecked((long)block.Timestamp), block.Hash.ToArray(),
                 block.ParentHash.ToArray(), block.Signature ?? (object)DBNull.Value, block.Header ?? (object)DBNull.Value,
-                block.WireArray,
+                block.Wire,
             ]);
-        AddRowQuery(batch, chain, group);
+        AddRowQuery(batch, chain, group, claimed: []);
         await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
         (bool isClaimed, bool isInserted) =
             (await reader.ListAsync(static r => (r.GetBoolean(0), r.GetBoolean(1))).ConfigureAwait(false))[0];
@@ -223,7 +223,7 @@ internal static class PostgresBlockWriter
 
         await using NpgsqlBatch batch = new(connection);
         batch.Add(LockChain, chain);
-        AddRowQuery(batch, chain, group);
+        AddRowQuery(batch, chain, group, claimed);
         await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
         await reader.NextResultAsync().ConfigureAwait(false);
         return new Insertion(inserted, await ReadExistingAsync(reader, claimed).ConfigureAwait(false));
@@ -265,11 +265,13 @@ internal static class PostgresBlockWriter
     /// Adds the query for the rows at and beside a group's heights. As a separate statement, it sees what other writers committed
     /// before the chain lock was granted.
     /// </summary>
-    private static void AddRowQuery(NpgsqlBatch batch, long chain, AppendGroup group)
+    /// <param name="claimed">Heights that this transaction has inserted, and need not read.</param>
+    private static void AddRowQuery(NpgsqlBatch batch, long chain, AppendGroup group, HashSet<ulong> claimed)
     {
+        long[] heights = [.. group.Heights.Where(n => !claimed.Contains((ulong)n))];
         (ulong lowest, ulong highest) = group.Span;
         batch.Add(
-            $"{SelectRows} AND number = ANY ($2) AND number BETWEEN $3 AND $4", chain, group.Heights.ToArray(),
+            $"{SelectRows} AND number = ANY ($2) AND number BETWEEN $3 AND $4", chain, heights,
             (long)lowest - 1, (long)highest + (highest < long.MaxValue ? 1 : 0));
     }
 

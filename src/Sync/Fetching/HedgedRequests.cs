@@ -9,6 +9,10 @@ namespace OpSync.Sync.Fetching;
 /// other heights       mainly when nothing else can be sent   hedged when late, the oldest first
 /// unresponsive peer   has never responded                    abandoned: its heights are requested again
 /// </code>
+/// A block whose hash is known delays no other block, so it is hedged early only if both the download and the store would idle.
+///
+/// If two silos receive one block, the second one's commit waits for the first one's whole upload. A hedged request therefore
+/// prefers a peer on the same silo, whose writer drops the duplicate.
 /// </remarks>
 internal sealed class HedgedRequests(
     RequestOptions options, RequestWindow window, PeerTable peers, WindowBudget bytes, PeerPicker picker, RequestTracker tracker)
@@ -49,8 +53,10 @@ internal sealed class HedgedRequests(
     public void HedgeCursor(TimeSpan now)
     {
         if (!window.Contains(window.Cursor) || !bytes.FitsCursor) return;
-        if (window[window.Cursor].Newest is { } request && tracker.Hedging.Allows(1, tracker.IsIdle))
-            Hedge(request, RequestUrgency.Cursor, HedgeDelay(request, isUrgent: true), now);
+        bool isIdle = tracker.IsIdle;
+        if (window[window.Cursor].Newest is not { } request || !tracker.Hedging.Allows(1, isIdle)) return;
+        TimeSpan delay = DelaysOthers(request, isIdle) ? HedgeDelay(request, isUrgent: true) : options.HedgeAfterMax;
+        Hedge(request, RequestUrgency.Cursor, delay, now);
     }
 
     /// <summary>Abandons requests to unresponsive peers, and hedges the oldest requests if they are late.</summary>
@@ -59,6 +65,7 @@ internal sealed class HedgedRequests(
     {
         if (options.HedgeShareMax == 0) return;
         bool isIdle = tracker.IsIdle;
+        double part = isIdle ? OthersPartIdle : OthersPart;
         int remaining = ScanMax;
         for (LinkedListNode<InFlightRequest>? at = _inFlight.Oldest; at is not null && remaining > 0; at = at.Next, remaining--)
         {
@@ -67,8 +74,9 @@ internal sealed class HedgedRequests(
             peers.RecordWait(request.PeerIndex, request.Expected, now - request.RequestedAt);
             if (peers[request.PeerIndex].LastResponseAt == TimeSpan.MinValue && TryAbandon(request, now)) continue;
             if (!mayHedge || request.Offset == window.Cursor || window[request.Offset].Newest != request) continue;
-            if (tracker.Hedging.Allows(1, isIdle, isIdle ? OthersPartIdle : OthersPart) && tracker.Fits(request.Expected))
-                Hedge(request, RequestUrgency.Near, OthersDelayFactor * HedgeDelay(request), now);
+            if (!tracker.Hedging.Allows(1, isIdle, part) || !tracker.Fits(request.Expected)) continue;
+            TimeSpan delay = DelaysOthers(request, isIdle) ? HedgeDelay(request) : options.HedgeAfterMax;
+            Hedge(request, RequestUrgency.Near, OthersDelayFactor * delay, now);
         }
     }
 
@@ -98,7 +106,8 @@ internal sealed class HedgedRequests(
 
         // A peer that failed earlier may serve the block this time, but a peer that lacks it will not.
         Span<ulong> lacking = window.Lacking(request.Offset);
-        int peer = picker.Pick(request.Offset, WithRequested(lacking, request.Offset), urgency, TimeSpan.MaxValue);
+        int peer = PickBySilo(request, urgency, now);
+        if (peer < 0) peer = picker.Pick(request.Offset, WithRequested(lacking, request.Offset), urgency, TimeSpan.MaxValue);
 
         // One response may be stuck while the peer responds to other requests. In that case the same peer may be retried.
         if (peer < 0 && now >= After(request.RequestedAt, StuckDelayFactor * HedgeDelay(request)))
@@ -107,11 +116,57 @@ internal sealed class HedgedRequests(
                 request.Offset, WithRequested(lacking, request.Offset, onlySilent: true), urgency, TimeSpan.MaxValue);
         }
 
-        // Skip a hedge that would take far longer than the wait so far, because it would probably lose.
-        if (peer >= 0 && peers.EstimateResponseTime(peer, bytes.SizeExpected) <= 2 * (now - request.RequestedAt))
+        if (peer >= 0 && MayWin(peer, request, now))
             tracker.Send(request.Offset, peer, isHedge: true, now);
         else
             NextDue = Min(NextDue, Min(peers.NextCooldownEnd(now), After(now, delay)));
+    }
+
+    private bool DelaysOthers(InFlightRequest request, bool isIdle) =>
+        tracker.HashOf(request.Offset) == default || (isIdle && !SiloLoad.HasBacklog(bytes.LinkedBlocks, bytes.Linked));
+
+    /// <summary>A hedged request that takes far longer than the wait so far would probably lose.</summary>
+    private bool MayWin(int peer, InFlightRequest request, TimeSpan now) =>
+        peers.EstimateResponseTime(peer, bytes.SizeExpected) <= 2 * (now - request.RequestedAt);
+
+    /// <summary>
+    /// Selects a peer on the request's silo for the first hedged request. Selects one on another silo for the second, and if the
+    /// request's silo may be frozen.
+    /// </summary>
+    /// <returns>-1 if there is no such peer, and outside a cluster.</returns>
+    private int PickBySilo(InFlightRequest request, RequestUrgency urgency, TimeSpan now)
+    {
+        if (peers[request.PeerIndex].Silo is not { } silo) return -1;
+        bool staysOnSilo = window[request.Offset].Open == 1 && HasRespondedSince(silo, request.RequestedAt);
+        WithRequested(window.Lacking(request.Offset), request.Offset);
+        for (int number = 0; number < peers.Known.Length; number++)
+        {
+            ref readonly PeerEntry entry = ref peers[number];
+            bool isCandidate = HasRequest(entry.Silo, request.Offset) == staysOnSilo && entry.Preference != PeerPreference.Last;
+            if (!isCandidate || !MayWin(number, request, now)) _excluded[number >> 6] |= 1UL << (number & 63);
+        }
+
+        return picker.Pick(request.Offset, _excluded, urgency, TimeSpan.MaxValue);
+    }
+
+    private bool HasRespondedSince(SiloLoad silo, TimeSpan time)
+    {
+        foreach (ref readonly PeerEntry entry in peers.Known)
+        {
+            if (entry.Silo == silo && entry.LastResponseAt > time) return true;
+        }
+
+        return false;
+    }
+
+    private bool HasRequest(SiloLoad? silo, long offset)
+    {
+        for (InFlightRequest? request = window[offset].Newest; request is not null; request = request.Sibling)
+        {
+            if (peers[request.PeerIndex].Silo == silo) return true;
+        }
+
+        return false;
     }
 
     private bool IsDue(TimeSpan due, TimeSpan now)

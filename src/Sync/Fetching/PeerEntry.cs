@@ -37,6 +37,9 @@ internal struct PeerEntry
     /// </summary>
     public TimeSpan SuspendedUntil;
 
+    /// <summary>The silo that last accepted a request for the peer; null before that, and outside a cluster.</summary>
+    public SiloLoad? Silo;
+
     /// <summary>The peer's network origin.</summary>
     public PeerOrigin Origin;
 

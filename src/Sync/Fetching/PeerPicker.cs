@@ -84,6 +84,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         }
 
         ExcludeLastResort();
+        if (urgency != RequestUrgency.Cursor) ExcludeSaturated();
         if (urgency != RequestUrgency.Cursor && _random.Next(ExploreOneIn) == 0 && Explore(urgency) is var any and >= 0)
         {
             if (IsNextOfRun) _run.Last = _height;   // the run continues after this height
@@ -131,6 +132,17 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         for (int word = 0; word < _eligible.Length; word++) _eligible[word] &= ~peers.Last[word];
     }
 
+    /// <summary>Excludes saturated peers, so that no height waits for one while a slower peer has an idle writer.</summary>
+    private void ExcludeSaturated()
+    {
+        for (int word = 0; word < _eligible.Length; word++) _eligible[word] &= ~peers.Saturated[word];
+    }
+
+    /// <summary>Returns true if the height can join the current run, if that run's peer is still eligible.</summary>
+    private bool ContinuesRun(RequestUrgency urgency) =>
+        urgency is RequestUrgency.Soon or RequestUrgency.Far && _run.Peer >= 0 && _run.Length < RunMax && IsNextOfRun
+        && peers[_run.Peer].ServesRuns;
+
     private int PickUseful(RequestUrgency urgency, TimeSpan within, double yieldMin)
     {
         int best = BestFree(_eligible, urgency, within, yieldMin);
@@ -162,7 +174,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
     {
         int best = -1;
         double bestCost = 0;
-        bool isRunning = urgency is RequestUrgency.Soon or RequestUrgency.Far && _run.Length < RunMax && IsNextOfRun;
+        bool isRunning = ContinuesRun(urgency);
         for (int word = 0; word < among.Length; word++)
         {
             for (ulong bits = among[word] & eligible[word]; bits != 0; bits &= bits - 1)
@@ -171,7 +183,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
                 ref readonly PeerEntry entry = ref peers[number];
                 if (entry.Yield < yieldMin || !IsQuick(in entry, within, ifUnknown: true)) continue;
                 if (reserve && entry.InFlight > entry.InFlightMax) continue;
-                if (isRunning && number == _run.Peer && entry.ServesRuns) return number;
+                if (isRunning && number == _run.Peer) return number;
                 double cost = urgency == RequestUrgency.Far ? 0 : Cost(number);
                 if (best >= 0 && (cost > bestCost || (cost == bestCost && !IsLessLoaded(in entry, in peers[best])))) continue;
                 best = number;
@@ -218,11 +230,15 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
     }
 
     /// <summary>Picks a peer uniformly at random, preferring peers of unknown speed.</summary>
+    /// <remarks>
+    /// Taking a height out of a run turns one exchange into three. That is done only for a peer that may get no other request.
+    /// </remarks>
     private int Explore(RequestUrgency urgency)
     {
         int chosen = -1;
         int seen = 0;
         bool isUnknown = false;
+        bool splitsRun = ContinuesRun(urgency);
         for (int word = 0; word < _eligible.Length; word++)
         {
             for (ulong bits = peers.Free[word] & _eligible[word]; bits != 0; bits &= bits - 1)
@@ -231,8 +247,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
                 ref readonly PeerEntry entry = ref peers[number];
                 bool unknown = !entry.Replies.IsKnown;
                 if (isUnknown && !unknown) continue;
-                if (!peers.IsUseful(number) && (entry.InFlight > 0 || (urgency != RequestUrgency.Far && entry.Blocks == 0)))
-                    continue;
+                if (!MayExplore(number, urgency, splitsRun)) continue;
                 if (unknown && !isUnknown)
                 {
                     isUnknown = true;
@@ -244,6 +259,13 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         }
 
         return chosen;
+    }
+
+    private bool MayExplore(int number, RequestUrgency urgency, bool splitsRun)
+    {
+        ref readonly PeerEntry entry = ref peers[number];
+        if (peers.IsUseful(number)) return !splitsRun || (!entry.Replies.IsKnown && entry.InFlight == 0);
+        return entry.InFlight == 0 && (urgency == RequestUrgency.Far || entry.Blocks > 0);
     }
 
     private static bool Has(ReadOnlySpan<ulong> row, int number) => (row[number >> 6] >> (number & 63) & 1) != 0;

@@ -37,10 +37,12 @@ internal sealed class PeerTable
     private readonly ulong[] _batchReady;
     private readonly ulong[] _first;
     private readonly ulong[] _last;
+    private readonly ulong[] _saturated;
     private readonly int _presentMax;
     private readonly Random _random;
     private ResponseTimeModel _typical;
     private long _changes;
+    private bool _hasSeveralSilos;   // with one silo, no other writer could take the blocks
 
     /// <param name="presentMax">Maximum number of present peers.</param>
     /// <param name="seed">Breaks ties between equal peers.</param>
@@ -56,6 +58,7 @@ internal sealed class PeerTable
         _batchReady = new ulong[Words];
         _first = new ulong[Words];
         _last = new ulong[Words];
+        _saturated = new ulong[Words];
         _random = new Random(seed);
     }
 
@@ -73,6 +76,9 @@ internal sealed class PeerTable
     /// <summary>True if some peer could take a request now or when a slot is free.</summary>
     public bool AnyAvailable => _available.AsSpan().ContainsAnyExcept(0UL);
 
+    /// <summary>True if some peer is <see cref="Saturated"/>.</summary>
+    public bool AnySaturated => _saturated.AsSpan().ContainsAnyExcept(0UL);
+
     /// <summary>The heights that may currently be requested.</summary>
     public BlockRange Within { get; set; }
 
@@ -85,7 +91,10 @@ internal sealed class PeerTable
     /// <summary>Present peers that support the protocol and are not in cooldown, as of the last <see cref="Refresh"/>.</summary>
     public ReadOnlySpan<ulong> Available => _available;
 
-    /// <summary>Available peers that have a free slot.</summary>
+    /// <summary>Available peers whose silo has enough blocks to store (<see cref="SiloLoad.IsSaturated"/>).</summary>
+    public ReadOnlySpan<ulong> Saturated => _saturated;
+
+    /// <summary>Available peers that have a free slot and are not <see cref="Saturated"/>.</summary>
     public ReadOnlySpan<ulong> Free => _free;
 
     /// <summary>
@@ -108,6 +117,27 @@ internal sealed class PeerTable
 
     /// <summary>Finds the index of a present or departed peer.</summary>
     public bool TryFind(PeerKey peer, out int number) => _numbers.TryGetValue(peer, out number);
+
+    /// <summary>Returns a peer's silo; null if it is unknown, and outside a cluster.</summary>
+    public SiloLoad? SiloOf(PeerKey peer) => TryFind(peer, out int number) ? _entries[number].Silo : null;
+
+    /// <summary>Records the silo that sends a peer's requests. Blocks that are already queued stay with their silo.</summary>
+    public void SetSilo(PeerKey peer, string name)
+    {
+        if (!TryFind(peer, out int number)) return;
+        SiloLoad? silo = null;
+        foreach (ref readonly PeerEntry other in Known)
+        {
+            if (other.Silo?.Name == name) silo = other.Silo;
+        }
+
+        ref PeerEntry entry = ref _entries[number];
+        entry.Silo?.AddRequested(-entry.InFlight, -entry.InFlightBytes);
+        entry.Silo = silo ?? new SiloLoad(name);
+        entry.Silo.AddRequested(entry.InFlight, entry.InFlightBytes);
+        _hasSeveralSilos = false;
+        foreach (ref readonly PeerEntry other in Known) _hasSeveralSilos |= other.Silo is not null && other.Silo != entry.Silo;
+    }
 
     /// <summary>Step 1 of replacing the peer set: removes the peers that are not in the new set.</summary>
     /// <param name="offers">The new set. Duplicates and entries beyond the maximum are ignored.</param>
@@ -272,6 +302,7 @@ internal sealed class PeerTable
             _last[word] = last;
         }
 
+        MarkSaturated();
         return gained;
     }
 
@@ -361,6 +392,8 @@ internal sealed class PeerTable
     {
         ref PeerEntry entry = ref _entries[number];
         entry.InFlightBytes += bytes;
+        entry.Silo?.AddRequested(1, bytes);
+        if (entry.Silo is { IsSaturated: true }) MarkSaturated();
         if (++entry.InFlight < entry.InFlightMax) return;
         _free[number >> 6] &= ~(1UL << (number & 63));
         _batchReady[number >> 6] &= ~(1UL << (number & 63));
@@ -371,6 +404,7 @@ internal sealed class PeerTable
     {
         _entries[number].InFlight--;
         _entries[number].InFlightBytes -= bytes;
+        _entries[number].Silo?.AddRequested(-1, -bytes);
     }
 
     /// <summary>Returns when the next cooldown ends; <see cref="TimeSpan.MaxValue"/> if no peer is in cooldown.</summary>
@@ -415,6 +449,21 @@ internal sealed class PeerTable
         }
 
         return holding;
+    }
+
+    private void MarkSaturated()
+    {
+        Array.Clear(_saturated);
+        if (!_hasSeveralSilos) return;
+        for (int number = 0; number < _numbers.Count; number++)
+        {
+            if (_entries[number].Silo is not { IsSaturated: true }) continue;
+            int word = number >> 6;
+            ulong bit = 1UL << (number & 63);
+            _saturated[word] |= _available[word] & bit;
+            _free[word] &= ~bit;
+            _batchReady[word] &= ~bit;
+        }
     }
 
     private int Number(PeerKey peer, List<int> renumbered)

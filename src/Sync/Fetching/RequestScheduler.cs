@@ -24,6 +24,9 @@ internal sealed class RequestScheduler
     /// <summary>Number of heights after the cursor that always go to the fastest peers.</summary>
     private const int NearBlocks = 16;
 
+    /// <summary>Number of heights from the cursor that never wait for their hashes, so that short gaps are not delayed.</summary>
+    private const int UnhashedBlocksMax = 32;
+
     /// <summary>A height counts as needed soon if it is needed within this many median response times.</summary>
     private const int NearMedians = 4;
 
@@ -102,6 +105,12 @@ internal sealed class RequestScheduler
 
     /// <summary>Returns the expected block hash for an offset, or zero if it is unknown.</summary>
     public Func<long, Hash32> HashOf { set => _tracker.HashOf = value; }
+
+    /// <summary>
+    /// Until this time, heights without a known hash wait for it. Their blocks would go through quarantine, which costs several
+    /// times the CPU of a block that goes straight to the store.
+    /// </summary>
+    public TimeSpan HashesExpectedUntil { get; set; } = TimeSpan.MinValue;
 
     /// <summary>True while no requests may be sent.</summary>
     public bool IsPaused { get; set; }
@@ -332,8 +341,9 @@ internal sealed class RequestScheduler
         // The cursor's height may exceed the limits; otherwise a full quarantine would deadlock waiting for it. If linked blocks
         // alone fill the window, the cursor waits too: only the store drains them, and it applies backpressure.
         long cursor = Window.Cursor;
-        while (Window.Contains(cursor) && Window.Wanted[cursor] && Bytes.Linked < Bytes.Allowed && Bytes.FitsCursor
-            && TrySend(cursor, RequestUrgency.Cursor, TimeSpan.MaxValue, now))
+        bool mayExceedLimits = cursorOnly || !IsCursorSubjectToBackpressure;
+        while (mayExceedLimits && Window.Contains(cursor) && Window.Wanted[cursor] && Bytes.Linked < Bytes.Allowed
+            && Bytes.FitsCursor && TrySend(cursor, RequestUrgency.Cursor, TimeSpan.MaxValue, now))
         {
             // A disputed height is requested from several free peers concurrently.
         }
@@ -358,11 +368,18 @@ internal sealed class RequestScheduler
         due = Min(due, _hedger.NextDue);
         if (Window.Wanted.Count + Window.Parked.Count == 0) return due;
         if (_scanFrom >= 0) due = Min(due, After(now, RescanDelay));
+        if (HashesExpectedUntil > now) due = Min(due, HashesExpectedUntil);
         if (Bytes.LowMemoryUntil > now) due = Min(due, Bytes.LowMemoryUntil);
         return Min(due, Peers.NextCooldownEnd(now));
     }
 
     private InFlightTable InFlightRequests => _tracker.InFlight;
+
+    /// <summary>
+    /// A cursor that has caught up with the requests delays no other block. If it could use a saturated silo, the sync would
+    /// continue there with one block per request.
+    /// </summary>
+    private bool IsCursorSubjectToBackpressure => Peers.AnySaturated && Window.Cursor >= _tracker.RequestedEnd;
 
     /// <summary>Retries parked heights immediately when a newly available peer may have them.</summary>
     private void UnparkForNewPeers()
@@ -387,6 +404,7 @@ internal sealed class RequestScheduler
         for (long offset = Math.Max(from, Window.Base); (offset = Window.Wanted.Next(offset, end)) >= 0; offset++)
         {
             if (!Peers.AnyFree || InFlightRequests.IsFull || !_tracker.Fits(Bytes.SizeExpected)) return;
+            if (AwaitsHash(offset, now)) return;
             if (left == 0)
             {
                 _scanFrom = offset;
@@ -404,6 +422,9 @@ internal sealed class RequestScheduler
             }
         }
     }
+
+    private bool AwaitsHash(long offset, TimeSpan now) =>
+        now < HashesExpectedUntil && offset - Window.Cursor >= UnhashedBlocksMax && _tracker.HashOf(offset) == default;
 
     /// <summary>
     /// Returns the maximum expected response time for a height that is needed soon, if other peers are available. A slower peer

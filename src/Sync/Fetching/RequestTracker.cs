@@ -35,6 +35,9 @@ internal sealed class RequestTracker(
     /// <summary>Returns the expected block hash for an offset, or zero if it is unknown.</summary>
     public Func<long, Hash32> HashOf { get; set; } = static _ => default;
 
+    /// <summary>The offset after the last one that was ever requested.</summary>
+    public long RequestedEnd { get; private set; }
+
     /// <summary>The first offset that may not be requested yet, because the memory is shared with other syncs.</summary>
     public long End => Math.Min(window.Next, window.Base + bytes.Share.Blocks);
 
@@ -73,6 +76,7 @@ internal sealed class RequestTracker(
         };
         InFlight.Add(request);
         height.Open++;
+        RequestedEnd = Math.Max(RequestedEnd, offset + 1);
         peers.OnRequestStarted(peer, expected);
         bytes.Requested += expected;
         Hedging.Count(1, isHedge);

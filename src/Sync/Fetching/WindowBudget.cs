@@ -39,6 +39,9 @@ internal sealed class WindowBudget
     /// <summary>Bytes of linked blocks that are not stored yet.</summary>
     public long Linked { get; set; }
 
+    /// <summary>Number of those blocks.</summary>
+    public int LinkedBlocks { get; set; }
+
     /// <summary>Total bytes in quarantine.</summary>
     public long Quarantined => Held + Linked;
 

@@ -16,7 +16,7 @@ internal sealed class BlockWindow(RangeSyncContext range)
     public int Held { get; private set; }
 
     /// <summary>Blocks that are linked and wait for the store.</summary>
-    public int Linked { get; private set; }
+    public int Linked => _bytes.LinkedBlocks;
 
     /// <summary>The slot at a depth in the window. Call <see cref="Update"/> after changing its state.</summary>
     public ref Slot this[long depth] => ref _slots[(int)depth & (_slots.Length - 1)];
@@ -47,7 +47,9 @@ internal sealed class BlockWindow(RangeSyncContext range)
     {
         ref Slot slot = ref this[depth];
         slot.State = SlotState.Linked;
-        Linked++;
+        slot.Silo = _requests.Peers.SiloOf(slot.First.Sender);
+        slot.Silo?.AddQueued(1, slot.First.Size);
+        _bytes.LinkedBlocks++;
         _bytes.Linked += slot.First.Size;
     }
 
@@ -57,7 +59,8 @@ internal sealed class BlockWindow(RangeSyncContext range)
         ref Slot slot = ref this[depth];
         if (slot.State == SlotState.Linked)
         {
-            Linked--;
+            slot.Silo?.AddQueued(-1, -slot.First.Size);
+            _bytes.LinkedBlocks--;
             _bytes.Linked -= slot.First.Size;
         }
 

@@ -124,7 +124,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         _requests.CancelLosers(depth, range.Now);
         _requests.OnStored(slot.First.Size, range.Now);
         range.Out.Proven.Add(slot.First.Sender);
-        range.Out.Proven.AddRange(slot.First.OtherSenders ?? []);
+        if (slot.First.OtherSenders is { } others) range.Out.Proven.AddRange(others);
         LastStoredAt = range.Now;
         if (range.Target.Range.Contains(ack.Block.Number)) Stored++;
         else StoredAbove++;

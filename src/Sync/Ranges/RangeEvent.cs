@@ -23,6 +23,9 @@ public closed record RangeEvent
     public sealed record Refused(PeerKey Peer, IReadOnlyList<ulong> RequestIds, TimeSpan RetryAfter, RefusalReason Reason)
         : RangeEvent;
 
+    /// <summary>A silo has accepted requests for a peer, and so will store that peer's blocks.</summary>
+    public sealed record PeerLocated(PeerKey Peer, string Silo) : RangeEvent;
+
     /// <summary>Outcomes of requests, in any order; unknown and repeated ones are ignored.</summary>
     public sealed record Replied(IReadOnlyList<FetchReply> Items) : RangeEvent;
 
@@ -51,6 +54,10 @@ public closed record RangeEvent
     /// </remarks>
     /// <param name="Hashes">The hashes in descending order of height, without gaps.</param>
     public sealed record HashesKnown(ulong Top, IReadOnlyList<Hash32> Hashes) : RangeEvent;
+
+    /// <summary>Headers were requested. Most heights without a known hash wait for them, for at most this long.</summary>
+    /// <param name="Within">Zero if the headers are no longer expected.</param>
+    public sealed record HashesExpected(TimeSpan Within) : RangeEvent;
 
     /// <summary>Heights that another range fetches. They are not requested until they are released.</summary>
     /// <param name="Ranges">The entire set, which replaces the previous one.</param>

@@ -73,11 +73,17 @@ public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
     }
 
     /// <summary>Reports how many leading items of a batch the peer accepted.</summary>
-    public void OnAccepted(PeerKey peer, BlockRequest[] items, int accepted, TimeSpan retryAfter, RefusalReason reason)
+    /// <param name="silo">The silo that sends the requests; null outside a cluster.</param>
+    public void OnAccepted(
+        PeerKey peer, BlockRequest[] items, int accepted, TimeSpan retryAfter, RefusalReason reason, string? silo)
     {
-        if (accepted >= items.Length) return;
-        ulong[] refused = Array.ConvertAll(items[accepted..], static i => i.RequestId);
-        Step(new RangeEvent.Refused(peer, refused, retryAfter, reason));
+        if (accepted < items.Length)
+        {
+            ulong[] refused = Array.ConvertAll(items[accepted..], static i => i.RequestId);
+            Step(new RangeEvent.Refused(peer, refused, retryAfter, reason));
+        }
+
+        if (accepted > 0 && silo is not null && core.SiloOf(peer) != silo) Step(new RangeEvent.PeerLocated(peer, silo));
     }
 
     /// <summary>Reports request outcomes.</summary>

@@ -116,7 +116,7 @@ internal sealed class RangeStatusBuilder(
         long depth = blocks.NextMissing(_window.Base);
         bool isCursor = depth == range.Cursor;
         bool isBelowShare = depth < 0 || depth >= _window.Base + _bytes.Share.Blocks;
-        if (blocks.Linked > 0 && (isBelowShare || (isCursor && _bytes.Linked >= _bytes.Allowed)))
+        if (blocks.Linked > 0 && (isBelowShare || (isCursor && _bytes.Linked >= _bytes.Allowed) || AwaitsWriter(depth)))
         {
             string waiting = $"{blocks.Linked} blocks ({_bytes.Linked / (1 << 20)} MiB)";
             string text = $"{waiting} are linked and waiting to be stored, from {range.HeightAt(_window.Base)} downwards.";
@@ -140,6 +140,8 @@ internal sealed class RangeStatusBuilder(
 
         return _requests.Stalls.ExplainWait(depth, now);
     }
+
+    private bool AwaitsWriter(long depth) => _window.Wanted[depth] && _requests.Peers.AnySaturated;
 
     private bool IsRetrying() =>
         blocks.NextMissing(_window.Base) is >= 0 and var depth && _window[depth] is { Open: > 0, Rounds: > 0 };
@@ -173,7 +175,8 @@ internal sealed class RangeStatusBuilder(
         foreach (ref readonly PeerEntry peer in _requests.Peers.Known)
         {
             long sent = peer.Blocks + peer.LateBlocks + peer.Malformed;
-            if (sent > 0) shares.Add(new PeerContribution(peer.Key, sent, peer.Bytes + peer.LateBytes));
+            if (sent == 0) continue;
+            shares.Add(new PeerContribution(peer.Key, sent, peer.Bytes + peer.LateBytes) { Silo = peer.Silo?.Name });
         }
 
         return [.. shares.OrderByDescending(s => s.Bytes).ThenBy(s => s.Peer).Take(SharesMax)];

@@ -95,6 +95,9 @@ public sealed class RangeSync
     /// <inheritdoc cref="RequestScheduler.IsProductiveAt"/>
     public bool IsProductiveAt(PeerKey peer, int priority) => _requests.IsProductiveAt(peer, priority);
 
+    /// <summary>Returns the silo of a peer's last <see cref="RangeEvent.PeerLocated"/>, or null.</summary>
+    public string? SiloOf(PeerKey peer) => _requests.Peers.SiloOf(peer)?.Name;
+
     /// <summary>Returns a status snapshot for display and for the API, without side effects.</summary>
     public RangeStatus GetStatus(TimeSpan now) => _report.Build(Result, _endText, now);
 
@@ -139,12 +142,14 @@ public sealed class RangeSync
         RangeEvent.PeersChanged changed => () => OnPeersChanged(changed),
         RangeEvent.Refused refused => () =>
             _requests.OnRefused(refused.Peer, refused.RequestIds, refused.RetryAfter, refused.Reason, _range.Now),
+        RangeEvent.PeerLocated located => () => _requests.Peers.SetSilo(located.Peer, located.Silo),
         RangeEvent.Replied replied => () => OnReplied(replied),
         RangeEvent.PromoteAnswered completed => () => OnPromoteAnswered(completed),
         RangeEvent.Acknowledged acknowledged => () => OnAcknowledged(acknowledged),
         RangeEvent.StoreQueued queued => () => _promotions.OnQueued(queued.Heights, queued.IsReleased),
         RangeEvent.RunStored stored => () => _linker.AddRun(stored.Run),
         RangeEvent.HashesKnown known => () => _linker.OnHashesKnown(known.Top, known.Hashes),
+        RangeEvent.HashesExpected expected => () => _requests.HashesExpectedUntil = After(_range.Now, expected.Within),
         RangeEvent.Withheld withheld => () => _linker.SetWithheld(withheld.Ranges),
         RangeEvent.StoreState state => () => _promotions.OnStoreState(state.Reason),
         RangeEvent.SiloLost => OnSiloLost,

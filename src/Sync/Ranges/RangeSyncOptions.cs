@@ -38,6 +38,25 @@ public sealed record RangeSyncOptions : RequestOptions
     /// </summary>
     public static readonly TimeSpan MismatchCooldown = TimeSpan.FromMinutes(1);
 
+    /// <summary>The default window keeps the writers of this many silos busy: see <see cref="SiloLoad"/>.</summary>
+    private const int SilosPerWindow = 3;
+
+    /// <summary>With four times the default heights, one range can use <see cref="WindowShares.BlocksDefault"/>.</summary>
+    private const int WindowsMax = 4;
+
+    /// <summary>Returns these limits with a window that is large enough for a cluster.</summary>
+    /// <param name="silos">Number of silos.</param>
+    /// <param name="total">The memory for all ranges of one silo, beyond which the window does not grow.</param>
+    public RangeSyncOptions ForCluster(int silos, WindowShare total)
+    {
+        double factor = Math.Min((double)silos / SilosPerWindow, WindowsMax);
+        return this with
+        {
+            WindowBlocksMax = Math.Max(WindowBlocksMax, (int)Math.Min(factor * WindowBlocksMax, total.Blocks)),
+            WindowBytesMax = Math.Max(WindowBytesMax, (long)Math.Min(factor * WindowBytesMax, total.Bytes)),
+        };
+    }
+
     public override void Validate()
     {
         base.Validate();

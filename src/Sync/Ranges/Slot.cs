@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
@@ -76,6 +77,9 @@ internal struct Slot
     /// reports it as missing.
     /// </summary>
     public TimeSpan QueuedUntil;
+
+    /// <summary>While linked: the silo whose writer stores the block, if it is known.</summary>
+    public SiloLoad? Silo;
 
     /// <summary>The first candidate; once linked, the verified block.</summary>
     public Candidate First;

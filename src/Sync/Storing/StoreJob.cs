@@ -17,6 +17,7 @@ public sealed record StoreJob(
     /// <remarks>A conflict may not apply at another range's rank, so such a range repeats its promotion instead.</remarks>
     public IEnumerable<RangeKey> FindRecipients(AppendResult result, RangeKey[] waiting)
     {
+        if (waiting is [var only] && only == Range) return waiting;
         RangeKey[] own = Range is { } range ? [range] : [];
         return result.Conflict is null ? own.Union(waiting) : own;
     }

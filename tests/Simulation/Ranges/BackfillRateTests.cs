@@ -31,6 +31,18 @@ public sealed class BackfillRateTests
     public void Byte_limit_triples_the_rate_of_small_blocks_from_a_distant_peer() =>
         Assert.InRange(TimeRange(Create(25, inFlightBytesMax: 0)) / TimeRange(Create(25, BytesMax)), 3, double.MaxValue);
 
+    [Fact]
+    public void Range_quarantines_only_its_first_32_blocks_if_headers_arrive_quickly()
+    {
+        StreamWorld world = Create(25, BytesMax);
+        int promotions = 0;
+        world.World.Silo.Sent += call => promotions += call.Arguments is [PromoteRequest] ? 1 : 0;
+
+        TimeRange(world);
+
+        Assert.InRange(promotions, 1, 32);
+    }
+
     /// <summary>Creates a service whose peer has already served some blocks.</summary>
     /// <param name="latencyMs">One-way latency.</param>
     /// <param name="rate">The peer's bandwidth in blocks per second.</param>

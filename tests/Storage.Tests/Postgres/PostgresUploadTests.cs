@@ -55,6 +55,24 @@ public sealed class PostgresUploadTests : IAsyncLifetime
         await AssertStoredAsync(items);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(30)]
+    public async Task Payload_in_part_of_a_pooled_buffer_is_stored_without_the_rest_of_it(int count)
+    {
+        AppendItem[] items = LargeItems(1, 30)[..count];
+
+        await _store.AppendAsync(Array.ConvertAll(items, InLargerBuffer), Token);
+
+        await AssertStoredAsync(items);
+
+        static AppendItem InLargerBuffer(AppendItem item)
+        {
+            byte[] buffer = [0xFF, .. item.Block.Wire.Span, 0xFF];
+            return item with { Block = item.Block with { Wire = buffer.AsMemory(1..^1) } };
+        }
+    }
+
     [Fact]
     public async Task Tip_is_stored_while_another_writer_is_in_the_middle_of_an_upload()
     {
