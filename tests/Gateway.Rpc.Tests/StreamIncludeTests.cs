@@ -8,6 +8,7 @@ using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
+using OpSync.Codec.Transactions;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Rpc.Logs;
 using OpSync.Gateway.Rpc.Tests.Kit;
@@ -144,7 +145,7 @@ public sealed class StreamIncludeTests
         ArrayBufferWriter<byte> part = new();
         ServedBlock block = new(facts.Id, facts.ParentHash, facts.Timestamp, wire, null) { Receipts = list };
         StreamIncludes content = new() { HasReceipts = true, Logs = LogFilter.Of([], []) };
-        using (BlockRecordEncoder encoder = new(part, chain.Spec, block, BlockFormat.Header, content))
+        using (BlockRecordEncoder encoder = new(part, chain.Spec, block, BlockFormat.Header, content, new SenderCache(1 << 20)))
         {
             for (bool isComplete = false; !isComplete; part.ResetWrittenCount())
             {

@@ -6,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
+using OpSync.Codec.Transactions;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Rpc.Logs;
 using OpSync.Gateway.Streaming;
@@ -76,7 +77,7 @@ public sealed class BlockSchemaTests
         BlockInfo block = TestChain.Right[1];
         foreach (BlockFormat format in (BlockFormat[])[BlockFormat.Json, BlockFormat.Header])
         {
-            RecordWriter records = new(context, chain, format, TimeProvider.System);
+            RecordWriter records = new(context, chain, format, new SenderCache(1 << 20), TimeProvider.System);
             records.WriteBlock(new ServedBlock(block.Id, block.ParentHash, block.Timestamp, TestChain.Right.WireAt(1), null));
             await records.SendReorgAsync(block.Id);
             await records.SendHeadsAsync(new StreamHeads(block.Id, null, HasCaughtUp: true));
@@ -115,7 +116,8 @@ public sealed class BlockSchemaTests
             ];
             ArrayBufferWriter<byte> target = new();
             ServedBlock stored = Store(block) with { Receipts = ReceiptList.Write(receipts) };
-            using BlockRecordEncoder encoder = new(target, block.Chain, stored, BlockFormat.Header, content);
+            using BlockRecordEncoder encoder =
+                new(target, block.Chain, stored, BlockFormat.Header, content, new SenderCache(1 << 20));
             for (bool isComplete = false; !isComplete;) isComplete = encoder.WritePart();
 
             JsonNode record = JsonNode.Parse(target.WrittenSpan)!;

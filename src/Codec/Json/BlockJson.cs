@@ -3,6 +3,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
 using OpSync.Codec.Rlp;
+using OpSync.Codec.Transactions;
 using OpSync.Codec.Trie;
 
 namespace OpSync.Codec.Json;
@@ -21,15 +22,16 @@ public static class BlockJson
     /// <param name="payload">A block whose hash has been verified.</param>
     /// <param name="bytesMax">Stops after the transaction that exceeds this size.</param>
     /// <param name="receipts">The block's receipts, if known.</param>
+    /// <param name="senders">The block's cached senders, if any.</param>
     /// <returns>False if the block was truncated.</returns>
     public static bool TryWriteFull(
         Utf8JsonWriter writer, ExecutionPayloadView payload, long bytesMax = long.MaxValue,
-        IReadOnlyList<Receipt>? receipts = null)
+        IReadOnlyList<Receipt>? receipts = null, BlockSenders? senders = null)
     {
         writer.WriteStartObject();
         WriteHeaderFields(writer, payload);
         writer.WriteStartArray("transactions"u8);
-        TransactionPosition position = PositionOf(payload, receipts);
+        TransactionPosition position = PositionOf(payload, receipts, senders);
         long start = Length(writer);
         for (int i = 0; i < payload.Transactions.Count; i++)
         {
@@ -46,9 +48,11 @@ public static class BlockJson
     /// <param name="payload">A block whose hash has been verified.</param>
     /// <param name="index">Index of the transaction in the block.</param>
     /// <param name="receipts">The block's receipts, if known.</param>
+    /// <param name="senders">The block's cached senders, if any.</param>
     public static void WriteTransaction(
-        Utf8JsonWriter writer, ExecutionPayloadView payload, int index, IReadOnlyList<Receipt>? receipts = null) =>
-        TransactionJson.Write(writer, payload.Transactions[index], PositionOf(payload, receipts), index);
+        Utf8JsonWriter writer, ExecutionPayloadView payload, int index, IReadOnlyList<Receipt>? receipts = null,
+        BlockSenders? senders = null) =>
+        TransactionJson.Write(writer, payload.Transactions[index], PositionOf(payload, receipts, senders), index);
 
     /// <summary>Writes a block with its transactions as hashes.</summary>
     public static void WriteWithHashes(Utf8JsonWriter writer, ExecutionPayloadView payload)
@@ -70,10 +74,12 @@ public static class BlockJson
         writer.WriteEndObject();
     }
 
-    private static TransactionPosition PositionOf(ExecutionPayloadView payload, IReadOnlyList<Receipt>? receipts) =>
+    private static TransactionPosition PositionOf(
+        ExecutionPayloadView payload, IReadOnlyList<Receipt>? receipts, BlockSenders? senders) =>
         new(payload.BlockHash, payload.BlockNumber, payload.Timestamp, payload.BaseFeePerGas, payload.Version, receipts)
         {
             BlockTimestampMs = TimeDeposit.TimeOf(payload),
+            Senders = senders,
         };
 
     /// <param name="isBlock">True to include the fields that only a full block has.</param>

@@ -21,10 +21,12 @@ public static class ReceiptJson
     /// <param name="payload">The block.</param>
     /// <param name="receipts">One receipt per transaction.</param>
     /// <param name="only">Index of the transaction whose receipt to write; null for an array of all.</param>
+    /// <param name="senders">The block's cached senders, if any.</param>
     public static void Write(
-        Utf8JsonWriter writer, ExecutionPayloadView payload, ChainSpec chain, IReadOnlyList<Receipt> receipts, int? only = null)
+        Utf8JsonWriter writer, ExecutionPayloadView payload, ChainSpec chain, IReadOnlyList<Receipt> receipts, int? only = null,
+        BlockSenders? senders = null)
     {
-        BlockContext context = BlockContext.Of(payload, chain);
+        BlockContext context = BlockContext.Of(payload, chain, senders);
         ulong gas = 0;
         int logs = 0;
         if (only is null) writer.WriteStartArray();
@@ -68,7 +70,11 @@ public static class ReceiptJson
     {
         writer.WriteEndArray();
         if (TransactionView.TryRead(payload.Transactions[index], out TransactionView transaction))
-            WriteOfTransaction(writer, transaction, payload, receipt, context.Fees);
+        {
+            Address? sender = BlockSenders.Find(context.Senders, transaction, index);
+            WriteOfTransaction(writer, transaction, sender, payload, receipt, context.Fees);
+        }
+
         if (context.Refunds.TryGetValue((ulong)index, out ulong refund)) writer.WriteQuantity("opGasRefund"u8, refund);
         writer.WriteEndObject();
     }
@@ -186,10 +192,10 @@ public static class ReceiptJson
 
     /// <summary>Writes what follows from the transaction.</summary>
     private static void WriteOfTransaction(
-        Utf8JsonWriter writer, TransactionView transaction, ExecutionPayloadView payload, in Receipt receipt, L1Fees? fees)
+        Utf8JsonWriter writer, TransactionView transaction, Address? sender, ExecutionPayloadView payload, in Receipt receipt,
+        L1Fees? fees)
     {
-        bool hasSender = transaction.TryGetSender(out Address sender);
-        if (hasSender) writer.WriteData("from"u8, sender);
+        if (sender is not null) writer.WriteData("from"u8, sender.Value);
         else writer.WriteNull("from"u8);
 
         // op-reth reports a post-execution transaction as a call of the zero address that pays no fees.
@@ -200,8 +206,8 @@ public static class ReceiptJson
 
         // A deposit has no nonce of its own, so without its receipt's, the address is unknown.
         ulong? senderNonce = transaction.Type == TransactionType.Deposit ? receipt.DepositNonce : transaction.Nonce;
-        if (transaction.To.IsEmpty && hasSender && !isPostExecution && senderNonce is not null)
-            writer.WriteData("contractAddress"u8, CreatedBy(sender, senderNonce.Value));
+        if (transaction.To.IsEmpty && sender is not null && !isPostExecution && senderNonce is not null)
+            writer.WriteData("contractAddress"u8, CreatedBy(sender.Value, senderNonce.Value));
         else writer.WriteNull("contractAddress"u8);
         writer.WriteQuantity("effectiveGasPrice"u8, transaction.PriceAt(receipt.BaseFee ?? payload.BaseFeePerGas));
         if (receipt.BaseFee is { } baseFee) writer.WriteQuantity("baseFee"u8, baseFee);
@@ -249,10 +255,11 @@ public static class ReceiptJson
     }
 
     /// <summary>Block-level values shared by all of its receipts.</summary>
-    public readonly record struct BlockContext(L1Fees? Fees, ulong? TimestampMs, IReadOnlyDictionary<ulong, ulong> Refunds)
+    public readonly record struct BlockContext(
+        L1Fees? Fees, ulong? TimestampMs, IReadOnlyDictionary<ulong, ulong> Refunds, BlockSenders? Senders)
     {
         /// <summary>Reads the values from a block's transactions.</summary>
-        public static BlockContext Of(ExecutionPayloadView payload, ChainSpec chain) =>
-            new(L1Fees.From(payload, chain), TimeDeposit.TimeOf(payload), GasRefunds.Read(payload));
+        public static BlockContext Of(ExecutionPayloadView payload, ChainSpec chain, BlockSenders? senders) =>
+            new(L1Fees.From(payload, chain), TimeDeposit.TimeOf(payload), GasRefunds.Read(payload), senders);
     }
 }

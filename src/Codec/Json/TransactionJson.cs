@@ -19,6 +19,9 @@ public readonly record struct TransactionPosition(
 {
     /// <summary>The same time in milliseconds, on Base from Denim on; else null.</summary>
     public ulong? BlockTimestampMs { get; init; }
+
+    /// <summary>The block's cached senders, if any.</summary>
+    public BlockSenders? Senders { get; init; }
 }
 
 /// <summary>
@@ -108,7 +111,7 @@ public static class TransactionJson
     private static void WriteFields(
         Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
     {
-        if (transaction.TryGetSender(out Address sender)) writer.WriteData("from"u8, sender);
+        if (BlockSenders.Find(position.Senders, transaction, index) is { } sender) writer.WriteData("from"u8, sender);
         else writer.WriteNull("from"u8);
         writer.WriteQuantity("gas"u8, transaction.Gas);
         writer.WriteData("hash"u8, transaction.ComputeHash());

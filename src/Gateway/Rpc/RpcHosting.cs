@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using OpSync.Codec.Receipts;
+using OpSync.Codec.Transactions;
 using OpSync.Gateway.Following;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Payloads;
@@ -24,10 +25,14 @@ public static class RpcHosting
     /// <summary>Size of the receipt cache in bytes.</summary>
     private const long ReceiptBytes = 16L << 20;
 
+    /// <summary>Size of the sender cache in bytes: about 1,200 blocks of 150 transactions.</summary>
+    private const long SenderBytes = 4L << 20;
+
     public static IServiceCollection AddOpSyncRpc(this IServiceCollection services)
     {
         services.TryAddSingleton(TimeProvider.System);
         services.TryAddSingleton(new ReceiptCache(ReceiptBytes));   // an in-process silo may have registered one
+        services.AddSingleton(new SenderCache(SenderBytes));
         services.TryAddSingleton<CallerMetrics>();
         services.TryAddSingleton<CallerRateLimiter>();
         services.TryAddSingleton<GatewayChains>();

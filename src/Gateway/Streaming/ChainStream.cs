@@ -45,7 +45,7 @@ internal sealed class ChainStream(
         using ReceiptFetcher? receipts =
             query.Includes.NeedsReceipts ? new ReceiptFetcher(query, chain.Spec, memory, follower, grains, time) : null;
         StreamCursor cursor = new(query, fetcher, follower, payloads, grains, time, receipts);
-        RecordWriter records = new(context, chain, format, time);
+        RecordWriter records = new(context, chain, format, resources.Senders, time);
 
         // Not awaited, because its last call may wait for a lost silo, and the response must end before that.
         KeepLeaseAsync(fetcher, stop.Token).Ignore();

@@ -5,6 +5,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.Transactions;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
@@ -16,7 +17,8 @@ using OpSync.Gateway.Streaming.Rules;
 namespace OpSync.Gateway.Streaming;
 
 /// <summary>Writes the records of a stream, as JSON lines or SSZ frames. The response starts with the first record.</summary>
-internal sealed class RecordWriter(HttpContext context, GatewayChain chain, BlockFormat format, TimeProvider time)
+internal sealed class RecordWriter(
+    HttpContext context, GatewayChain chain, BlockFormat format, SenderCache senders, TimeProvider time)
 {
     /// <summary>Size of a frame's header: its kind (1 byte) and the length of its body (4 bytes, little-endian).</summary>
     private const int FrameHeaderSize = 5;
@@ -60,7 +62,7 @@ internal sealed class RecordWriter(HttpContext context, GatewayChain chain, Bloc
     {
         PipeWriter target = Begin();
         _isWithinRecord = true;
-        return new BlockRecordEncoder(target, chain.Spec, block, format, includes);
+        return new BlockRecordEncoder(target, chain.Spec, block, format, includes, senders);
     }
 
     /// <summary>Writes the rest of a block record, flushes each part of it, and disposes the encoder.</summary>

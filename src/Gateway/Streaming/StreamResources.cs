@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Options;
+using OpSync.Codec.Transactions;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming.Receipts;
@@ -6,7 +7,7 @@ using OpSync.Gateway.Streaming.Receipts;
 namespace OpSync.Gateway.Streaming;
 
 /// <summary>The limited resources that all streams of a gateway share for receipts and transactions.</summary>
-internal sealed class StreamResources(IOptionsMonitor<GatewaySettings> settings) : IDisposable
+internal sealed class StreamResources(IOptionsMonitor<GatewaySettings> settings, SenderCache senders) : IDisposable
 {
     /// <summary>Separate from the budget for blocks, so that a stream's receipts never keep it from reserving a page.</summary>
     public CallerBudget ReceiptBudget { get; } = new(() => settings.CurrentValue.Limits.ReceiptBytes);
@@ -16,6 +17,9 @@ internal sealed class StreamResources(IOptionsMonitor<GatewaySettings> settings)
 
     /// <summary>Separate from those of JSON-RPC, so that its calls do not queue behind streams.</summary>
     public BlockThreads Threads { get; } = new(() => settings.CurrentValue.RpcLimits.BlocksMax);
+
+    /// <summary>Shared with JSON-RPC.</summary>
+    public SenderCache Senders => senders;
 
     public void Dispose() => Threads.Dispose();
 }

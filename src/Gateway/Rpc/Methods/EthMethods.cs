@@ -3,6 +3,7 @@ using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
+using OpSync.Codec.Transactions;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
@@ -14,7 +15,7 @@ namespace OpSync.Gateway.Rpc.Methods;
 internal sealed class EthMethods(
     IGrainFactory grains, HeadsReportCache heads, LatestBlocks latest, BlockResolver blocks, RecentTransactions transactions,
     DepositReceipts deposits, StateMethods states, ReceiptMethods receipts, FilterMethods filters, FeeMethods fees,
-    GatewaySettings settings, TimeProvider time)
+    SenderCache senders, GatewaySettings settings, TimeProvider time)
 {
     private readonly PerChainCache<RangeReport[]> _open = new(
         chainId => ReadOpenAsync(grains, chainId, settings.RpcLimits.ReportsMax), time);
@@ -84,8 +85,8 @@ internal sealed class EthMethods(
     private Task WriteOneAsync(RpcCall call, BlockSelector? block, ulong index) =>
         deposits.WriteAsync(call, block, (int)Math.Min(index, int.MaxValue), (result, payload, known) =>
         {
-            if (index < (ulong)payload.Transactions.Count) BlockJson.WriteTransaction(result, payload, (int)index, known);
-            else result.WriteNullValue();
+            if (index >= (ulong)payload.Transactions.Count) result.WriteNullValue();
+            else BlockJson.WriteTransaction(result, payload, (int)index, known, senders.Of(payload));
         });
 
     private async Task WriteBlockAsync(RpcCall call)
@@ -98,7 +99,8 @@ internal sealed class EthMethods(
 
         void WriteFull(Utf8JsonWriter result, ExecutionPayloadView payload, Receipt[]? known)
         {
-            if (!BlockJson.TryWriteFull(result, payload, call.BytesMax, known)) throw new RpcException(RpcError.TooLarge);
+            if (!BlockJson.TryWriteFull(result, payload, call.BytesMax, known, senders.Of(payload)))
+                throw new RpcException(RpcError.TooLarge);
         }
     }
 

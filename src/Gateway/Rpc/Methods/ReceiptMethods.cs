@@ -2,13 +2,15 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
+using OpSync.Codec.Transactions;
 using OpSync.Contracts.Fetching;
 using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
 /// <summary>The eth methods for receipts and logs, compatible with op-geth.</summary>
-internal sealed class ReceiptMethods(BlockResolver blocks, RecentTransactions transactions, BlockLogs logs, LogSearch search)
+internal sealed class ReceiptMethods(
+    BlockResolver blocks, RecentTransactions transactions, BlockLogs logs, LogSearch search, SenderCache senders)
 {
     public Task HandleAsync(RpcCall call) => call.Method switch
     {
@@ -47,6 +49,7 @@ internal sealed class ReceiptMethods(BlockResolver blocks, RecentTransactions tr
         Receipt[] found = receipts[0] ?? throw new RpcException(error!);
         await blocks.WriteAsync(
             call, BlockSelector.Known(blockRef.Block),
-            (result, payload) => ReceiptJson.Write(result, payload, call.Chain.Spec, found, only), isQuick: only is not null);
+            (result, payload) => ReceiptJson.Write(result, payload, call.Chain.Spec, found, only, senders.Of(payload)),
+            isQuick: only is not null);
     }
 }

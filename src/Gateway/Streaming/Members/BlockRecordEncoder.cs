@@ -4,6 +4,7 @@ using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
+using OpSync.Codec.Transactions;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Streaming.Rules;
 
@@ -27,7 +28,8 @@ internal sealed class BlockRecordEncoder : IDisposable
 
     /// <summary>Writes the record up to the end of its member <c>block</c>.</summary>
     public BlockRecordEncoder(
-        IBufferWriter<byte> target, ChainSpec chain, ServedBlock block, BlockFormat format, StreamIncludes includes)
+        IBufferWriter<byte> target, ChainSpec chain, ServedBlock block, BlockFormat format, StreamIncludes includes,
+        SenderCache senders)
     {
         _target = target;
         _block = block.Block;
@@ -38,8 +40,9 @@ internal sealed class BlockRecordEncoder : IDisposable
         ExecutionPayloadView payload = Payload;
 
         Receipt[] receipts = includes.NeedsReceipts ? ReadReceipts(block, payload, includes) : [];
-        if (includes.HasTransactions) _members.Enqueue(new TransactionsMember(includes.HasReceipts ? receipts : null));
-        if (includes.HasReceipts) _members.Enqueue(new ReceiptsMember(payload, chain, receipts));
+        if (includes.HasTransactions)
+            _members.Enqueue(new TransactionsMember(includes.HasReceipts ? receipts : null, senders.Of(payload)));
+        if (includes.HasReceipts) _members.Enqueue(new ReceiptsMember(payload, chain, receipts, senders.Of(payload)));
         if (includes.Logs is { } filter) _members.Enqueue(new LogsMember(payload, receipts, filter));
         RecoversSenders = includes.HasTransactions || includes.HasReceipts;
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Receipts;
+using OpSync.Codec.Transactions;
 using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Streaming.Members;
@@ -18,7 +19,7 @@ internal interface IRecordMember
 
 /// <summary>Transactions, as in <c>eth_getBlockByNumber</c>.</summary>
 /// <param name="receipts">Supply the nonces of deposits; null to omit those.</param>
-internal sealed class TransactionsMember(Receipt[]? receipts) : IRecordMember
+internal sealed class TransactionsMember(Receipt[]? receipts, BlockSenders senders) : IRecordMember
 {
     private int _next;
 
@@ -27,7 +28,7 @@ internal sealed class TransactionsMember(Receipt[]? receipts) : IRecordMember
     public bool TryWriteNext(Utf8JsonWriter json, ExecutionPayloadView payload)
     {
         if (_next == payload.Transactions.Count) return false;
-        BlockJson.WriteTransaction(json, payload, _next++, receipts);
+        BlockJson.WriteTransaction(json, payload, _next++, receipts, senders);
         return true;
     }
 }
@@ -40,9 +41,9 @@ internal sealed class ReceiptsMember : IRecordMember
     private readonly LogCursor _logs;
     private bool _isWithinReceipt;
 
-    public ReceiptsMember(ExecutionPayloadView payload, ChainSpec chain, Receipt[] receipts)
+    public ReceiptsMember(ExecutionPayloadView payload, ChainSpec chain, Receipt[] receipts, BlockSenders senders)
     {
-        _context = ReceiptJson.BlockContext.Of(payload, chain);
+        _context = ReceiptJson.BlockContext.Of(payload, chain, senders);
         _receipts = receipts;
         _logs = new LogCursor(payload, receipts);
     }
