@@ -44,7 +44,7 @@ public sealed record GatewayLimits
     /// <summary>
     /// Memory budget for blocks held by streams and single reads, at least 16 MiB. When it is exhausted, slow streams release
     /// their part, and others wait up to <see cref="RequestTimeout"/>. The blocks that stalled callers have not read may take the
-    /// same amount again, and the receipts that streams have read ahead half of it.
+    /// same amount again. The receipts that streams have read ahead may take half of it, and so may the zstd encoders.
     /// </summary>
     public long BlockBytesMax { get; init; } = 64L << 20;
 
@@ -85,4 +85,6 @@ public sealed record GatewayLimits
     internal (long Total, long PerCaller) BlockBytes => (BlockBytesMax, CallerBlockBytesMax);
 
     internal (long Total, long PerCaller) ReceiptBytes => (BlockBytesMax / 2, CallerBlockBytesMax / 2);
+
+    internal (long Total, long PerCaller) EncoderBytes => (BlockBytesMax / 2, BlockBytesMax / 4);
 }

@@ -60,6 +60,7 @@ public sealed class WholeDownloadTests
         {
             await AssertAbortedAsync(format, "identity", HttpVersion.Version11);
             await AssertAbortedAsync(format, "gzip", HttpVersion.Version11);
+            await AssertAbortedAsync(format, "zstd", HttpVersion.Version11);
 
             // By default, nginx sends HTTP/1.0, where a normal close would mark the end of the body.
             await AssertAbortedAsync(format, "identity", HttpVersion.Version10);
@@ -96,6 +97,7 @@ public sealed class WholeDownloadTests
     [Theory]
     [InlineData("from=298&to=301", "identity")]
     [InlineData("from=298", "gzip")]
+    [InlineData("from=298&format=json", "zstd")]
     public async Task Download_sends_its_headers_first_and_is_aborted_when_the_gateway_stops(string query, string encoding)
     {
         ChangingReader reader = new(isReorg: false) { Ready = new TaskCompletionSource().Task };

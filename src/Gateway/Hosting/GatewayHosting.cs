@@ -120,6 +120,7 @@ public static class GatewayHosting
         });
         services.AddRoutingCore();
         services.AddCors(o => o.AddDefaultPolicy(p => Configure(p, settings.CorsOrigins)));
+        services.AddSingleton<IResponseCompressionProvider, ResponseEncodings>();
         services.AddResponseCompression(static o =>
         {
             o.Providers.Add<GzipCompressionProvider>();
