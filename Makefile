@@ -32,10 +32,10 @@ fmt:
 # Runs a million simulation seeds. SEED=n runs only that seed, for example to reproduce a failure.
 sim:
 	$(if $(SEED),OPSYNC_SEED=$(SEED) dotnet test -c Release tests/Simulation --filter Worlds,dotnet run -c Release --project bench/Simulation -- seeds 1000000)
-# The archive that docs/reference/systemd.md installs.
+# The archive that docs/guide/install.md installs.
 archive:
 	deploy/service/archive.sh
-# All release files. docs/reference/installation.md describes how users verify them.
+# All release files. docs/guide/install.md describes how users verify them.
 release:
 	deploy/release.sh
 ci:

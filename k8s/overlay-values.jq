@@ -1,4 +1,4 @@
-# Converts the live objects of a 0.7.0 Kustomize overlay to values for the chart: see docs/reference/upgrading-kubernetes.md.
+# Converts the live objects of a 0.7.0 Kustomize overlay to values for the chart: see docs/guide/upgrade.md.
 #   kubectl get configmap,statefulset,deployment,hpa,service -o json | jq -f k8s/overlay-values.jq >values.yaml
 .items as $objects
 | def find($kind; $name): first($objects[] | select(.kind == $kind and .metadata.name == $name)) // null;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Starts the cluster of docs/guide/cluster.md in the background, on loopback: two silos, a gateway, and a peer and an
+# Starts the cluster of docs/guide/stream.md in the background, on loopback: two silos, a gateway, and a peer and an
 # RPC endpoint with the sample chain.
 # Needs opsync on the PATH, and an empty PostgreSQL database in OPSYNC_POSTGRES.
 set -euo pipefail

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the archives that docs/reference/systemd.md installs: artifacts/opsync-VERSION-SYSTEM.tar.gz, each with its checksum.
+# Builds the archives that docs/guide/install.md installs: artifacts/opsync-VERSION-SYSTEM.tar.gz, each with its checksum.
 #   archive.sh [linux-x64] [linux-arm64]    default: the architecture of this machine
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -17,7 +17,7 @@ for system in $systems; do
   dotnet publish -c Release src/Cli -r "$system" -o "$made"
   cp deploy/service/opsync.{service,json} docs/opsync.schema.json CHANGELOG.md THIRD-PARTY-NOTICES.md "$made"
   cp -r docs "$made"   # all of it, because the runbooks link to the other pages
-  { cat docs/reference/systemd.md; echo; cat docs/reference/upgrading.md; } >"$made/README.md"
+  { cat docs/guide/install.md; echo; cat docs/guide/upgrade.md; } >"$made/README.md"
   [ "$system" != "$own" ] || runs=$made/opsync
   for shell in bash zsh fish; do "${runs:?Also specify $own, which generates the completions}" completion $shell >"$made/completion.$shell"; done
   tar -C artifacts/archive --sort=name --mtime="@$(git log -1 --format=%ct)" --owner=0 --group=0 --numeric-owner -c "$name" |

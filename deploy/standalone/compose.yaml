@@ -8,7 +8,7 @@
 #   echo "L1_BEACON_URL=..." >> .env    # a Sepolia beacon node
 #   echo "OP_RETH_IMAGE=..." >> .env    # the official images, as named in the release notes:
 #   echo "OP_NODE_IMAGE=..." >> .env    # op-reth v2.10.0 and op-node v1.21.0, or later
-# Restore an op-reth snapshot into the three clients' volumes, as docs/reference/standalone.md describes. Plan for 2 TB of disk. Then:
+# Restore an op-reth snapshot into the three clients' volumes, as docs/guide/install.md describes. Plan for 2 TB of disk. Then:
 #   docker compose up --build --detach
 #   docker compose exec opsync opsync status --watch
 # For another chain, change it in the two places below and in config/opsync.json. A chain with interop, such as OP Sepolia or
@@ -35,7 +35,7 @@ x-op-reth: &op-reth
     - --http.api=eth,net,web3
     - --rollup.disable-tx-pool-gossip
 
-# Serves /readyz on port 8647, and op-node's status RPC and metrics on its usual ports. See docs/reference/sidecar.md.
+# Serves /readyz on port 8647, and op-node's status RPC and metrics on its usual ports. See docs/guide/sole-driver.md.
 x-sidecar: &sidecar
   image: opsync:0.8.0
   # The service "opsync" builds the image.

@@ -26,7 +26,7 @@ configFiles: {}
 skipConfigCheck: false
 
 # Only for "helm template --show-only templates/task.yaml", which then renders a Job with the members' settings. See
-# docs/reference/upgrading-kubernetes.md. Either upgrade-check, or member-key for the image of 0.7.0.
+# docs/guide/upgrade.md. Either upgrade-check, or member-key for the image of 0.7.0.
 task: ""
 
 # The replicas: execution clients that OpSync discovers through their Service. List other nodes in config.nodes.
@@ -50,7 +50,7 @@ fleet:
   # More settings of the entry in nodes: chain, head, syncMode and skipSyncStartCheck.
   settings: {}
 
-# API tokens: see docs/reference/security.md. An entry has scopes, and either a hash, or the secretName and key of a plain token.
+# API tokens: see docs/guide/security.md. An entry has scopes, and either a hash, or the secretName and key of a plain token.
 # One with neither is skipped. Its name, which is the team, defaults to its key in this map, and several entries may share it.
 #
 #   team-a: { hash: "sha256:...", scopes: [stream] }

@@ -1,4 +1,4 @@
-# Replicas of OP Mainnet that keep serving when an op-node crashes: see docs/guide/kubernetes.md.
+# Replicas of OP Mainnet that keep serving when an op-node crashes: see docs/guide/kubernetes-fleet.md.
 # They require Kubernetes 1.34 or later: see base/kustomization.yaml.
 # The sidecars need the Secret opsync-reader (key token).
 apiVersion: kustomize.config.k8s.io/v1beta1

@@ -7,10 +7,10 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>The lists on the callers' page are those of the code.</summary>
+/// <summary>The lists about ranges in the HTTP reference are those of the code.</summary>
 public sealed class RequestManualTests
 {
-    private static readonly string[] Page = File.ReadAllLines(RepositoryRoot.Combine("docs", "reference", "requests.md"));
+    private static readonly string[] Page = File.ReadAllLines(RepositoryRoot.Combine("docs", "reference", "http-api.md"));
 
     [Fact]
     public void Page_lists_every_range_state() =>
@@ -22,7 +22,7 @@ public sealed class RequestManualTests
 
     [Fact]
     public void Page_lists_every_member_of_a_posted_range() => AssertListed(
-        "## Post a range",
+        "### Post a range",
         typeof(RangePostJson).GetProperties().Select(static p => JsonNamingPolicy.CamelCase.ConvertName(p.Name)));
 
     /// <summary>Compares the names in the first column of a section's table.</summary>

@@ -1,4 +1,4 @@
-# Two silos and two gateways on your PostgreSQL: see docs/guide/cluster.md. Add an image and a chain, as in observe.yaml.
+# Two silos and two gateways on your PostgreSQL: see docs/guide/kubernetes.md. Add an image and a chain, as in observe.yaml.
 # The Secret opsync has the keys cluster-secret and postgres (a connection string).
 cluster: { enabled: true, secretName: opsync }
 tokens:

@@ -3,7 +3,7 @@ image: { repository: registry.example/opsync }
 config:
   chains:
     - network: op-mainnet
-      # From Lagoon on, OP Mainnet needs an op-supernode as its source: see docs/reference/hardforks.md.
+      # From Lagoon on, OP Mainnet needs an op-supernode as its source: see docs/guide/maintain.md.
       source: http://op-supernode:8545/10
       # The source's execution client. Without an endpoint, a block that gossip misses can stall every replica that OpSync drives.
       endpoints: ["http://source-op-reth:8545"]

@@ -158,7 +158,7 @@ changed, and Helm cannot set a number that "kubectl scale" has changed.
     {{- $version := dig "metadata" "labels" "helm.sh/chart" "" . | regexFind `[0-9]+\.[0-9]+\.[0-9]+` -}}
     {{- if semverCompare "<0.8.0" (default "0.0.0" $version) -}}
       {{- $problem := printf "The %s %s is from a release before 0.8.0, whose members cannot work with new ones." $kind .metadata.name -}}
-      {{- $check := "First run upgrade-check: see docs/reference/upgrading-kubernetes.md." -}}
+      {{- $check := "First run upgrade-check: see docs/guide/upgrade.md." -}}
       {{- fail (printf "%s %s %s" $problem $check (include "opsync.stopAdvice" $)) -}}
     {{- end -}}
   {{- end -}}

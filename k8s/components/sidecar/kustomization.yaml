@@ -1,4 +1,4 @@
-# Adds "opsync sidecar" to the replicas' pods. Use it in the kustomization that deploys them: see docs/reference/sidecar.md.
+# Adds "opsync sidecar" to the replicas' pods. Use it in the kustomization that deploys them: see docs/guide/kubernetes-fleet.md.
 # It needs a ConfigMap and a Secret, both named opsync-sidecar.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

@@ -8,7 +8,7 @@ resources: [op-reth.yaml, op-node.yaml, services.yaml]
 replicas:
   - { name: op-reth, count: 3 }
   - { name: replica-op-node, count: 3 }
-# Lagoon needs op-node v1.21.0 or later: see docs/reference/hardforks.md.
+# Lagoon needs op-node v1.21.0 or later: see docs/guide/maintain.md.
 images:
   - { name: op-reth, newName: registry.example/op-reth, newTag: VERSION }
   - { name: op-node, newName: registry.example/op-node, newTag: VERSION }

@@ -10,7 +10,7 @@ spec:
   # A replica that is catching up must not delay the start of the others.
   podManagementPolicy: Parallel
   # A restarted replica that gets no blocks stays ready until its head is 30 s old. An update must stop at such a pod.
-  # Kubernetes ignores this before 1.34: see docs/reference/upgrading.md#rolling-updates-on-kubernetes.
+  # Kubernetes ignores this before 1.34: see docs/guide/kubernetes.md#rolling-updates.
   minReadySeconds: 60
   selector:
     matchLabels: { app.kubernetes.io/name: op-reth }
@@ -63,7 +63,7 @@ spec:
             - { name: jwt, mountPath: /etc/jwt, readOnly: true }
       volumes:
         - { name: jwt, secret: { secretName: op-reth-jwt } }
-  # op-reth exits on an empty volume. Size it for a snapshot, and restore that as in docs/guide/kubernetes.md.
+  # op-reth exits on an empty volume. Size it for a snapshot, and restore that as in docs/guide/kubernetes-fleet.md.
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

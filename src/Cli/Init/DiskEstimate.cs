@@ -4,7 +4,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Init;
 
-/// <summary>Estimates the disk space that a chain's blocks need. docs/reference/storage.md has the samples.</summary>
+/// <summary>Estimates the disk space that a chain's blocks need. docs/guide/install.md has the samples.</summary>
 internal static class DiskEstimate
 {
     private const long OpMainnetBlockBytes = 17_800;

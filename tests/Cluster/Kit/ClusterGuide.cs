@@ -7,10 +7,10 @@ namespace OpSync.Cluster.Kit;
 /// <summary>A command of the guide, and the output that the guide shows.</summary>
 internal sealed record GuideStep(string Command, string Output);
 
-/// <summary>The terminal sessions and programs of the guide's cluster page.</summary>
+/// <summary>The terminal sessions and programs of the guide's page on streams.</summary>
 internal static partial class ClusterGuide
 {
-    private static readonly string Page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "cluster.md"));
+    private static readonly string Page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "stream.md"));
 
     public static IReadOnlyList<GuideStep> Steps { get; } =
     [

@@ -11,7 +11,7 @@ public sealed partial class SourceMethodTests
     [Fact]
     public void Allowlist_for_proxyd_has_every_optimism_method_that_is_called_on_a_source()
     {
-        string manual = File.ReadAllText(RepositoryRoot.Combine("docs", "reference", "chains.md"));
+        string manual = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "chains.md"));
         string section = manual.Split("### op-supernodes behind proxyd")[1].Split("\n#")[0];
         string[] methods =
         [

@@ -10,6 +10,9 @@ public sealed partial class GuideTests(ITestOutputHelper output)
     /// <summary>Guards against a pattern that no longer finds the sessions.</summary>
     private const int CommandsMin = 30;
 
+    /// <summary>The pages whose sessions share the example fleet, in the manual's order.</summary>
+    private static readonly string[] Pages = ["adopt.md", "pair.md", "load-balancing.md", "sole-driver.md", "maintain.md"];
+
     [Long]
     [Fact]
     public async Task Guide_commands_take_a_fleet_from_observe_mode_to_a_pair_and_show_the_documented_states()
@@ -19,7 +22,7 @@ public sealed partial class GuideTests(ITestOutputHelper output)
         Skip.UnlessTool("curl");
         using TempDirectory temp = new();
         await using GuideFleet fleet = await GuideFleet.StartAsync(temp);
-        string guide = string.Concat(PageLink().Matches(Read("README.md")).Select(static m => Read(m.Groups[1].Value)));
+        string guide = string.Concat(Pages.Select(Read));
         int commands = 0;
         foreach (Match block in CodeBlock().Matches(guide))
         {
@@ -60,9 +63,6 @@ public sealed partial class GuideTests(ITestOutputHelper output)
         output.WriteLine($"{machine}$ {command}\n{actual}");
         Assert.True(exitCode == 0, $"{command} exited with {exitCode}: {actual}");
     }
-
-    [GeneratedRegex(@"^\d\. \[.*\]\((.+\.md)\)$", RegexOptions.Multiline)]
-    private static partial Regex PageLink();
 
     [GeneratedRegex(@"^```(?<language>console|json)\n(?<text>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlock();

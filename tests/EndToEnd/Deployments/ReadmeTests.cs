@@ -75,7 +75,7 @@ public sealed class ReadmeTests : IDisposable
         await Opsync.SignalAsync(service, PosixSignal.SIGTERM);
         await service.WaitForExitAsync(Token).WaitAsync(TestTime.Max, Token);
         Assert.Equal(0, service.ExitCode);
-        Opsync.Result doctor = await Opsync.RunBehindAsync(_launcher, FromReadme("doctor", page: "docs/guide/quickstart.md"));
+        Opsync.Result doctor = await Opsync.RunBehindAsync(_launcher, FromReadme("doctor", page: "docs/guide/adopt.md"));
         Assert.Matches(@"ok +gossip of chain-901 +Received block \d+", doctor.ExpectExit(0).Output);
         await UntilAsync(() => chain.Head >= replica.Head + 5);
         Start("up");

@@ -74,7 +74,7 @@ public sealed partial class RunbookTests(ITestOutputHelper output)
         await fleet.RunAsync(Host, "opsync token new >pair.token");
         await fleet.RunAsync(Host, @"od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >admin.hex");
         string page = await File.ReadAllTextAsync(
-            RepositoryRoot.Combine("docs", "guide", "production.md"), TestContext.Current.CancellationToken);
+            RepositoryRoot.Combine("docs", "guide", "pair.md"), TestContext.Current.CancellationToken);
         await fleet.InstallPairAsync(page.Split("```json")[1].Split("```")[0]);
         await fleet.RunAsync("opsync-2", "sudo systemctl start opsync");
         await fleet.RunAsync(Host, "sudo systemctl start opsync");

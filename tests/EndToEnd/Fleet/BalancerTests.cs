@@ -43,8 +43,7 @@ public sealed partial class BalancerTests : IDisposable
         await using Service service =
             await sequencer.FollowAsync(InDirectory("service"), [.. settings.SelectMany(static s => new[] { "--set", s })]);
         int port = FreePort.Find();
-        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "guide", "load-balancer.md"), Token)
-            + await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "reference", "load-balancing.md"), Token);
+        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "guide", "load-balancing.md"), Token);
         GroupCollection sections = Configuration().Match(page).Groups;
         (string, string)[] places =
         [

@@ -180,13 +180,13 @@ public sealed class UpTests(SharedChains chains) : IDisposable
         Assert.Equal(0, up.ExitCode);
     }
 
-    /// <summary>Asserts that docs/reference/monitoring.md lists every metric by its Prometheus or instrument name.</summary>
+    /// <summary>Asserts that docs/guide/monitoring.md lists every metric by its Prometheus or instrument name.</summary>
     private static async Task AssertMetricsAreDocumentedAsync(string gateway, string token)
     {
         using HttpClient client =
             new() { BaseAddress = new Uri(gateway), DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
         string page = await File.ReadAllTextAsync(
-            RepositoryRoot.Combine("docs/reference/monitoring.md"), TestContext.Current.CancellationToken);
+            RepositoryRoot.Combine("docs/guide/monitoring.md"), TestContext.Current.CancellationToken);
         string[] names =
         [
             .. (await client.GetStringAsync("/metrics", TestContext.Current.CancellationToken)).Split('\n')

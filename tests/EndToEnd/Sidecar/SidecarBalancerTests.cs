@@ -125,7 +125,7 @@ public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
 
     private async Task<Process> StartProxyAsync()
     {
-        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "guide", "load-balancer.md"));
+        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "guide", "load-balancing.md"));
         string config = page.Split("```haproxy\n")[1].Split("```")[0].Replace(
             "bind :8080", $"bind {_users.BaseAddress!.Authority}\n{Diagnostics}", StringComparison.Ordinal)
             .Replace("replica-", "node-", StringComparison.Ordinal);

@@ -59,7 +59,7 @@ public sealed class ChartClusterTests
         static string TextOf(Manifest o) => o.Node.ToJsonString();
     }
 
-    /// <summary>PostgreSQL reserves 3 of its 100 connections. The other numbers are those of docs/reference/cluster.md.</summary>
+    /// <summary>PostgreSQL reserves 3 of its 100 connections. The other numbers are those of docs/guide/cluster.md.</summary>
     [Fact]
     public void Production_example_fits_the_default_connection_limit_during_a_rolling_update()
     {

@@ -9,7 +9,7 @@ namespace OpSync.K8s.Manifests;
 /// <summary>Checks that alerts query existing metrics and describe the action to take.</summary>
 public sealed partial class AlertTests
 {
-    private static readonly string Page = File.ReadAllText(RepositoryRoot.Combine("docs", "reference", "monitoring.md"));
+    private static readonly string Page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "monitoring.md"));
 
     private static JsonObject[] Groups =>
     [

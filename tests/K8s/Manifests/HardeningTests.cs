@@ -10,7 +10,7 @@ namespace OpSync.K8s.Manifests;
 /// <summary>Security settings, grace periods and resource limits of every pod.</summary>
 public sealed class HardeningTests
 {
-    /// <summary>A process exits within 10 s of SIGTERM (docs/guide/quickstart.md); the margin is for a slow node.</summary>
+    /// <summary>A process exits within 10 s of SIGTERM (docs/reference/cli.md); the margin is for a slow node.</summary>
     private const int StopSeconds = 10, SpareSeconds = 5;
 
     [Theory]

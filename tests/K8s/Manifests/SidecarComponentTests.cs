@@ -54,7 +54,7 @@ public sealed class SidecarComponentTests
     [Fact]
     public void Documented_probes_run_no_program_in_the_client_container()
     {
-        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "reference", "load-balancing.md"));
+        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "load-balancing.md"));
         string[] probes = [.. page.Split("```yaml\n").Skip(1).Select(static block => block.Split("```")[0])];
         Assert.NotEmpty(probes);
         Assert.All(probes.SelectMany(static p => Yaml.Read(p, "probe")), static p => Assert.NotNull(p.Value!["httpGet"]));

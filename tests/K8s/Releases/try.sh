@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs deploy/release.sh with stubs for dotnet and podman, and verifies its output with the commands in docs/reference/installation.md.
+# Runs deploy/release.sh with stubs for dotnet and podman, and verifies its output with the commands in docs/guide/install.md.
 #   try.sh WORK    WORK is an empty directory
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd) work=$1
@@ -31,7 +31,7 @@ commit "Record the release"
 if PATH=$work/bin:$PATH deploy/release.sh 2>"$work/refusal"; then echo "Version 1.2.3 was released twice"; exit 1; fi
 grep 'Version 1.2.3 is already recorded' "$work/refusal"
 
-manual=$(sed -n '/^## Release files/,$p' docs/reference/installation.md)
+manual=$(sed -n '/^## Release files/,$p' docs/guide/install.md)
 cd artifacts/release
 grep '^| `' <<<"$manual" | cut -d '|' -f 2 | grep -o '`[^`]*`' | tr -d '`' |
   sed "s/VERSION/1.2.3/; s/PROCESSOR/$(uname -m)/" | sort >"$work/listed"

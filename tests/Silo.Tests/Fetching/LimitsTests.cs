@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>Every limit has XML documentation, because docs/reference/monitoring.md relies on it for details.</summary>
+/// <summary>Every limit has XML documentation, because docs/guide/monitoring.md relies on it for details.</summary>
 public sealed class LimitsTests
 {
     private static readonly Type[] Options =

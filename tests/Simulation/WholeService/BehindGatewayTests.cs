@@ -11,7 +11,7 @@ namespace OpSync.Simulation.WholeService;
 [Long]
 public sealed class BehindGatewayTests
 {
-    /// <summary>The delays that <c>docs/guide/own-nodes.md</c> states.</summary>
+    /// <summary>The delays that <c>docs/guide/connect.md</c> states.</summary>
     private const int WaitSecondsMax = 20 * 60, FollowSecondsMax = 30;
 
     private static readonly ReplicaPlan Driven = new(NodeSetup.SoleDriver);

@@ -71,7 +71,7 @@ public sealed class PostgresBackupTests
 
     private static string CommandsOf(string heading)
     {
-        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "reference", "cluster.md"));
+        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "guide", "maintain.md"));
         string section = page.Split($"### {heading}\n")[1].Split("\n##")[0];
         return string.Concat(Regex.Matches(section, "```sh\n(.*?)```", RegexOptions.Singleline).Select(m => m.Groups[1].Value));
     }

@@ -1,4 +1,4 @@
-# An operator's replicas, with the sidecar component as docs/reference/sidecar.md describes it.
+# An operator's replicas, with the sidecar component as docs/guide/kubernetes-fleet.md describes it.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [op-reth.yaml]
