@@ -5,6 +5,22 @@ namespace OpSync.Modules.Fleet.Engine;
 /// <summary>
 /// What an <see cref="EngineDriver"/> knows about its client's position. A transition replaces the state and all of its data.
 /// </summary>
+/// <remarks>
+/// <code>
+///      a call fails, a poll shows another head, or the chain reorgs
+///    ┌──────────────────────────────────────────────────────────────────────┐
+///    ▼                     fork                                             │
+/// Unknown ──► Locating ──────────► Reorging                                 │
+///    │ │         │                   │  ▲                                   │
+///    │ │         │ no fork     VALID │  │ the client kept its old head      │
+///    │ │         ▼                   ▼  │                                   │
+///    │ └──────────────────────────► Following ──────────────────────────────┘
+///    │     its head is in memory       ▲
+///    └──► ElSync ──────────────────────┘
+///  new, far behind, or SYNCING       VALID
+/// </code>
+/// Every state can also lead to ElSync, which survives failed calls.
+/// </remarks>
 internal closed record DriverState
 {
     /// <summary>The legal transitions, with the events that cause them.</summary>

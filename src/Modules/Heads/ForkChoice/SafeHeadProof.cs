@@ -10,6 +10,8 @@ namespace OpSync.Modules.Heads.ForkChoice;
 ///           \  /
 /// L2   ======S=========|=========H       the record (B, S): parent hashes link the head H to the safe head S
 /// </code>
+/// <see cref="SafeHeadRecord.FindL1Height"/> has the conditions on F and C. If <c>chains[].l1</c> is set, the poller also checks
+/// that B is canonical. <c>SafeHeadProofTests</c> shows what can happen without each condition.
 /// </remarks>
 internal sealed class SafeHeadProof(ForkChoiceContext context, SelectedChain chain) : IFinalityEvidence
 {
