@@ -205,15 +205,17 @@ public sealed class ExchangeTests
         result.Response.Dispose();
     }
 
-    [Fact]
-    public async Task Buffer_growth_is_reserved_and_waiting_for_it_does_not_count_toward_the_timeout()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Buffer_growth_is_reserved_and_waiting_for_it_does_not_count_toward_the_timeout(bool yields)
     {
         FakeTime time = new();
         (Node client, Node server) = await PairAsync(time);
         await using Node _ = client, __ = server;
         server.Swarm.Handle("/block/0", ServeAsync);
         // five waits, each shorter than the read timeout but longer in total
-        SlowBudget budget = new(time, TimeSpan.FromSeconds(12));
+        SlowBudget budget = new(time, TimeSpan.FromSeconds(12), yields);
         ExchangeResult result = await AskAsync(
             client, server, 1, 150_000,
             new ExchangeLimits { ExpectedSize = 50_000, Budget = budget, ReadTimeout = TimeSpan.FromSeconds(50) });
@@ -303,14 +305,14 @@ public sealed class ExchangeTests
         await request.Stream.WriteAsync(content, cancellationToken);
     }
 
-    private sealed class SlowBudget(FakeTime time, TimeSpan wait) : IReadBudget
+    private sealed class SlowBudget(FakeTime time, TimeSpan wait, bool yields) : IReadBudget
     {
         public List<int> Taken { get; } = [];
 
         public async ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken)
         {
             Taken.Add(moreBytes);
-            await Task.Yield();
+            if (yields) await Task.Yield();
             time.Advance(wait);
             cancellationToken.ThrowIfCancellationRequested();
         }

@@ -140,15 +140,13 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
     {
         if (limits.Budget is not null)
         {
+            // Waiting for our own budget must not count against the peer, even if the wait is over when the call returns.
+            deadline.Restart(Timeout.InfiniteTimeSpan);
             long waiting = time.GetTimestamp();
-            ValueTask extension = limits.Budget.ExtendAsync(more, deadline.Token);
-            bool mustWait = !extension.IsCompletedSuccessfully;
-            // Waiting for our own budget must not count against the peer.
-            if (mustWait) deadline.Restart(Timeout.InfiniteTimeSpan);
-            await extension;
+            await limits.Budget.ExtendAsync(more, deadline.Token);
             BudgetWait += time.GetElapsedTime(waiting);
             TimeSpan left = _limit - (time.GetElapsedTime(_started) - (BudgetWait - _waitedBefore));
-            if (mustWait) deadline.Restart(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+            deadline.Restart(left > TimeSpan.Zero ? left : TimeSpan.Zero);
         }
         _accounted += more;
         AddPiece(more);
