@@ -63,12 +63,17 @@ internal sealed class BlockGossip : IGossipHandler, ISwarmProtocol
         _clock = clock;
         _silos = silos;
         _chains = chains.Chains.Where(static c => c.Options.Following.IsOn)
-            .Select(c => new ChainGossip(c, signers, budget, writer, tips, Penalize, time, () => HostsHeadGrain(c)))
+            .Select(c => new ChainGossip(c, signers, budget, writer, tips, Penalize, time, HostsHeadGrain(c)))
             .ToFrozenDictionary(static c => c.ChainId);
         _byTopic = _chains.Values.SelectMany(static c => c.Topics.Select(t => (t, c))).ToFrozenDictionary(
             static p => p.t, static p => p.c);
 
-        bool HostsHeadGrain(ServedChain chain) => activations.Find(grains.GetHeads(chain.Spec.ChainId)) is not null;
+        // The check runs for each block before the clients have it, and creating a grain reference is slow.
+        Func<bool> HostsHeadGrain(ServedChain chain)
+        {
+            IHeadGrain? heads = null;
+            return () => activations.Find(heads ??= grains.GetHeads(chain.Spec.ChainId)) is not null;
+        }
     }
 
     /// <summary>Starts gossip. Call this once the swarm exists and grains can be called.</summary>
