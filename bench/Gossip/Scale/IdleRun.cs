@@ -69,19 +69,19 @@ internal static class IdleRun
         figures.Add("Statements per second of an idle cluster", statements / time.Elapsed.TotalSeconds);
     }
 
-    /// <summary>By default, measures the delay in the first 10 minutes, and the processor time after the first of them.</summary>
+    /// <summary>By default, measures the delay in the first 10 minutes, and the processor time in the last 5.</summary>
     private static async Task MeasureInstanceAsync(Figures figures, int index)
     {
         using TempDirectory directory = new();
         await using DrivenChain chain = await DrivenChain.StartAsync(directory.Path, FourClients(index));
         using SingleProcess opsync = new(figures.Program, chain);
-        Task started = Task.Delay(Duration / 10);
+        Task warmedUp = Task.Delay(Duration / 2);
         Task ended = Task.Delay(Duration);
         await opsync.WaitForStartAsync();
         await chain.WaitForDeliveryAsync(chain.Head + 1);
         ulong first = chain.Head + 1;
 
-        await started;
+        await warmedUp;
         figures.Announce("an idle instance", [opsync.Process]);
         TimeSpan before = opsync.ProcessorTime;
         long began = Stopwatch.GetTimestamp();
