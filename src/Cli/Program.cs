@@ -29,7 +29,8 @@ public static class Program
     internal static RootCommand CreateRoot()
     {
         RootCommand root = new(
-            "OpSync keeps a fleet of OP Stack nodes at the chain tip. It fetches and verifies each block once for all nodes.")
+            "OpSync is a cluster that gives all your nodes and programs the verified blocks of your OP Stack chains. It "
+            + "downloads each block once, streams it to programs, and keeps execution clients at the chain tip.")
         {
             RoleCommand.Create(Role.Up),
             RoleCommand.Create(Role.Silo),

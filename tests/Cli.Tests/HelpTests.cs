@@ -17,27 +17,79 @@ public sealed class HelpTests
             Program.CreateRoot().Subcommands.Where(static c => !c.Hidden),
             c => Assert.Contains($"\n  {c.Name} ", help, StringComparison.Ordinal));
         Assert.DoesNotContain("Commands:", help, StringComparison.Ordinal);
-        string[] order = ["init", "nodes", "sync", "state", "export", "silo"];
+        string[] order = ["demo", "stream", "silo", "gateway", "sync", "nodes", "status", "state"];
         Assert.Equal(order, order.OrderBy(name => help.IndexOf($"\n  {name} ", StringComparison.Ordinal)));
     }
 
     [Theory]
-    [InlineData("up")]
+    [InlineData("upgrade-check")]
     [InlineData("config", "check")]
-    public async Task Service_help_lists_its_settings_in_groups(params string[] command)
+    public async Task Command_for_every_role_lists_all_settings_in_groups(params string[] command)
     {
         string help = await HelpAsync([.. command, "--help"]);
+        string groups = help[help.IndexOf("Storage and memory:", StringComparison.Ordinal)..];
 
         Assert.All(
             SettingTable.All.Where(static s => !s.IsIndexed),
-            s => Assert.Contains($"\n  {s.Flag} ", help, StringComparison.Ordinal));
+            s => Assert.Contains($"\n  {s.Flag} ", groups, StringComparison.Ordinal));
         string[] order =
         [
-            "--network", "Chains and storage:", "--data-dir", "Peers:", "--p2p-listen", "HTTP:",
-            "--http-listen", "Cluster:", "--health-listen", "Logs and metrics:", "--otlp-endpoint"
+            "--network", "Storage and memory:", "--data-dir", "HTTP:", "--http-listen", "Cluster:", "--health-listen",
+            "Peers and endpoints:", "--p2p-listen", "Nodes:", "--pair-url", "Logs, alerts and metrics:", "--otlp-endpoint"
         ];
         Assert.Equal(order, order.OrderBy(o => help.IndexOf(o, StringComparison.Ordinal)));
     }
+
+    [Theory]
+    [InlineData("--network", "up silo gateway")]
+    [InlineData("--postgres", "up silo gateway")]
+    [InlineData("--log-level", "up silo gateway")]
+    [InlineData("--cluster-service", "up silo gateway")]
+    [InlineData("--engine", "up silo")]
+    [InlineData("--sync-mode", "up silo")]
+    [InlineData("--keep", "up silo")]
+    [InlineData("--data-dir", "up silo")]
+    [InlineData("--p2p-listen", "up silo")]
+    [InlineData("--alerts-webhook", "up silo")]
+    [InlineData("--http-listen", "up gateway")]
+    [InlineData("--cluster-secret", "silo gateway")]
+    [InlineData("--cluster-tls-ca", "silo gateway")]
+    [InlineData("--allow-network-disk", "up")]
+    [InlineData("--cluster-silo-port", "silo")]
+    [InlineData("--health-listen", "silo")]
+    [InlineData("--p2p-key-dir", "silo")]
+    public async Task Flag_is_listed_only_by_the_roles_that_use_it(string flag, string roles)
+    {
+        foreach (string role in (string[])["up", "silo", "gateway"])
+        {
+            string help = await HelpAsync(role, "--help");
+            IEnumerable<string> listed = help.Split('\n').Where(static line => line.StartsWith("  --", StringComparison.Ordinal))
+                .SelectMany(static line => line.Trim().Split("  ")[0].Split([' ', ',']));
+
+            Assert.Equal((role, roles.Split(' ').Contains(role)), (role, listed.Contains(flag)));
+        }
+    }
+
+    [Theory]
+    [InlineData("up")]
+    [InlineData("silo")]
+    [InlineData("gateway")]
+    public void Role_accepts_the_flags_of_the_other_roles(string role)
+    {
+        ParseResult parsed = Program.CreateRoot().Parse(
+            $"{role} --engine http://10.0.0.8:8551 --syncmode execution-layer --http-open-read --cluster-silo-port 11112");
+
+        Assert.Empty(parsed.Errors);
+        Assert.Equal("11112", parsed.GetValue<string?>("--cluster-silo-port"));
+    }
+
+    [Theory]
+    [InlineData("blocks", "prune", true)]
+    [InlineData("blocks", "fill", false)]
+    [InlineData("state", "list", true)]
+    [InlineData("state", "fetch", false)]
+    public async Task Database_flag_is_listed_only_by_commands_that_can_use_it(string group, string command, bool isListed) =>
+        Assert.Equal(isListed, (await HelpAsync(group, command, "--help")).Contains("  --postgres ", StringComparison.Ordinal));
 
     [Theory]
     [InlineData("runs locally", "blocks", "prune")]

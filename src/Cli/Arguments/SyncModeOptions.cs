@@ -22,8 +22,10 @@ internal sealed class SyncModeOptions
         Description = "Do not search for a common L1 block below the client's safe head",
     };
 
-    public void AddTo(Command command)
+    public void AddTo(Command command, bool isHidden = false)
     {
+        _mode.Hidden = isHidden;
+        _skips.Hidden = isHidden;
         command.Options.Add(_mode);
         command.Options.Add(_engineSync);
         command.Options.Add(_skips);

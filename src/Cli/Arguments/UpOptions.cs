@@ -74,13 +74,18 @@ internal sealed class UpOptions
     /// <summary>Returns true if a command has these flags.</summary>
     public static bool BelongTo(Command command) => command.Options.Any(static o => o.Name == SetFlag);
 
-    public void AddTo(Command command)
+    /// <summary>Adds all flags to a command. Those that have no effect on its role are accepted, but hidden.</summary>
+    /// <param name="role">Null for a command that works for every role.</param>
+    public void AddTo(Command command, Role? role = null)
     {
+        foreach ((Setting setting, Option option) in _firstChain.Concat(_flags)) option.Hidden = IsUnused(setting);
         command.Options.Add(_config);
         foreach ((_, Option option) in _firstChain) command.Options.Add(option);
-        _mode.AddTo(command);
+        _mode.AddTo(command, isHidden: IsUnused(Settings.NodeSyncMode.Declaration));
         foreach ((_, Option option) in _flags) command.Options.Add(option);
         command.Options.Add(_set);
+
+        bool IsUnused(Setting setting) => role is { } own && !setting.Roles.Contains(own);
     }
 
     /// <summary>Reads settings from the file, the environment and flags, in increasing precedence.</summary>

@@ -12,6 +12,7 @@ internal static class Examples
         [
             "opsync demo", "opsync init http://10.0.0.7:9545 http://10.0.0.7:8545 http://10.0.0.8:8551",
             "opsync up --config opsync.json",
+            "opsync stream --from finalized --format header --include logs",
             "opsync status --watch",
         ],
         ["init"] =

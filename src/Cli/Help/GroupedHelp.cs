@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
+using System.CommandLine.Parsing;
+using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Hosting.Configuration;
 
@@ -13,24 +15,31 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
 
     private static readonly (string Title, string[] Names)[] CommandGroups =
     [
-        ("Get started", ["demo", "init", "up", "status", "doctor"]),
-        ("Operate the fleet", ["nodes", "incidents", "alerts", "health", "peers", "sidecar"]),
-        ("Configure and maintain", ["config", "token", "key", "chains", "backup", "restore", "upgrade-check"]),
-        ("Backfill and inspect blocks", ["stream", "streams", "sync", "ranges", "blocks", "serve"]),
+        ("Get started", ["demo", "init", "up"]),
+        ("Stream blocks to programs", ["stream", "streams", "token"]),
+        ("Run a cluster", ["silo", "gateway", "migrate", "key"]),
+        ("Download and serve blocks", ["sync", "ranges", "peers", "blocks", "serve"]),
+        ("Keep nodes at the tip", ["nodes", "sidecar"]),
+        ("Monitor", ["status", "doctor", "incidents", "alerts", "health"]),
+        ("Configure and maintain", ["config", "chains", "backup", "restore", "upgrade-check"]),
+        ("Export, import and state sync", ["export", "import", "state"]),
         ("Help", ["help", "version", "completion"]),
-        ("Advanced: state sync, export and import", ["state", "export", "import"]),
-        ("Advanced: PostgreSQL cluster", ["silo", "gateway", "migrate"]),
     ];
 
-    /// <summary>Setting groups, by the first segment of the path. Top-level settings come first.</summary>
+    /// <summary>Setting groups, by the first segment of the path.</summary>
     private static readonly (string Title, string[] Names)[] SettingGroups =
     [
-        ("Chains and storage", [""]),
-        ("Peers", ["p2p", "fetch"]),
+        ("Storage and memory", ["dataDir", "allowNetworkDisk", "postgres", "postgresMigrate", "memoryBudgetMib"]),
         ("HTTP", ["http"]),
         ("Cluster", ["cluster", "health"]),
-        ("Logs and metrics", ["log", "alerts", "pair", "otlp"]),
+        ("Peers and endpoints", ["p2p", "eth", "fetch"]),
+        ("Nodes", ["observe", "pair"]),
+        ("Logs, alerts and metrics", ["log", "alerts", "otlp"]),
     ];
+
+    /// <summary>Options that a command inherits but cannot use: only a running service downloads into PostgreSQL.</summary>
+    private static readonly (string Command, string Option)[] UnusedInheritedOptions =
+        [("opsync blocks fill", "--postgres"), ("opsync state fetch", "--postgres")];
 
     /// <summary>Replaces the default help action.</summary>
     public static void AddTo(RootCommand root)
@@ -46,10 +55,16 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
     {
         List<(string Title, List<(string Name, string Text)> Rows)> groups = [.. Take(parseResult.CommandResult.Command)];
         parseResult.CommandResult.Command.Hidden = false;   // show help for a hidden command when it is requested by name
+        string name = ParseErrorMessages.NameOf(parseResult.CommandResult);
+        if (parseResult.CommandResult.Parent is CommandResult parent)
+        {
+            foreach (Option option in parent.Command.Options.Where(o => UnusedInheritedOptions.Contains((name, o.Name))))
+                option.Hidden = true;
+        }
+
         int exitCode = InvokeUsual(parseResult);
         foreach ((string title, List<(string Name, string Text)> rows) in groups)
             Print(parseResult.InvocationConfiguration.Output, title, rows, Math.Min(Terminal.Width ?? WidthMax, WidthMax));
-        string name = ParseErrorMessages.NameOf(parseResult.CommandResult);
         if (Examples.Of(name.Replace("opsync ", "", StringComparison.Ordinal)) is { Count: > 0 } examples)
         {
             parseResult.InvocationConfiguration.Output.WriteLine("Examples:");
@@ -92,8 +107,8 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
             yield return (title, rows);
         }
 
-        ILookup<string, Option> settings = command.Options.ToLookup(SectionOf);
-        if (!settings.Contains("cluster")) yield break;   // other commands share only a few flag names and are not grouped
+        if (!UpOptions.BelongTo(command)) yield break;   // other commands share only a few flag names and are not grouped
+        ILookup<string?, Option> settings = command.Options.Where(static o => !o.Hidden).ToLookup(SectionOf);
         foreach ((string title, string[] names) in SettingGroups)
         {
             List<(string, string)> rows = [];
@@ -103,7 +118,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
                 rows.Add((one.HelpName is { } value ? $"{one.Name} <{value}>" : one.Name, one.Description ?? ""));
             }
 
-            yield return (title, rows);
+            if (rows.Count > 0) yield return (title, rows);
         }
     }
 
@@ -125,10 +140,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
         output.WriteLine();
     }
 
-    /// <summary>Returns the section of a flag's setting: empty at the top level, and "-" if the flag is not a setting.</summary>
-    private static string SectionOf(Option option)
-    {
-        if (SettingTable.All.FirstOrDefault(s => !s.IsIndexed && s.Flag == option.Name) is not { } setting) return "-";
-        return setting.Path.Split('.') is [var section, _, ..] ? section : "";
-    }
+    /// <summary>Returns the first segment of the path of a flag's setting; null if the flag is not a setting.</summary>
+    private static string? SectionOf(Option option) =>
+        SettingTable.All.FirstOrDefault(s => !s.IsIndexed && s.Flag == option.Name)?.Path.Split('.')[0];
 }

@@ -18,11 +18,11 @@ internal static class RoleCommand
         UpOptions options = new();
         Command command = role switch
         {
-            Role.Silo => new("silo", "Run a silo of a cluster: fetch, store and serve, until SIGTERM."),
-            Role.Gateway => new("gateway", "Run a gateway of a cluster: serve HTTP, until SIGTERM."),
-            _ => new("up", "Run the service in one process: fetch, store and serve blocks, and serve HTTP, until SIGTERM."),
+            Role.Silo => new("silo", "Run a silo of a cluster, which downloads and stores blocks, and sends them to nodes."),
+            Role.Gateway => new("gateway", "Run a gateway of a cluster, which serves streams, the HTTP API and the dashboard."),
+            _ => new("up", "Run a silo and a gateway in one process, which needs no database server."),
         };
-        options.AddTo(command);
+        options.AddTo(command, role);
         command.SetServerAction(async (parsed, cancellationToken) =>
         {
             SettingValues values = options.Read(parsed);

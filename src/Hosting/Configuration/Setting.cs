@@ -56,6 +56,17 @@ internal abstract record Setting(string Path, SettingKind Kind, string? Default,
 
     public Secrecy Secrecy { get; init; }
 
+    /// <summary>The roles on which the setting has an effect. By default, those of its section.</summary>
+    /// <remarks>Every role accepts every setting, so that the members of a cluster can share one configuration.</remarks>
+    public IReadOnlyList<Role> Roles { get; init; } = Path.Split('.')[0] switch
+    {
+        "log" or "otlp" => Enum.GetValues<Role>(),
+        "http" => [Role.Up, Role.Gateway],
+        "cluster" => [Role.Silo, Role.Gateway],
+        "health" => [Role.Silo],
+        _ => [Role.Up, Role.Silo],
+    };
+
     /// <summary>Lower bound of a number: inclusive for an integer, exclusive for a decimal.</summary>
     public int Min { get; init; }
 

@@ -20,14 +20,17 @@ internal static class Settings
 
     private static readonly GatewayLimits Limits = new();
     private static readonly RpcLimits RpcDefaults = new();
+    private static readonly Role[] AllRoles = Enum.GetValues<Role>();
 
     public static readonly Setting<string> DataDir = FilePath("dataDir", "opsync-data", "Directory for all stored data");
     public static readonly Setting<bool> AllowNetworkDisk = Switch(
-        "allowNetworkDisk", false, "Write to a store on a network file system, although SQLite can corrupt its files there");
+        "allowNetworkDisk", false, "Write to a store on a network file system, although SQLite can corrupt its files there") with
+    { Roles = [Role.Up] };
     public static readonly Setting<string?> Postgres = Text(
         "postgres", "Connection string of a PostgreSQL database that stores blocks and state instead of dataDir") with
     {
         Secrecy = Secrecy.ConnectionString,
+        Roles = AllRoles,
     };
     public static readonly Setting<bool> PostgresMigrate = Switch(
         "postgresMigrate", true, "Migrate an older database schema at startup");
@@ -40,19 +43,25 @@ internal static class Settings
     };
 
     public static readonly EntrySetting<string?> ChainNetwork = Text(
-        "chains[].network", "Name of a known network; for any other chain, set rollup");
+        "chains[].network", "Name of a known network; for any other chain, set rollup") with
+    { Roles = AllRoles };
     public static readonly EntrySetting<string?> ChainRollup = FilePath(
         "chains[].rollup", "Rollup config file, in op-node's format") with
-    { IsLive = true };
+    {
+        IsLive = true,
+        Roles = AllRoles,
+    };
     public static readonly EntrySetting<string?> ChainName = Text(
         "chains[].name", "Name in URL paths and messages: letters, digits and dashes") with
     {
         DefaultText = "the network's name, or chain-ID",
+        Roles = AllRoles,
     };
     public static readonly EntrySetting<string?> ChainDataDir = FilePath(
         "chains[].dataDir", "Directory for this chain's blocks") with
     {
         DefaultText = "dataDir/CHAIN-ID",
+        Roles = [Role.Up],
     };
     public static readonly EntrySetting<IReadOnlyList<string>> ChainPeers = List(
         "chains[].peers",
@@ -73,6 +82,7 @@ internal static class Settings
     {
         IsLive = true,
         Secrecy = Secrecy.Url,
+        Roles = AllRoles,
     };
     public static readonly EntrySetting<string?> ChainSourceKind = Text(
         "chains[].sourceKind",
@@ -80,6 +90,7 @@ internal static class Settings
     {
         DefaultText = "detected",
         IsLive = true,
+        Roles = AllRoles,
     };
     public static readonly EntrySetting<string?> ChainSourceHeaders = FilePath(
         "chains[].sourceHeaders", "File with request headers for a single trusted source, one NAME: VALUE per line") with
@@ -136,7 +147,10 @@ internal static class Settings
     { IsLive = true };
     public static readonly EntrySetting<bool> ChainTrustPosted = Switch(
         "chains[].trustPosted", false, "Trust and store blocks that an administrator posts by JSON-RPC") with
-    { IsLive = true };
+    {
+        IsLive = true,
+        Roles = [Role.Up, Role.Gateway],
+    };
 
     public static readonly Setting<bool> Observe = Switch(
         "observe", false, "Observe mode for all nodes, whatever their driver: OpSync monitors them, but cannot change them") with
@@ -249,7 +263,9 @@ internal static class Settings
         Secrecy = Secrecy.File,
     };
     public static readonly Setting<string?> P2pKeyDir = FilePath(
-        "p2p.keyDir", "Directory with the identities of a cluster's silos, opsync-silo-N.key for the silo whose name ends in -N");
+        "p2p.keyDir", "Directory with the identities of a cluster's silos, opsync-silo-N.key for the silo whose name ends in -N")
+        with
+    { Roles = [Role.Silo] };
     public static readonly Setting<double?> P2pPeerRate = Number(
         "p2p.peerRate", "Blocks per second to request from one peer; op-node allows 4") with
     {
@@ -428,28 +444,33 @@ internal static class Settings
         "cluster.id", "opsync", "Silos and gateways with the same ID and database form one cluster");
     public static readonly Setting<string> ClusterService = Text(
         "cluster.service", "opsync",
-        "Service name that stays the same across successive clusters; used for reminders and in webhooks");
+        "Service name that stays the same across successive clusters; used for reminders and in webhooks") with
+    { Roles = AllRoles };
     public static readonly Setting<string?> ClusterSiloName = Text(
         "cluster.siloName", "Name of a silo, for messages and to select its identity") with
     {
         DefaultText = "the host name",
+        Roles = [Role.Silo],
     };
     public static readonly Setting<string?> ClusterAddress = Text(
         "cluster.address", "IP address at which silos and gateways reach this silo") with
     {
         DefaultText = "the host's address",
+        Roles = [Role.Silo],
     };
     public static readonly Setting<int> ClusterSiloPort = Whole(
         "cluster.siloPort", 11111, "Port of a silo for other silos") with
     {
         Min = 1,
         Max = ushort.MaxValue,
+        Roles = [Role.Silo],
     };
     public static readonly Setting<int> ClusterGatewayPort = Whole(
         "cluster.gatewayPort", 30000, "Port of a silo for gateways") with
     {
         Min = 1,
         Max = ushort.MaxValue,
+        Roles = [Role.Silo],
     };
     public static readonly Setting<bool> ClusterFastFailover = Switch(
         "cluster.fastFailover", false,
@@ -465,6 +486,7 @@ internal static class Settings
         "cluster.previousSecret", "The cluster.secret before its replacement, with which silos only decrypt stored secrets") with
     {
         Secrecy = Secrecy.Value,
+        Roles = [Role.Silo],
     };
     public static readonly Setting<string?> ClusterTlsCertificate = FilePath(
         "cluster.tls.certificate", "PEM certificate of a silo or gateway, for mutual TLS instead of cluster.secret") with

@@ -14,10 +14,11 @@ namespace OpSync.EndToEnd.Released;
 /// <summary>Lists the command line's public surface, derived from the parser and the help texts.</summary>
 internal static partial class CommandSurface
 {
-    /// <summary>
-    /// Returns commands with their arguments, flags and allowed flag values. Hidden ones are excluded because they carry no
-    /// compatibility guarantee.
-    /// </summary>
+    /// <summary>Returns commands with their arguments, flags and allowed flag values.</summary>
+    /// <remarks>
+    /// Hidden ones are not recorded, because they carry no compatibility guarantee. A flag that the last release showed may now
+    /// be hidden, but must still be accepted.
+    /// </remarks>
     public static IEnumerable<string> Commands() => Of(Program.CreateRoot(), "opsync", []);
 
     /// <summary>Keys of <c>opsync.json</c>.</summary>
@@ -47,7 +48,7 @@ internal static partial class CommandSurface
     {
         yield return path;
         foreach (Argument argument in command.Arguments.Where(a => !a.Hidden)) yield return $"{path} {argument.Name}";
-        foreach (Option option in command.Options.Concat(inherited).Where(o => !o.Hidden))
+        foreach (Option option in command.Options.Concat(inherited).Where(o => !o.Hidden || !Surface.IsRecording))
         {
             foreach (string name in option.Aliases.Append(option.Name)) yield return $"{path} {name}";
             foreach (CompletionItem value in option.GetCompletions(CompletionContext.Empty)
