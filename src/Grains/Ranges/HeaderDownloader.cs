@@ -80,6 +80,7 @@ internal sealed class HeaderDownloader(
         }
 
         _isFast = found?.Hashes.Length >= count / 2 && time.GetElapsedTime(started) < FastResponseMax;
+        if (!_isFast) report(new RangeEvent.HashesExpected(TimeSpan.Zero));
         if (found is null || isTooSmall) await Task.Delay(new Backoff(InitialBackoff, DoublingsMax).After(_failures++), time);
         else _failures = 0;
         _isRequesting = false;

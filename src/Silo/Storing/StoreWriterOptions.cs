@@ -6,7 +6,7 @@ namespace OpSync.Silo.Storing;
 public sealed record StoreWriterOptions
 {
     /// <summary>Maximum number of blocks waiting for a commit. If the queue is full, a promotion returns "busy".</summary>
-    public int QueueMax { get; init; } = 4_096;
+    public int QueueMax { get; init; } = CommitGroup.QueuedBlocksMax;
 
     /// <summary>Maximum number of blocks per commit.</summary>
     public int GroupBlocksMax { get; init; } = CommitGroup.BlocksMax;

@@ -133,20 +133,27 @@ internal sealed class HedgedRequests(
     /// Selects a peer on the request's silo for the first hedged request. Selects one on another silo for the second, and if the
     /// request's silo may be frozen.
     /// </summary>
+    /// <remarks>
+    /// The peer is picked as for the cursor, because healthy silos are often saturated. Only the cursor may exceed its slots.
+    /// </remarks>
     /// <returns>-1 if there is no such peer, and outside a cluster.</returns>
     private int PickBySilo(InFlightRequest request, RequestUrgency urgency, TimeSpan now)
     {
         if (peers[request.PeerIndex].Silo is not { } silo) return -1;
-        bool staysOnSilo = window[request.Offset].Open == 1 && HasRespondedSince(silo, request.RequestedAt);
+
+        // A silo can freeze after it has delivered other blocks, so only a recent response shows that it still runs.
+        TimeSpan recently = Max(request.RequestedAt, now - HedgeDelay(request));
+        bool staysOnSilo = window[request.Offset].Open == 1 && HasRespondedSince(silo, recently);
         WithRequested(window.Lacking(request.Offset), request.Offset);
         for (int number = 0; number < peers.Known.Length; number++)
         {
             ref readonly PeerEntry entry = ref peers[number];
             bool isCandidate = HasRequest(entry.Silo, request.Offset) == staysOnSilo && entry.Preference != PeerPreference.Last;
-            if (!isCandidate || !MayWin(number, request, now)) _excluded[number >> 6] |= 1UL << (number & 63);
+            bool hasRoom = entry.HasFreeSlot || urgency == RequestUrgency.Cursor;
+            if (!isCandidate || !hasRoom || !MayWin(number, request, now)) _excluded[number >> 6] |= 1UL << (number & 63);
         }
 
-        return picker.Pick(request.Offset, _excluded, urgency, TimeSpan.MaxValue);
+        return picker.Pick(request.Offset, _excluded, RequestUrgency.Cursor, TimeSpan.MaxValue);
     }
 
     private bool HasRespondedSince(SiloLoad silo, TimeSpan time)

@@ -9,4 +9,7 @@ internal static class Monotonic
 
     /// <summary>The earlier of two times.</summary>
     public static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
+
+    /// <summary>The later of two times.</summary>
+    public static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

@@ -91,7 +91,7 @@ internal sealed class PeerTable
     /// <summary>Present peers that support the protocol and are not in cooldown, as of the last <see cref="Refresh"/>.</summary>
     public ReadOnlySpan<ulong> Available => _available;
 
-    /// <summary>Available peers whose silo has enough blocks to store (<see cref="SiloLoad.IsSaturated"/>).</summary>
+    /// <summary>Available peers whose silo has enough blocks to store (see <see cref="SiloLoad"/>).</summary>
     public ReadOnlySpan<ulong> Saturated => _saturated;
 
     /// <summary>Available peers that have a free slot and are not <see cref="Saturated"/>.</summary>
@@ -393,7 +393,7 @@ internal sealed class PeerTable
         ref PeerEntry entry = ref _entries[number];
         entry.InFlightBytes += bytes;
         entry.Silo?.AddRequested(1, bytes);
-        if (entry.Silo is { IsSaturated: true }) MarkSaturated();
+        if (IsSaturated(entry.Silo)) MarkSaturated();
         if (++entry.InFlight < entry.InFlightMax) return;
         _free[number >> 6] &= ~(1UL << (number & 63));
         _batchReady[number >> 6] &= ~(1UL << (number & 63));
@@ -451,13 +451,14 @@ internal sealed class PeerTable
         return holding;
     }
 
+    private bool IsSaturated(SiloLoad? silo) => silo is not null && (_hasSeveralSilos ? silo.IsSaturated : silo.IsFull);
+
     private void MarkSaturated()
     {
         Array.Clear(_saturated);
-        if (!_hasSeveralSilos) return;
         for (int number = 0; number < _numbers.Count; number++)
         {
-            if (_entries[number].Silo is not { IsSaturated: true }) continue;
+            if (!IsSaturated(_entries[number].Silo)) continue;
             int word = number >> 6;
             ulong bit = 1UL << (number & 63);
             _saturated[word] |= _available[word] & bit;

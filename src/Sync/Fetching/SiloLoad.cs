@@ -28,6 +28,9 @@ internal sealed class SiloLoad(string name)
     public bool IsSaturated =>
         HasBacklog(_queued, _queuedBytes) && ToGroups(_queued + _requested, _queuedBytes + _requestedBytes) >= GroupsMax;
 
+    /// <summary>True if further blocks would overflow the writer's queue, and go through quarantine.</summary>
+    public bool IsFull => _queued + _requested >= CommitGroup.QueuedBlocksMax;
+
     /// <summary>Returns true if these blocks, which wait for the store, show that it is slower than the download.</summary>
     public static bool HasBacklog(int blocks, long bytes) => ToGroups(blocks, bytes) >= BacklogGroupsMin;
 

@@ -1,3 +1,5 @@
+using static OpSync.Sync.Fetching.Monotonic;
+
 namespace OpSync.Sync.Fetching;
 
 /// <summary>Schedules the polls of one trusted source so that each follows shortly after the source has a new block.</summary>
@@ -72,8 +74,4 @@ public sealed class SourcePollSchedule(TimeSpan period)
     }
 
     private TimeSpan Clamp(TimeSpan delay) => Min(Max(delay, _interval), period);
-
-    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
-
-    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

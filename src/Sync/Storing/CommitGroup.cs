@@ -6,4 +6,7 @@ public static class CommitGroup
     public const int BlocksMax = 256;
 
     public const long BytesMax = 8 << 20;
+
+    /// <summary>Maximum number of a chain's blocks that wait in one writer's queue for their group.</summary>
+    public const int QueuedBlocksMax = 4_096;
 }

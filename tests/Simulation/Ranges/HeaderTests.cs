@@ -61,6 +61,19 @@ public sealed class HeaderTests
     }
 
     [Fact]
+    public void Blocks_stop_waiting_for_their_headers_after_a_short_response()
+    {
+        PeerPlan poor = Headers with { HeadersMax = 1, Lacks = static n => n == Last - 1 };
+        GrainWorld world = Start(poor with { Name = "a" }, poor with { Name = "b" });
+        world.Pass(5);
+
+        world.Post(NewRangePost(First, Last));
+        world.Pass(0.8);
+
+        Assert.Contains(world.Record("a").Asked.Keys.Concat(world.Record("b").Asked.Keys), static a => a.Number < Last - 40);
+    }
+
+    [Fact]
     public void Range_with_gaps_in_its_stored_blocks_fetches_only_the_missing_ones_after_a_restart()
     {
         GrainWorld world = Start(Headers with { Lacks = static n => n % 50 == 0 });

@@ -42,11 +42,18 @@ public sealed class RangeSyncClusterTests
     }
 
     [Fact]
-    public void Peers_on_one_silo_are_limited_only_by_the_window()
+    public void Peers_on_one_silo_are_limited_only_by_the_queue_of_its_writer()
     {
-        Script script = Start(NoHedging, "a1", "a2");
+        const ulong last = 2 * CommitGroup.QueuedBlocksMax;
+        RangeSyncOptions options = NoHedging.ForCluster(6, new WindowShare(200L << 20, 65_536));
+        Script script = new Script(Script.Target(1, last), options).Step(Hashes(last)).Peers(16, "a1");
+        script.Step(new RangeEvent.PeerLocated(new PeerKey("a1"), "a"));
+
         RespondUntilQuiet(script);
-        Assert.Equal((int)Last, script.Asked.Count);
+        Assert.Equal(CommitGroup.QueuedBlocksMax, script.Asked.Count);
+
+        RespondUntilQuiet(script.Ack(AskedOn(script, 'a')));
+        Assert.Equal((int)last, script.Asked.Count);
     }
 
     [Fact]
@@ -73,17 +80,36 @@ public sealed class RangeSyncClusterTests
     [Fact]
     public void First_hedge_stays_on_the_silo_and_the_second_leaves_it()
     {
-        Script script = Start(Hedging, "a1", "a2", "b1", "b2", "c1", "c2", "d1", "d2");
-        script.Wait(TimeSpan.FromMilliseconds(10));
-        RespondUntilQuiet(script, except: Last - 1);
-        script.Ack([.. script.Asked.Select(static a => a.Item.Number).Where(static n => n != Last - 1)]);
+        Script script = HedgeOnBusySilo();
 
-        script.Wait(Hedging.HedgeAfterMax).Wait(Hedging.HedgeAfterMax);
+        script.Wait(Hedging.HedgeAfterMax);
 
-        char[] silos = [.. script.WhoWasAsked(Last - 1).Select(static p => p[0])];
-        Assert.Equal(3, silos.Length);
-        Assert.Equal(silos[0], silos[1]);
-        Assert.NotEqual(silos[0], silos[2]);
+        AssertOnlySecondHedgeLeftTheSilo(script);
+    }
+
+    [Fact]
+    public void Hedge_leaves_a_silo_that_froze_after_it_delivered_other_blocks()
+    {
+        Script script = HedgeOnBusySilo();
+        (PeerKey peer, BlockRequest hedge) = script.Asked[^1];
+        TimeSpan callTimeout = TimeSpan.FromSeconds(1);
+
+        script.Wait(callTimeout).Step(new RangeEvent.Refused(peer, [hedge.RequestId], callTimeout, RefusalReason.Unreachable));
+
+        AssertOnlySecondHedgeLeftTheSilo(script);
+    }
+
+    [Fact]
+    public void Hedges_below_the_cursor_leave_a_frozen_silo_for_the_free_slots_of_a_saturated_one()
+    {
+        Script script = Start(Hedging, "a1", "a2", "b1");
+        for (int round = 0; round < 3; round++) RespondOnce(script.Wait(TimeSpan.FromMilliseconds(10)), static _ => true);
+        while (script.Open.Values.Any(static o => o.Peer.Value == "b1")) RespondOnce(script, static peer => peer.Value == "b1");
+        ulong[] frozen = [.. script.Open.Values.Select(static o => o.Item.Number)];
+
+        script.Wait(2 * Hedging.HedgeAfterMax);
+
+        Assert.Equal(16, frozen.Count(n => script.FindOpen(n, "b1") is not null));
     }
 
     [Fact]
@@ -147,6 +173,26 @@ public sealed class RangeSyncClusterTests
         Script script = new Script(Script.Target(1, Last), options).Step(Hashes(Last)).Peers(16, peers);
         foreach (string peer in peers) script.Step(new RangeEvent.PeerLocated(new PeerKey(peer), peer[..1]));
         return script;
+    }
+
+    /// <summary>Withholds one block until it is hedged. Both silos deliver other blocks until shortly before that.</summary>
+    private static Script HedgeOnBusySilo()
+    {
+        TimeSpan moment = TimeSpan.FromMilliseconds(10);
+        Script script = Start(Hedging, "a1", "a2", "a3", "b1", "b2", "b3");
+        RespondUntilQuiet(script.Wait(moment), except: Last - 1);
+        script.Wait(Hedging.HedgeAfterMax - (2 * moment));
+        script.Ack([.. script.Asked.Select(static a => a.Item.Number).Where(static n => n != Last - 1)]);
+        RespondUntilQuiet(script, except: Last - 1);
+        return script.Wait(moment);
+    }
+
+    private static void AssertOnlySecondHedgeLeftTheSilo(Script script)
+    {
+        char[] silos = [.. script.WhoWasAsked(Last - 1).Select(static p => p[0])];
+        Assert.Equal(3, silos.Length);
+        Assert.Equal(silos[0], silos[1]);
+        Assert.NotEqual(silos[0], silos[2]);
     }
 
     private static ulong[] AskedOn(Script script, char silo) =>
