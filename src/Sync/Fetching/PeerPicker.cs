@@ -71,8 +71,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         bool isRetry = IsRetryRound(offset);
         for (int word = 0; word < _eligible.Length; word++)
             _eligible[word] = peers.Holding(word, _height, isRetry) & ~excluded[word];
-        if (Preferred is { } key && peers.TryFind(key, out int preferred)
-            && Has(peers.Free, preferred) && Has(_eligible, preferred))
+        if (FindFreePreferred() is { } preferred)
         {
             return urgency is RequestUrgency.Cursor or RequestUrgency.Near || Has(peers.BatchReady, preferred) ? preferred : -1;
         }
@@ -113,6 +112,9 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
 
         return false;
     }
+
+    private int? FindFreePreferred() =>
+        Preferred is { } key && peers.TryFind(key, out int peer) && Has(peers.Free, peer) && Has(_eligible, peer) ? peer : null;
 
     /// <summary>From the second round on, peers also receive requests for heights that they appear to lack.</summary>
     private bool IsRetryRound(long offset) => window[offset].Rounds > 0;
