@@ -117,6 +117,29 @@ public readonly ref struct ExecutionPayloadView
         return PayloadFault.None;
     }
 
+    /// <summary>Reads the start of a payload as a payload without transactions, and counts those that were cut off.</summary>
+    /// <param name="start">Its offset of the withdrawals is overwritten.</param>
+    /// <returns>False if it is malformed, or ends before the first transaction's offset.</returns>
+    internal static bool TryReadStart(Span<byte> start, PayloadVersion version, out ExecutionPayloadView view, out int count)
+    {
+        view = default;
+        count = 0;
+        int prefix = PayloadLayout.PrefixSize(version);
+        int fixedSize = PayloadLayout.FixedSize(version);
+        if (start.Length < prefix + fixedSize) return false;
+
+        Span<byte> payload = start[prefix..];
+        uint end = Offset(payload, PayloadLayout.TransactionsOffset);
+        if (end > payload.Length - PayloadLayout.OffsetSize) return false;
+        count = (int)(Offset(payload, (int)end) / PayloadLayout.OffsetSize);
+        if (version >= PayloadVersion.V2)
+        {
+            BinaryPrimitives.WriteUInt32LittleEndian(payload[PayloadLayout.WithdrawalsOffset..], end);
+        }
+
+        return Read(start[..(prefix + (int)end)], version, out view) == PayloadFault.None;
+    }
+
     /// <summary>The block hash that follows from the content.</summary>
     /// <param name="backend">Instructions to hash the transactions with.</param>
     public Hash32 ComputeBlockHash(KeccakBackend backend = KeccakBackend.Auto) =>

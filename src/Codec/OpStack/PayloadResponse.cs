@@ -69,6 +69,23 @@ public static class PayloadResponse
             && ExecutionPayloadView.Read(ssz.AsSpan(0, length), version, out payload) == PayloadFault.None;
     }
 
+    /// <summary>Decompresses only the first chunk of a verified response, which has all fields but the transactions.</summary>
+    /// <param name="buffer">At least <see cref="SnappyFraming.ChunkContentMax"/> bytes. The payload refers to it.</param>
+    /// <param name="payload">Has no transactions.</param>
+    /// <param name="transactions">The number of transactions in the response.</param>
+    /// <returns>False if that chunk is damaged or too short.</returns>
+    public static bool TryUnpackStart(
+        ReadOnlySpan<byte> response, PayloadVersion version, Span<byte> buffer, out ExecutionPayloadView payload,
+        out int transactions)
+    {
+        payload = default;
+        transactions = 0;
+        if (response.Length <= PayloadByNumber.ResponseHeaderSize) return false;
+        ReadOnlySpan<byte> content = response[PayloadByNumber.ResponseHeaderSize..];
+        return SnappyFraming.DecodeFirstChunk(content, buffer, out int written) == SnappyFault.None
+            && ExecutionPayloadView.TryReadStart(buffer[..written], version, out payload, out transactions);
+    }
+
     /// <summary>Writes a response into an array of exact size.</summary>
     public static byte[] Encode(ReadOnlySpan<byte> ssz, PayloadVersion version)
     {

@@ -118,6 +118,18 @@ public static class SnappyFraming
         return fault;
     }
 
+    /// <summary>Reads the first chunk of a stream and checks its checksum.</summary>
+    /// <param name="target">Its length is the limit.</param>
+    /// <param name="written">Bytes of content, 0 after a fault and for a chunk without content.</param>
+    public static SnappyFault DecodeFirstChunk(ReadOnlySpan<byte> source, Span<byte> target, out int written)
+    {
+        ReadOnlySpan<byte> rest = source;
+        SnappyFault fault = StartStream(ref rest);
+        if (fault == SnappyFault.None && !rest.IsEmpty) fault = NextChunk(ref rest, target.Length, out _, out _, out _);
+        written = 0;
+        return fault == SnappyFault.None ? Decode(source[..^rest.Length], target, out written, out _) : fault;
+    }
+
     /// <summary>Returns the size of the compressed content, 0 where it does not pay.</summary>
     private static int CompressChunk(ReadOnlySpan<byte> content, Span<byte> target)
     {

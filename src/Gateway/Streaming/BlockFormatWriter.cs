@@ -5,6 +5,7 @@ using OpSync.Codec.Archive;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.Snappy;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Payloads;
 
@@ -73,21 +74,45 @@ internal static class BlockFormatWriter
     /// <summary>Writes a decoded block in the format <c>json</c> or <c>header</c>.</summary>
     public static void WriteJson(Utf8JsonWriter json, ExecutionPayloadView payload, ServedBlock block, BlockFormat format)
     {
-        if (format != BlockFormat.Header) PayloadJson.WriteEnvelope(json, payload);
-        else JsonSerializer.Serialize(json, HeaderOf(payload, block), GatewayJson.Default.HeaderJson);
+        if (format != BlockFormat.Header)
+        {
+            PayloadJson.WriteEnvelope(json, payload);
+            return;
+        }
+
+        Hash32 root = StoredHeaders.FindTransactionsRoot(block.Header) ?? payload.Transactions.ComputeRoot();
+        HeaderJson header = HeaderOf(payload, block, root, payload.Transactions.Count);
+        JsonSerializer.Serialize(json, header, GatewayJson.Default.HeaderJson);
     }
 
-    private static void WriteJson(IBufferWriter<byte> target, ChainSpec chain, ServedBlock block, BlockFormat format) =>
+    private static void WriteJson(IBufferWriter<byte> target, ChainSpec chain, ServedBlock block, BlockFormat format)
+    {
+        using Utf8JsonWriter json = new(target);
+        if (format == BlockFormat.Header && ReadHeaderAlone(chain, block) is { } header)
+        {
+            JsonSerializer.Serialize(json, header, GatewayJson.Default.HeaderJson);
+            return;
+        }
+
         StoredPayloads.Read(chain, block, payload =>
         {
-            using Utf8JsonWriter json = new(target);
             WriteJson(json, payload, block, format);
             return true;
         });
+    }
 
-    private static HeaderJson HeaderOf(ExecutionPayloadView view, ServedBlock block)
+    /// <summary>Returns null if the block's transactions must be decompressed, because it has no stored header.</summary>
+    private static HeaderJson? ReadHeaderAlone(ChainSpec chain, ServedBlock block)
     {
-        Hash32 root = StoredHeaders.FindTransactionsRoot(block.Header) ?? view.Transactions.ComputeRoot();
+        if (StoredHeaders.FindTransactionsRoot(block.Header) is not { } root) return null;
+        using IMemoryOwner<byte> buffer = MemoryPool<byte>.Shared.Rent(SnappyFraming.ChunkContentMax);
+        bool isRead = PayloadResponse.TryUnpackStart(
+            block.Wire.Span, chain.VersionAt(block.Timestamp), buffer.Memory.Span, out ExecutionPayloadView start, out int count);
+        return isRead ? HeaderOf(start, block, root, count) : null;
+    }
+
+    private static HeaderJson HeaderOf(ExecutionPayloadView view, ServedBlock block, Hash32 root, int transactions)
+    {
         Span<byte> rlp = stackalloc byte[BlockHeaderView.SizeMax];
         int written = BlockHeaderView.From(view, root).Write(rlp);
         return new HeaderJson
@@ -105,7 +130,7 @@ internal static class BlockFormatWriter
             GasUsed = view.GasUsed,
             BaseFeePerGas = HexJson.Quantity(view.BaseFeePerGas),
             ExtraData = Hex.Encode(view.ExtraData),
-            TransactionCount = view.Transactions.Count,
+            TransactionCount = transactions,
             Size = StoredPayloads.Measure(block),
             Rlp = Hex.Encode(rlp[..written]),
             Signature = block.Signature is { } signature ? Hex.Encode(signature) : null,

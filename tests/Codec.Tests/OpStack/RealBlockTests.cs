@@ -51,6 +51,28 @@ public class RealBlockTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
+    public void First_chunk_of_a_response_gives_the_header_and_the_transaction_count(string name)
+    {
+        RealBlock block = RealBlock.Load(name);
+        byte[] response = PayloadResponse.Encode(block.Ssz, block.Version);
+        byte[] buffer = new byte[SnappyFraming.ChunkContentMax];
+        Hash32 root = RealBlock.HashOf(block.Json.GetProperty("header"), "transactionsRoot");
+
+        bool isRead = PayloadResponse.TryUnpackStart(
+            response, block.Version, buffer, out ExecutionPayloadView start, out int count);
+
+        // A genesis block has no offset of a first transaction.
+        Assert.Equal(block.Json.GetProperty("txCount").GetInt32(), count);
+        Assert.Equal(count > 0, isRead);
+        if (isRead) Assert.Equal(block.Hash, BlockHeaderView.From(start, root).ComputeHash());
+
+        const int FirstChecksumAt = PayloadByNumber.ResponseHeaderSize + 14;
+        response[FirstChecksumAt] ^= 1;
+        Assert.False(PayloadResponse.TryUnpackStart(response, block.Version, buffer, out _, out _));
+    }
+
+    [Theory]
+    [MemberData(nameof(Blocks))]
     public void Header_is_written_as_the_known_bytes(string name)
     {
         RealBlock block = RealBlock.Load(name);
