@@ -6,7 +6,7 @@ using Orleans.Statistics;
 namespace OpSync.Silo.Hosting;
 
 /// <summary>Configures a single-silo cluster that opens no port. Its address is only an identifier.</summary>
-/// <remarks>Orleans measures a silo's load for placement, and its stalls to judge probes. A lone silo needs neither.</remarks>
+/// <remarks>Orleans measures load for placement, and stalls to evaluate missed probes. A single silo needs neither.</remarks>
 internal static class StandaloneOrleans
 {
     public static void Configure(ISiloBuilder silo)
