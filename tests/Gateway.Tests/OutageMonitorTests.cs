@@ -147,6 +147,19 @@ public sealed class OutageMonitorTests : IDisposable
         Assert.Equal(UnavailableComponent.Silos, _outages.Current?.What);
     }
 
+    [Fact]
+    public async Task One_failed_ping_does_not_blame_all_silos()
+    {
+        foreach (ulong id in Ids) _faults[id] = Failure;
+        _ping = Task.FromException(new TimeoutException());
+
+        await ProbeAsync();
+        Assert.StartsWith("A silo or the database has not responded", _outages.Current?.Text, StringComparison.Ordinal);
+
+        await ProbeAsync();
+        Assert.StartsWith("No silo has responded", _outages.Current?.Text, StringComparison.Ordinal);
+    }
+
     /// <summary>Returns the chains that one probe reads.</summary>
     private async Task<ulong[]> ProbeAsync()
     {

@@ -56,19 +56,19 @@ internal sealed record Outage(UnavailableComponent What, DateTimeOffset Since, b
     public string Text => FormattableString.Invariant(
         $"{Subject} since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. OpSync resumes automatically once {Remedy}.");
 
-    /// <summary>A read on a silo that has just died fails one probe in the same way as an outage of the database.</summary>
+    /// <summary>A single silo that has just died or frozen fails one probe in the same way as either kind of outage.</summary>
     private string Subject => this switch
     {
+        { IsConfirmed: false } => "A silo or the database has not responded",
         { What: UnavailableComponent.Silos } => "No silo has responded",
-        { IsConfirmed: true } => "The database has not responded",
-        _ => "A silo or the database has not responded",
+        _ => "The database has not responded",
     };
 
     private string Remedy => this switch
     {
+        { IsConfirmed: false } => "both are reachable",
         { What: UnavailableComponent.Silos } => "a silo is reachable",
-        { IsConfirmed: true } => "the database is reachable",
-        _ => "both are reachable",
+        _ => "the database is reachable",
     };
 }
 
