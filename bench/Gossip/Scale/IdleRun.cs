@@ -62,11 +62,15 @@ internal static class IdleRun
         time.Stop();
         TimeSpan members = cluster.SiloTime + cluster.Gateway.ProcessorTime - membersBefore;
         TimeSpan postgres = cluster.PostgresTime - postgresBefore;
-        double statements = (await counter.ReadAsync()).Sum(static s => s.Calls);
+        List<(string Sql, long Calls)> statements = await counter.ReadAsync();
         if (!cluster.Chains.All(static c => c.IsAtTip)) throw new IOException($"Invalid run: {cluster.Describe()}.");
         figures.Add("CPU of an idle cluster's silos and gateway, % of a core", 100 * (members / time.Elapsed));
         figures.Add("CPU of its PostgreSQL, % of a core", 100 * (postgres / time.Elapsed));
-        figures.Add("Statements per second of an idle cluster", statements / time.Elapsed.TotalSeconds);
+        figures.Add("Statements per second of an idle cluster", statements.Sum(static s => s.Calls) / time.Elapsed.TotalSeconds);
+        foreach ((string sql, long calls) in statements)
+        {
+            Measurement.PrintLine($"{calls / time.Elapsed.TotalSeconds,7:0.00}  {sql[..Math.Min(sql.Length, 120)]}");
+        }
     }
 
     /// <summary>By default, measures the delay in the first 10 minutes, and the processor time in the last 5.</summary>

@@ -90,9 +90,6 @@ public sealed record PostgresOptions
         NpgsqlConnectionStringBuilder text = Complete();
         if (!IsGiven(text, "Max Auto Prepare")) text.MaxAutoPrepare = PreparedStatementsMax;
         if (IsForReads && !IsGiven(text, "Connection Lifetime")) text.ConnectionLifetime = LifetimeSeconds;
-
-        // No call leaves session state behind, apart from the initializer's settings.
-        text.NoResetOnClose = true;
         return text;
     }
 
@@ -118,6 +115,9 @@ public sealed record PostgresOptions
         if (!IsGiven(text, "Read Buffer Size")) text.ReadBufferSize = 1 << 16;
         if (!IsGiven(text, "Write Buffer Size")) text.WriteBufferSize = 1 << 16;
         text.ApplicationName ??= "opsync";
+
+        // No call leaves session state behind, apart from the initializer's settings. A reset would add a statement to each call.
+        text.NoResetOnClose = true;
 
         // The command timeout covers unacknowledged data. TCP's user timeout would also end a session whose server stops reading
         // for a few seconds, as behind a lock or during a disk stall.
