@@ -9,8 +9,8 @@ internal static class DeploymentAdvice
     /// <summary>The heap that a process needs in addition to its memory budget.</summary>
     private const long BaseHeapBytes = 200_000_000;
 
-    /// <summary>The sum of a gateway's budgets other than that for blocks.</summary>
-    private const long GatewayBufferBytes = 184L << 20;
+    /// <summary>The sum of a gateway's budgets that do not depend on the one for blocks.</summary>
+    private const long GatewayBufferBytes = 188L << 20;
 
     public static IEnumerable<CheckResult> Evaluate(ServiceConfig config, ResourceLimits limits) =>
         CheckResources(config, limits).Concat(config.Role == Role.Gateway ? [] : CheckSettings(config));
@@ -18,7 +18,9 @@ internal static class DeploymentAdvice
     private static IEnumerable<CheckResult> CheckResources(ServiceConfig config, ResourceLimits limits)
     {
         bool isGateway = config.Role == Role.Gateway;
-        long budget = isGateway ? config.Gateway!.Limits.BlockBytesMax + GatewayBufferBytes : config.Silo.MemoryBudget;
+
+        // Receipts and encoders each add half of the budget for blocks.
+        long budget = isGateway ? (2 * config.Gateway!.Limits.BlockBytesMax) + GatewayBufferBytes : config.Silo.MemoryBudget;
         long needed = budget + BaseHeapBytes;
         if (limits.HeapBytes < needed)
         {

@@ -155,7 +155,7 @@ public sealed class PreconditionTests : IDisposable
 
         Assert.Equal(["memory", "CPU"], Advise(config, new(300_000_000, 1, false)));
         Assert.Equal(["CPU"], Advise(config with { Role = Role.Silo }, new(750_000_000, 2, true)));
-        Assert.Equal(["memory of the gateway"], Advise(config with { Role = Role.Gateway }, new(400_000_000, 1, true)));
+        Assert.Equal(["memory of the gateway"], Advise(config with { Role = Role.Gateway }, new(500L << 20, 1, true)));
         Assert.Empty(Advise(config with { Role = Role.Gateway }, new(576L << 20, 1, true)));
 
         static IEnumerable<string> Advise(ServiceConfig config, ResourceLimits limits) =>
