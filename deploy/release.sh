@@ -26,7 +26,7 @@ dotnet pack -c Release src/Client -o "$out"
 
 # Manifests, alerts and dashboards
 git archive --prefix="opsync-$version-manifests/" -o "$out/opsync-$version-manifests.tar.gz" HEAD \
-  k8s deploy/compose deploy/compose.yaml deploy/standalone deploy/monitoring docs
+  k8s deploy/compose deploy/compose.yaml deploy/standalone deploy/monitoring docs CHANGELOG.md
 
 # The software bill of materials: each package with its version, license and hash, and the .NET runtime that the archives contain
 dotnet tool restore

@@ -26,7 +26,7 @@ configFiles: {}
 skipConfigCheck: false
 
 # Only for "helm template --show-only templates/task.yaml", which then renders a Job with the members' settings. See
-# docs/guide/upgrade.md. Either upgrade-check, or member-key for the image of 0.7.0.
+# docs/guide/upgrade.md and CHANGELOG.md. Either upgrade-check, or member-key for the image of 0.7.0.
 task: ""
 
 # The replicas: execution clients that OpSync discovers through their Service. List other nodes in config.nodes.

@@ -13,7 +13,7 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>The steps of docs/guide/upgrade.md, with the last release: the stop, the way back, and the refusals.</summary>
+/// <summary>The documented steps with the last release: the stop, the way back, and the refusals.</summary>
 [Long]
 public sealed class UpgradeTests(ClusterFixture fixture) : IAsyncLifetime
 {
