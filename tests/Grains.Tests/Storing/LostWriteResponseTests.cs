@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
-using OpSync.Grains.Tests.Fleet;
+using OpSync.Grains.Tests.Modules.Fleet;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using OpSync.TestKit;
