@@ -1,5 +1,5 @@
 # Build from the repository root:
-#   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t opsync:0.8.0 .
+#   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t opsync:0.9.0 .
 # The targets standalone (default), silo and gateway differ only in their default command and health check, so any of them can
 # run any role.
 ARG SDK=mcr.microsoft.com/dotnet/sdk:11.0-resolute

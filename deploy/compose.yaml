@@ -10,7 +10,7 @@
 #   docker compose up --build --wait
 #   docker compose exec gateway opsync status
 x-opsync: &opsync
-  image: opsync:0.8.0
+  image: opsync:0.9.0
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

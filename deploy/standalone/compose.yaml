@@ -37,7 +37,7 @@ x-op-reth: &op-reth
 
 # Serves /readyz on port 8647, and op-node's status RPC and metrics on its usual ports. See docs/guide/sole-driver.md.
 x-sidecar: &sidecar
-  image: opsync:0.8.0
+  image: opsync:0.9.0
   # The service "opsync" builds the image.
   pull_policy: never
   depends_on: [opsync]
@@ -55,7 +55,7 @@ x-sidecar: &sidecar
 
 services:
   opsync:
-    image: opsync:0.8.0
+    image: opsync:0.9.0
     build:
       context: ../..
       dockerfile: deploy/Dockerfile

@@ -6,7 +6,7 @@ kind: Kustomization
 resources: [base]
 components: [../components/sidecar]
 images:
-  - { name: opsync, newName: registry.example/opsync, newTag: 0.8.0 }
+  - { name: opsync, newName: registry.example/opsync, newTag: 0.9.0 }
 configMapGenerator:
   - name: opsync-sidecar
     literals: ["gateways=http://opsync:8645", group=op-reth]

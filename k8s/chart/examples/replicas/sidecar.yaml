@@ -2,7 +2,7 @@
 # replicas' namespace.
 extraContainers:
   - name: opsync-sidecar
-    image: registry.example/opsync:0.8.0
+    image: registry.example/opsync:0.9.0
     # Once the pod has no op-node, add --op-node-listen=:9545 and --metrics-listen=:7300 to keep its probes and dashboards.
     args: [sidecar, --node=$(POD_NAME), "--listen=:8647", --token-file=/etc/opsync-token/token]
     env:
