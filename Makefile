@@ -1,5 +1,5 @@
 # Shortcuts for common tasks.
-.PHONY: build lint test long kubernetes coverage demo bench sim fmt archive release ci
+.PHONY: build lint test coverage demo bench sim fmt archive release ci full
 build:
 	dotnet build -c Release OpSync.Orleans.sln
 # Builds every project with the analyzers, as CI does.
@@ -7,11 +7,6 @@ lint:
 	dotnet build -c Release OpSync.Orleans.sln -p:RunAnalyzers=true
 test:
 	dotnet test -c Release OpSync.Orleans.sln
-long:
-	OPSYNC_LONG=1 dotnet test -c Release OpSync.Orleans.sln
-kubernetes:
-	dotnet build -c Release tests/StubHost
-	tests/K8s/Pods/run.sh outage upgrade pair guide chart-pair cluster-changes cluster-fleet
 # Line and branch coverage of src/COVERED by the default tests of TESTS, as Cobertura files in artifacts/coverage.
 COVERED ?= Sync
 TESTS ?= Sync.Tests Simulation
@@ -40,3 +35,8 @@ release:
 	deploy/release.sh
 ci:
 	.ci/run
+# Every part of the checks outside the gate. It continues after a failure, and ends with each part's result.
+full:
+	@for part in $$(.ci/run parts); do \
+	  .ci/run full $$part && result=passed || { result=FAILED; code=1; }; results="$$results$$part: $$result\n"; \
+	done; printf "$$results"; exit $${code:-0}

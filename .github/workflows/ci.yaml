@@ -12,9 +12,31 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  # Every change runs the gate. The nightly run and a release also run every part of ".ci/run full".
+  plan:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 5
+    outputs:
+      checks: ${{ steps.list.outputs.checks }}
+    steps:
+      - uses: actions/checkout@v7
+      - id: list
+        env:
+          IS_FULL: ${{ github.event_name == 'schedule' || startsWith(github.ref, 'refs/tags/v') }}
+        run: |
+          parts=
+          [ "$IS_FULL" = false ] || parts=$(.ci/run parts)
+          echo "checks=$(jq -cn --arg parts "$parts" '["gate"] + ($parts | split("\n"))')" >>"$GITHUB_OUTPUT"
+
+  test:
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        check: ${{ fromJSON(needs.plan.outputs.checks) }}
+    # The Kubernetes node needs cgroup v1. Set the variable to the label of such a runner, or those parts fail.
+    runs-on: ${{ startsWith(matrix.check, 'kubernetes-') && vars.KUBERNETES_RUNNER || 'ubuntu-latest' }}
+    timeout-minutes: ${{ matrix.check == 'rounds' && 330 || 90 }}
     # .ci/run needs root and Debian's packages. It mounts file systems and runs podman, whose storage in /tmp cannot be an overlay.
     container:
       image: debian:trixie
@@ -44,7 +66,11 @@ jobs:
           key: ci-${{ steps.dotnet.outputs.dotnet-version }}-${{ hashFiles('src/Cli/packages.lock.json', 'src/Cli/*.csproj', 'Directory.Build.*', 'deploy/releases.txt') }}
           restore-keys: ci-
       # The image test uses this machine's /usr as its base image, and expects dotnet in /usr/bin.
-      - run: ln -s "$DOTNET_ROOT/dotnet" /usr/bin/dotnet && .ci/run
+      - run: ln -s "$DOTNET_ROOT/dotnet" /usr/bin/dotnet
+      - if: matrix.check == 'gate'
+        run: .ci/run
+      - if: matrix.check != 'gate'
+        run: .ci/run full ${{ matrix.check }}
 
   fuzz:
     if: github.event_name == 'schedule'

@@ -13,7 +13,7 @@ namespace OpSync.Abuse;
 
 /// <summary>Abuse of the UDP port of an <c>opsync up</c> process that has discovery enabled.</summary>
 [Collection(TargetCollection.Name)]
-[Long]
+[Full(Part.Abuse)]
 public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
 {
     /// <summary>Maximum growth of resident memory after a flood, as in <see cref="Target"/>.</summary>

@@ -11,7 +11,7 @@ namespace OpSync.Abuse;
 
 /// <summary>Abuse of <c>opsync serve</c> by untrusted execution clients.</summary>
 [Collection(TargetCollection.Name)]
-[Long]
+[Full(Part.Abuse)]
 public sealed class ExecutionAbuseTests(Target target)
 {
     /// <summary>The target applies limits per subnet, so no other test uses these subnets.</summary>

@@ -10,7 +10,7 @@ namespace OpSync.Abuse;
 
 /// <summary>Abuse of an <c>opsync up</c> process that follows its chain by gossip.</summary>
 [Collection(TargetCollection.Name)]
-[Long]
+[Full(Part.Abuse)]
 public sealed class GossipAbuseTests(Target target)
 {
     /// <summary>Number of peers per subnet: too few to be evicted as a group of always-active peers from one subnet.</summary>

@@ -15,7 +15,7 @@ namespace OpSync.Abuse;
 /// Abuse of <c>opsync sync</c> by the peers it requests blocks from. It must complete from the honest peer within its memory
 /// limit.
 /// </summary>
-[Long]
+[Full(Part.Abuse)]
 [Collection(TargetCollection.Name)]
 public sealed class SyncAbuseTests(Target target)
 {

@@ -7,7 +7,7 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>The status shows which member of a cluster does which work.</summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class ActivityTests(ClusterFixture fixture, ITestOutputHelper output)
 {
     private const int Peers = 3;

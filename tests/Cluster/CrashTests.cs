@@ -9,7 +9,7 @@ namespace OpSync.Cluster;
 /// <summary>
 /// Kills a single process on PostgreSQL during a sync. Acknowledged blocks must survive and must not be fetched again.
 /// </summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class CrashTests(ClusterFixture fixture)
 {
     [Fact]

@@ -9,7 +9,7 @@ namespace OpSync.Cluster;
 /// PostgreSQL fails over during a range sync. For a while, its host name still resolves to the old primary, which has become a
 /// standby.
 /// </summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class FailoverTests
 {
     private const int Blocks = 3_000, Silos = 2;

@@ -10,7 +10,7 @@ namespace OpSync.Cluster;
 /// Syncs ranges while silos are killed, stopped and frozen and the database is unavailable. Prints one line of JSON with the
 /// stall caused by each fault and the number of blocks fetched twice.
 /// </summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class FaultTests(ClusterFixture fixture)
 {
     /// <summary>

@@ -13,7 +13,7 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>A process that must not join a cluster exits immediately with one line of advice.</summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class JoinTests(ClusterFixture fixture) : IDisposable
 {
     private readonly TempDirectory _temp = new();

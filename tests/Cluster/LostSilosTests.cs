@@ -6,7 +6,7 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>Measures how long gateway callers wait while silos leave and join, with default failure detection.</summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class LostSilosTests(ClusterFixture fixture)
 {
     private const int Silos = 3, Ranges = 24, Blocks = 3_000;

@@ -61,6 +61,7 @@ public sealed class MemberAuthenticationTests(ClusterFixture fixture) : IAsyncLi
     }
 
     /// <summary>Orleans' own keepalive starts after 90 s. The kernel lists timers in hundredths of a second.</summary>
+    [Full(Part.Cluster)]
     [Fact]
     public async Task Both_ends_of_a_connection_between_members_check_its_liveness_within_seconds()
     {

@@ -9,7 +9,7 @@ namespace OpSync.Cluster;
 /// <summary>
 /// The last release never drives an observed node. The client lags and has no other driver, and OpSync has its JWT secret.
 /// </summary>
-[Long]
+[Full(Part.Upgrade)]
 public sealed class ObservedNodeUpgradeTests : IAsyncLifetime
 {
     private readonly TempDirectory _temp = new();

@@ -10,7 +10,7 @@ namespace OpSync.Cluster;
 /// <summary>
 /// While the database or all silos are unavailable, the gateway reports the failed dependency to probes and callers.
 /// </summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class OutageTests(ClusterFixture fixture)
 {
     [Fact]

@@ -9,7 +9,7 @@ namespace OpSync.Cluster;
 /// <remarks>
 /// Only the release run adds CPU load and checks the other silos, because a busy machine can delay them beyond a probe's timeout.
 /// </remarks>
-[Long]
+[Full(Part.Cluster)]
 public sealed class SilentSiloTests
 {
     private const int Silos = 3, Ranges = 24;

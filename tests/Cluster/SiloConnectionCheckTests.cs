@@ -7,7 +7,7 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary><c>doctor</c> checks that the silos exchange gossip, and agree on the heartbeat.</summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class SiloConnectionCheckTests(ClusterFixture fixture)
 {
     [Fact]

@@ -6,7 +6,7 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>The load that a chain at the tip puts on PostgreSQL.</summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class StatementCountTests
 {
     /// <summary>Two polls of the source, each with new safe and finalized heads.</summary>

@@ -13,7 +13,7 @@ namespace OpSync.Cluster;
 /// The wait has a limit of 3 s, so only the release run limits the repeated requests. <c>FetchDrainTests</c> checks the drain
 /// without a time limit.
 /// </remarks>
-[Long]
+[Full(Part.Cluster)]
 public sealed class StopTests(ClusterFixture fixture)
 {
     /// <summary>Maximum number of blocks that a late response may leave unlinked. Without draining, it is about 100.</summary>

@@ -13,7 +13,7 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>A team runs its own instance behind a cluster, for which it has only a read token.</summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class TeamInstanceTests(ClusterFixture fixture) : IDisposable
 {
     private const string TeamToken = "0f1e2d3c4b5a69788796a5b4c3d2e1f00f1e2d3c4b5a69788796a5b4c3d2e1f0";

@@ -9,7 +9,7 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>A cluster whose members authenticate each other with certificates.</summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class TlsTests(ClusterFixture fixture) : IDisposable
 {
     private readonly TempDirectory _temp = new();

@@ -7,7 +7,7 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>Cluster tracing: a silo's work is linked to the request that the gateway received.</summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class TraceTests(ClusterFixture fixture)
 {
     [Fact]

@@ -14,7 +14,7 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>The documented steps with the last release: the stop, the way back, and the refusals.</summary>
-[Long]
+[Full(Part.Upgrade)]
 public sealed class UpgradeTests(ClusterFixture fixture) : IAsyncLifetime
 {
     private const string ShortSecret = "x";

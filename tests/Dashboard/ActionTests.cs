@@ -9,7 +9,7 @@ using IRequest = Microsoft.Playwright.IRequest;
 namespace OpSync.Dashboard;
 
 /// <summary>An action is offered only if the token allows it, is sent once, reports its result and keeps the focus.</summary>
-[Long]
+[Full(Part.Dashboard)]
 public sealed class ActionTests(Browser browser, Scenes scenes) : IClassFixture<Scenes>
 {
     private const string Stalled = ".range:has(.chip:text('stalled'))";

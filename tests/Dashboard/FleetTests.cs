@@ -7,7 +7,7 @@ using Xunit;
 namespace OpSync.Dashboard;
 
 /// <summary>A running fleet: a sequencer, a service that follows it, and clients that fail and recover.</summary>
-[Long]
+[Full(Part.Dashboard)]
 public sealed class FleetTests(Browser browser)
 {
     [Fact]

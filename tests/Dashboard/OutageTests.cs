@@ -6,7 +6,7 @@ using Xunit;
 namespace OpSync.Dashboard;
 
 /// <summary>A page that stays open during an outage of a cluster agrees with one that is opened during it.</summary>
-[Long]
+[Full(Part.Dashboard)]
 public sealed class OutageTests(Browser browser)
 {
     /// <summary>What a page claims: its headline, the state of each row that is shown as current, and its sections.</summary>

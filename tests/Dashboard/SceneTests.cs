@@ -6,7 +6,7 @@ using Xunit;
 namespace OpSync.Dashboard;
 
 /// <summary>How the dashboard renders rare or slow-to-reach service states, at every viewport width.</summary>
-[Long]
+[Full(Part.Dashboard)]
 public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<Scenes>
 {
     private static readonly int[] Widths = [320, 390, 600, 820, 900, 1_400];

@@ -10,7 +10,7 @@ using Xunit;
 namespace OpSync.Dashboard;
 
 /// <summary>The dashboard shows an accurate state when it has no data: loading, unauthorized or disconnected.</summary>
-[Long]
+[Full(Part.Dashboard)]
 public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle idle) : IClassFixture<StateTests.Idle>
 {
     [Fact]

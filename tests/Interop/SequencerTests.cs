@@ -10,7 +10,7 @@ namespace OpSync.Interop;
 /// <summary>
 /// Services follow a js-libp2p sequencer that also withholds blocks, signs two blocks at one height, and relays forged ones.
 /// </summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class SequencerTests : IDisposable
 {
     private const ulong BlockMilliseconds = 1_000;

@@ -37,6 +37,7 @@ public sealed class AvailabilityTests
         await SurviveAsync(fleet, Fault.SiloIsolated, "siloLost");
     }
 
+    [Full(Part.Cluster)]
     [Fact]
     public async Task Clients_advance_while_the_disk_of_a_single_instance_is_full()
     {
@@ -45,6 +46,7 @@ public sealed class AvailabilityTests
         await SurviveAsync(fleet, Fault.DiskFull, "storeFull");
     }
 
+    [Full(Part.Cluster)]
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -69,6 +71,7 @@ public sealed class AvailabilityTests
         await fleet.UntilRecoveredAsync();
     }
 
+    [Full(Part.Upgrade)]
     [Fact]
     public async Task Clients_advance_after_the_stop_for_an_upgrade_from_the_last_release()
     {
@@ -85,6 +88,7 @@ public sealed class AvailabilityTests
         Assert.InRange(crashes, 0, fleet.UncleanStops);
     }
 
+    [Full(Part.Upgrade)]
     [Fact]
     public async Task Pair_with_the_last_release_takes_over_in_both_directions_after_a_stop_and_a_kill()
     {

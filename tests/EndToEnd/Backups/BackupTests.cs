@@ -21,6 +21,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
 
     public void Dispose() => _temp.Dispose();
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Service_resumes_from_a_backup_taken_during_a_sync()
     {
@@ -51,6 +52,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
             (long)(await Opsync.RunAsync(["blocks", "verify", .. stored, "--json"])).ExpectExit(0).Json["verified"]!);
     }
 
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Prune_command_deletes_old_blocks_of_a_running_service()
@@ -70,6 +72,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Assert.True((await service.Http.GetFromJsonAsync<JsonNode>("/readyz", Token))!["ok"]!.GetValue<bool>());
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Backup_and_restore_work_through_a_pipe()
     {
@@ -183,6 +186,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     /// <summary>Maintenance commands must find all data directories of a service.</summary>
+    [Full(Part.Program)]
     [Fact]
     public async Task Chain_with_its_own_directory_is_backed_up_checked_and_restored_to_the_configured_path()
     {
@@ -310,6 +314,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
             _temp["bare"], "--json")).ExpectExit(0).Json["verified"]!);
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Backup_reports_that_data_in_PostgreSQL_is_not_included()
     {

@@ -144,6 +144,7 @@ public sealed class RestoreLocationTests(SharedChains chains) : IDisposable
         Assert.False(Directory.Exists(_temp["backup"]));
     }
 
+    [Full(Part.Program)]
     [Theory]
     [InlineData("10", "disk/op", false)]
     [InlineData("10", "disk/op", true)]

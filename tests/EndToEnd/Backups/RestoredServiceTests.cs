@@ -47,6 +47,7 @@ public sealed class RestoredServiceTests : IAsyncDisposable
     }
 
     /// <summary>Follows the documented procedure: a database dump plus the identity key.</summary>
+    [Full(Part.Program)]
     [Fact]
     public async Task Restored_database_responds_like_the_original_service()
     {

@@ -150,6 +150,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
     }
 
     /// <summary>A followed chain is stored only above its genesis block.</summary>
+    [Full(Part.Program)]
     [Fact]
     public async Task Export_without_the_genesis_block_suggests_a_working_command_to_fetch_it()
     {
@@ -164,6 +165,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
         (await Opsync.RunAsync(export)).ExpectExit(0);
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Export_can_be_piped_into_import_by_a_shell()
     {

@@ -10,7 +10,7 @@ namespace OpSync.EndToEnd.Blocks;
 /// <summary>An unusable data directory is rejected with a helpful message, and one in use survives operator errors.</summary>
 public sealed class DataDirectoryTests(SharedChains chains)
 {
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Second_writer_and_wrong_chain_are_rejected_and_an_interrupted_sync_resumes()
     {

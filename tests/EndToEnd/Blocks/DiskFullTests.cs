@@ -50,7 +50,7 @@ public sealed class DiskFullTests
             .ExpectExit(0);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Service_on_a_full_disk_starts_reports_the_problem_and_resumes_after_pruning()
     {

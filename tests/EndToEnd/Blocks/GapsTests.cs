@@ -47,6 +47,7 @@ public sealed class GapsTests(SharedChains chains)
     public void Prune_summary_states_the_blocks_to_delete_and_the_number_retained(string stored, ulong below, string expected) =>
         Assert.Equal(expected, PruneCommand.Describe([.. Runs(stored)], below));
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Missing_blocks_are_listed_and_backfilled()
     {

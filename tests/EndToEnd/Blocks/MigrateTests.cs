@@ -7,7 +7,7 @@ namespace OpSync.EndToEnd.Blocks;
 /// <summary>Tests <c>opsync migrate</c>. Crash tests for a service on PostgreSQL are in tests/Cluster.</summary>
 public sealed class MigrateTests
 {
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Migrate_applies_the_schema_once_and_fails_for_an_invalid_or_unreachable_database()
     {

@@ -17,7 +17,7 @@ public sealed class OddBlockTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Block_with_unusual_transactions_is_imported_shown_exported_and_served_intact()
     {

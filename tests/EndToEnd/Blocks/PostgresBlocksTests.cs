@@ -9,7 +9,7 @@ namespace OpSync.EndToEnd.Blocks;
 /// <summary>Inspecting and pruning blocks in PostgreSQL with <c>opsync blocks</c>.</summary>
 public sealed class PostgresBlocksTests(SharedChains chains)
 {
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Blocks_of_a_database_are_verified_and_pruned_by_command()

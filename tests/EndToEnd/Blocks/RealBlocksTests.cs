@@ -9,7 +9,7 @@ namespace OpSync.EndToEnd.Blocks;
 /// <summary>Real blocks of OP Mainnet and OP Sepolia, through every part: import, serve, sync, export.</summary>
 public sealed class RealBlocksTests
 {
-    [Long]
+    [Full(Part.Program)]
     [Theory]
     [InlineData("op-mainnet", "op-mainnet", 109279674, 109279679)]
     [InlineData("op-sepolia", "op-sepolia", 26207960, 26207962)]

@@ -37,7 +37,7 @@ public sealed class CommandReportTests : IDisposable
         Assert.Equal("warning", LevelOf("op-mainnet", (await Opsync.RunAsync([.. doctor, "--strict"])).ExpectExit(1)));
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Doctor_fails_for_an_unreachable_node_that_was_added_to_the_running_service()
     {

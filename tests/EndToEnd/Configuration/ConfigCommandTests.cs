@@ -59,7 +59,7 @@ public sealed class ConfigCommandTests : IDisposable
             name.EndsWith(']') ? node["properties"]![name[..^2]]!["items"]! : node["properties"]![name]!);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Service_in_a_terminal_reloads_on_SIGHUP_and_stops_when_the_terminal_closes()
     {

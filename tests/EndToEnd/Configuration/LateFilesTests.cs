@@ -31,7 +31,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
     }
 
     /// <summary>The file's disk may be mounted after the service starts.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Service_restarts_without_its_rollup_file_and_reports_a_problem_until_it_is_back()
@@ -57,7 +57,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
     /// <summary>
     /// One chain has a corrupt file. The other chain keeps working, and the first recovers once the file is deleted.
     /// </summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Chain_whose_store_cannot_be_opened_does_not_block_other_chains()
@@ -86,7 +86,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
     }
 
     /// <summary>The disk of the only chain is not mounted at the second start.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Service_runs_and_reports_the_directory_until_its_disk_is_mounted()
@@ -115,7 +115,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
     }
 
     /// <summary>A client creates its JWT secret on first start.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Client_is_driven_once_its_secret_exists_and_SIGHUP_does_not_stop_the_service()
     {

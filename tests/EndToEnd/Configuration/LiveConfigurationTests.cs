@@ -72,6 +72,7 @@ public sealed class LiveConfigurationTests : IDisposable
         foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
     }
 
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Hardfork_time_in_a_rollup_file_takes_effect_without_a_restart()
@@ -102,6 +103,7 @@ public sealed class LiveConfigurationTests : IDisposable
         static bool HasTime(string text) => text.Contains($"{Time}", StringComparison.Ordinal);
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Second_start_on_a_used_port_reports_already_running_only_for_the_same_database()
     {
@@ -123,6 +125,7 @@ public sealed class LiveConfigurationTests : IDisposable
     }
 
     /// <summary>A client reads its secret at startup, so it expects the previous one until it is restarted.</summary>
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Clients_are_driven_before_and_after_they_load_a_rotated_secret()
@@ -151,6 +154,7 @@ public sealed class LiveConfigurationTests : IDisposable
     /// <summary>
     /// Half of the fleet is removed and added again while keys and certificates change. The other clients must not fall behind.
     /// </summary>
+    [Full(Part.Program)]
     [Fact]
     public async Task Twenty_clients_stay_at_the_tip_while_config_reloads_remove_and_re_add_twenty_others()
     {
@@ -208,6 +212,7 @@ public sealed class LiveConfigurationTests : IDisposable
     }
 
     /// <summary>Previous configurations are not retained in memory.</summary>
+    [Full(Part.Program)]
     [Fact]
     [MeasuresMemory]
     public async Task Peak_memory_grows_by_less_than_48_MiB_over_hundreds_of_config_reloads()

@@ -21,7 +21,7 @@ public sealed class PreconditionTests : IDisposable
 
     public void Dispose() => _temp.Dispose();
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Running_service_checks_its_reloaded_settings_and_a_node_that_a_command_added()
     {

@@ -141,7 +141,7 @@ public sealed class RollupWarningsTests
         Assert.StartsWith("interop_time 5 is ignored.", Notes(json => json["interop_time"] = 5)[0], StringComparison.Ordinal);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Config_check_and_startup_print_the_same_warnings_and_continue()
     {

@@ -30,7 +30,7 @@ public sealed class SecretMarkerTests : IDisposable
 
     public void Dispose() => _temp.Dispose();
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Secret_in_any_setting_does_not_leak_into_config_check_config_show_or_a_backup_without_secrets()
     {

@@ -45,7 +45,7 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
     }
 
     /// <summary>The chart's <c>helm test</c> runs <c>doctor --gateway</c>.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Theory]
     [InlineData(false, false, "warning")]
     [InlineData(true, true, "warning")]

@@ -13,7 +13,7 @@ public sealed partial class GuideTests(ITestOutputHelper output)
     /// <summary>The pages whose sessions share the example fleet, in the manual's order.</summary>
     private static readonly string[] Pages = ["adopt.md", "pair.md", "load-balancing.md", "sole-driver.md", "maintain.md"];
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Guide_commands_take_a_fleet_from_observe_mode_to_a_pair_and_show_the_documented_states()
     {

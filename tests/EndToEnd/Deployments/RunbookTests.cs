@@ -38,7 +38,7 @@ public sealed partial class RunbookTests(ITestOutputHelper output)
         ["HEIGHT"] = "2",
     };
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Every_opsync_command_of_the_runbooks_succeeds_on_a_host()
     {

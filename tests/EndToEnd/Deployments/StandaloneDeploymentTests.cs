@@ -13,7 +13,7 @@ namespace OpSync.EndToEnd.Deployments;
 /// Runs the configuration file that the standalone Compose file mounts, against test doubles. Only addresses, paths and the
 /// chain are replaced, so that nothing outside this machine is contacted.
 /// </summary>
-[Long]
+[Full(Part.Program)]
 public sealed class StandaloneDeploymentTests
 {
     [Fact]

@@ -12,6 +12,7 @@ namespace OpSync.EndToEnd.Fetching;
 [Long]
 public sealed class DemoTests
 {
+    [Full(Part.Program)]
     [Fact]
     public async Task Demo_with_keep_running_bans_a_malicious_peer_fails_over_and_back_and_serves_until_a_signal()
     {
@@ -85,6 +86,7 @@ public sealed class DemoTests
         "--keep-running cannot be combined", (await Opsync.RunAsync("demo", "--keep-running", mode)).ExpectExit(2).Error,
         StringComparison.Ordinal);
 
+    [Full(Part.Program)]
     [Theory]
     [InlineData("small", 400, 4)]
     [InlineData("huge", 20, 1)]

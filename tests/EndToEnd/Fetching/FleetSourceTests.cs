@@ -43,7 +43,7 @@ public sealed class FleetSourceTests : IDisposable
         Assert.Empty(replica.Model.Mistakes);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Static_peer_that_only_gossips_is_healthy_unless_it_gossips_another_chain()
     {
@@ -65,7 +65,7 @@ public sealed class FleetSourceTests : IDisposable
         Assert.Equal((2, 0), ((int)summary["peers"]!, (int)summary["usablePeers"]!));
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Ten_lagging_replicas_cost_the_eleventh_one_read_per_block()
     {

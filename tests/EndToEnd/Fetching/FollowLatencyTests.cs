@@ -12,7 +12,7 @@ public sealed class FollowLatencyTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Only the release run checks the time, because other runs share their cores with builds.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Theory]
     [InlineData(2_000)]
     [InlineData(200)]

@@ -48,7 +48,7 @@ public sealed class FollowTests : IDisposable
         Assert.Equal((ulong)before["from"]!, (ulong)after["from"]!);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Service_started_while_the_sequencer_is_stalled_gets_its_latest_block()
     {
@@ -58,7 +58,7 @@ public sealed class FollowTests : IDisposable
         Assert.Equal((30, 0), ((int)chain["stored"]!["number"]!, (int)chain["missing"]!));
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Missing_block_is_fetched_for_a_requesting_peer_and_not_stored()
     {
@@ -95,7 +95,7 @@ public sealed class FollowTests : IDisposable
             response is [(byte)ResultCode.NotFound] && TimeProvider.System.GetElapsedTime(started) >= SearchTimeMin;
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Sync_without_anchor_or_last_height_ends_at_the_latest_signed_block()
     {
@@ -108,7 +108,7 @@ public sealed class FollowTests : IDisposable
         Assert.Equal((int)result.Json["last"]! - 2, (int)result.Json["stored"]!);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Demo_tour_ignores_a_config_file_in_the_working_directory_and_OPSYNC_variables()
     {

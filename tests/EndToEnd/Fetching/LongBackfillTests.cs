@@ -17,7 +17,7 @@ namespace OpSync.EndToEnd.Fetching;
 
 /// <summary>A silo backfills a long gap from a sequencer in another process.</summary>
 /// <remarks>The silo runs on <see cref="PatientTime"/>, because it splits a gap only if a peer responds within 1 s.</remarks>
-[Long]
+[Full(Part.Program)]
 public sealed class LongBackfillTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -35,6 +35,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
     }
 
     /// <summary>Uses the URL format that geth reports when discovery is disabled.</summary>
+    [Full(Part.Program)]
     [Fact]
     public async Task Standalone_sync_fetches_a_range_over_devp2p_from_an_enode_URL_with_discport_0()
     {
@@ -46,6 +47,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
         Assert.Equal("complete", (string)done["result"]!);
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Service_discovers_another_by_its_ENR_and_reconnects_after_a_restart()
     {

@@ -43,7 +43,7 @@ public sealed class SourceTests : IDisposable
         await UntilAsync(service, static codes => codes is ["sourceElsewhere", "sourceSilent"]);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Client_stays_near_the_tip_while_the_only_source_diverges_and_health_recovers_afterwards()
     {

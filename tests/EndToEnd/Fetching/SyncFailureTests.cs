@@ -52,6 +52,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         Assert.All(json["peers"]!.AsArray(), static p => Assert.Equal((0L, 0L), ((long)p!["rejected"]!, (long)p["malformed"]!)));
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Missing_hardfork_time_is_reported_without_peer_penalties_and_sync_succeeds_once_it_is_set()
     {
@@ -78,6 +79,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         (await Opsync.RunAsync(sync)).ExpectExit(0);
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Unusable_peers_are_reported_and_the_others_complete_the_range()
     {
@@ -118,6 +120,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         Assert.All(peers.Values, p => Assert.Equal((0L, 0L), ((long)p["rejected"]!, (long)p["malformed"]!)));
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Sync_ends_incomplete_and_lists_the_missing_heights_when_no_peer_has_them()
     {
@@ -185,6 +188,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         Assert.Equal(6, (long)verify.ExpectExit(0).Json["verified"]!);
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Range_left_open_by_a_wrong_anchor_does_not_block_the_next_range()
     {

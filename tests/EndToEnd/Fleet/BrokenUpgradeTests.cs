@@ -8,7 +8,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fleet;
 
 /// <summary>Rolling restarts whose script succeeds, but breaks the replica.</summary>
-[Long]
+[Full(Part.Program)]
 [InProcess]
 public sealed class BrokenUpgradeTests
 {

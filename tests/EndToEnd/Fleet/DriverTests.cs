@@ -18,7 +18,7 @@ public sealed class DriverTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     /// <summary>Either service may be killed or stopped, and restarts as the standby.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Two_services_keep_one_client_in_sync_when_either_exits()
     {
@@ -84,7 +84,7 @@ public sealed class DriverTests : IDisposable
     }
 
     /// <summary>A service does not send blocks that it cannot store, so the other service takes over.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Two_services_keep_one_client_in_sync_when_one_has_a_full_disk()
@@ -119,7 +119,7 @@ public sealed class DriverTests : IDisposable
     }
 
     /// <summary>OpSync can be added to a running setup without disrupting it.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Client_with_its_own_op_node_is_not_driven_until_the_op_node_stops()
@@ -161,7 +161,7 @@ public sealed class DriverTests : IDisposable
     }
 
     /// <summary>The client was reinstalled and wrote a new secret to the same file.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Client_with_a_new_JWT_secret_returns_to_the_tip_once_the_secret_file_is_updated()

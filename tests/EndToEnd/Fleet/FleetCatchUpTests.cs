@@ -22,7 +22,7 @@ public sealed class FleetCatchUpTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     [MeasuresMemory]
     public async Task Hundred_clients_at_different_heights_catch_up_on_large_blocks_under_a_heap_limit()

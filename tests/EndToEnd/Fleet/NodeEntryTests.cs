@@ -21,6 +21,7 @@ public sealed class NodeEntryTests : IDisposable
 
     public void Dispose() => _temp.Dispose();
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Nodes_add_with_a_running_service_edits_the_config_file_only_for_a_node_defined_in_it()
     {

@@ -23,7 +23,7 @@ public sealed class NodeTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    [Long]
+    [Full(Part.Program)]
     public async Task Node_saved_by_a_command_is_added_updated_and_removed_in_the_config_file()
     {
         ChainSpec chain = await FillAsync();
@@ -123,7 +123,7 @@ public sealed class NodeTests : IDisposable
         Assert.Equal(["locked", "node-0"], (await ListAsync(service)).Select(static n => (string)n!["name"]!).Order());
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Node_entry_with_eachAddress_expands_to_the_resolved_addresses()
     {
@@ -165,7 +165,7 @@ public sealed class NodeTests : IDisposable
         Assert.Equal((460UL, 199UL), (good.Head, bad.Head));
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Op_nodes_with_and_without_payload_envelopes_are_driven_to_the_tip()
     {
@@ -182,7 +182,7 @@ public sealed class NodeTests : IDisposable
         Assert.InRange(young.Model.WaitingMax, 1, 128);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Rolling_restart_stops_on_a_signal_or_script_failure_and_a_rerun_skips_finished_nodes()
     {

@@ -16,7 +16,7 @@ public sealed class ObserveModeTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Stalled_replica_is_only_read_until_it_gets_a_driver_without_a_restart()
     {

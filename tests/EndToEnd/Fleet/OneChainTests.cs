@@ -25,7 +25,7 @@ public sealed class OneChainTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Long]
+    [Full(Part.Program)]
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -70,7 +70,7 @@ public sealed class OneChainTests : IDisposable
     }
 
     /// <summary>There is no signer or trusted source, so the operator's anchors are the only trust input.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Operator_anchor_on_another_branch_also_replaces_stored_blocks_below_the_requested_range()
     {

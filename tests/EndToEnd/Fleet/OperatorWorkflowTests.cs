@@ -8,7 +8,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fleet;
 
 /// <summary>Changing a node, rolling back an upgrade and restoring a backup report only what happened.</summary>
-[Long]
+[Full(Part.Program)]
 [InProcess]
 public sealed class OperatorWorkflowTests : IAsyncLifetime
 {

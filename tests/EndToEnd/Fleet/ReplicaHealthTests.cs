@@ -7,7 +7,7 @@ using static System.Net.HttpStatusCode;
 namespace OpSync.EndToEnd.Fleet;
 
 /// <summary>Health checks of replicas that are broken in different ways. They share one service to save time.</summary>
-[Long]
+[Full(Part.Program)]
 [InProcess]
 public sealed class ReplicaHealthTests
 {

@@ -18,7 +18,7 @@ public sealed partial class LogTests(SharedChains chains)
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Log_of_a_normal_start_and_stop_does_not_mention_Orleans_or_Polly()
     {
@@ -55,7 +55,7 @@ public sealed partial class LogTests(SharedChains chains)
         Assert.Contains("interop_time", (string?)JsonNode.Parse(lines[0])!["Message"], StringComparison.Ordinal);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Theory]
     [InlineData(false, true, "^<4>.*\n<2>")]
     [InlineData(true, true, "^<4>\\{.*\n<2>\\{")]
@@ -77,7 +77,7 @@ public sealed partial class LogTests(SharedChains chains)
         Assert.Matches(expected, result.Error);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Verbose_sync_log_does_not_mention_Orleans_or_Polly()
     {

@@ -24,7 +24,7 @@ public sealed partial class MonitoringTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Every_panel_and_alert_query_finds_its_metrics()
     {

@@ -10,7 +10,7 @@ namespace OpSync.EndToEnd.Health;
 /// <summary>Metrics and traces over OTLP, with a working and a failing collector.</summary>
 public sealed class OtlpTests(SharedChains chains)
 {
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Collector_receives_metrics_with_units_and_the_span_of_a_range()
     {
@@ -51,7 +51,7 @@ public sealed class OtlpTests(SharedChains chains)
                 .SelectMany(static s => s.Attributes.Keys).Distinct().Order(StringComparer.Ordinal));
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Range_span_ends_as_interrupted_on_shutdown_and_the_next_silo_reports_a_new_span()
     {
@@ -87,7 +87,7 @@ public sealed class OtlpTests(SharedChains chains)
         Assert.DoesNotContain(collector.Units.Keys, static name => name.StartsWith("opsync.gateway", StringComparison.Ordinal));
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

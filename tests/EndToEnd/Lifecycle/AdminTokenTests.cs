@@ -62,6 +62,7 @@ public sealed class AdminTokenTests : IDisposable
         (await Opsync.RunAsync(Block)).ExpectExit(0);
     }
 
+    [Full(Part.Program)]
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -80,6 +81,7 @@ public sealed class AdminTokenTests : IDisposable
         Assert.Equal(!isContainer, output.Contains($"{_url}#token={TokenFile!.Token}", StringComparison.Ordinal));
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Service_that_cannot_write_the_token_starts_without_admin()
     {

@@ -33,7 +33,7 @@ public sealed class BackgroundServiceTests : IDisposable
         _temp.Dispose();
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Service_exits_when_any_background_component_stops()
     {
@@ -47,7 +47,7 @@ public sealed class BackgroundServiceTests : IDisposable
         Assert.True(ended > 6, $"{ended} parts");   // the code has at least this many
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Silo_exits_when_its_clock_poller_stops_and_gateway_when_any_background_service_stops()
     {

@@ -16,7 +16,7 @@ public sealed class FileLimitTests(SharedChains chains)
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Keep_alive_connections_are_limited_so_that_file_descriptors_remain()
     {

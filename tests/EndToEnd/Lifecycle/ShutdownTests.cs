@@ -46,6 +46,7 @@ public sealed class ShutdownTests : IAsyncDisposable
         await up.AssertStopsAsync(0);
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Silo_and_gateway_exit_although_the_database_source_client_and_peer_hang()
     {
@@ -70,6 +71,7 @@ public sealed class ShutdownTests : IAsyncDisposable
         await Task.WhenAll(silo.AssertStopsAsync(TimedOut), gateway.AssertStopsAsync(0, TimedOut));
     }
 
+    [Full(Part.Program)]
     [Fact]
     public async Task Sidecar_exits_successfully_although_its_client_gateway_and_a_caller_hang()
     {
@@ -81,6 +83,7 @@ public sealed class ShutdownTests : IAsyncDisposable
         await sidecar.AssertStopsAsync(0);
     }
 
+    [Full(Part.Program)]
     [Theory]
     [InlineData("serve", "--listen", "/ip4/127.0.0.1/tcp/0")]
     [InlineData("demo-peer", "--role", "Honest")]
@@ -110,6 +113,7 @@ public sealed class ShutdownTests : IAsyncDisposable
     }
 
     /// <summary>A read from a FIFO blocks like one from a hung disk.</summary>
+    [Full(Part.Program)]
     [Fact]
     public async Task Up_exits_although_a_hung_disk_blocks_its_main_thread()
     {

@@ -8,7 +8,7 @@ namespace OpSync.EndToEnd.Released;
 /// <summary>Runs the documented workflows of the last release, as shell scripts, against this build.</summary>
 public sealed class ScenarioTests
 {
-    [Long]
+    [Full(Part.Upgrade)]
     [Theory]
     [InlineData("ranges")]
     [InlineData("data")]

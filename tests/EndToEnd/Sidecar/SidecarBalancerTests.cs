@@ -27,7 +27,7 @@ public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
         _directory.Dispose();
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task HAProxy_uses_only_replicas_that_serve_and_fails_no_request_during_each_outage()
     {

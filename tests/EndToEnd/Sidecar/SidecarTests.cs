@@ -63,7 +63,7 @@ public sealed class SidecarTests : IAsyncLifetime
         Assert.Equal(0, await _replica.Sidecar.StopAsync());
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Liveness_fails_only_if_OpSync_requests_a_restart()
     {
@@ -81,7 +81,7 @@ public sealed class SidecarTests : IAsyncLifetime
         await TestTime.UntilAsync(() => _replica.PassesAsync("/livez"), static passes => passes);
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Sidecar_is_rejected_as_a_source_and_as_an_op_node()
     {
@@ -112,7 +112,7 @@ public sealed class SidecarTests : IAsyncLifetime
         Assert.False(File.Exists(_directory["new.json"]));
     }
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Prometheus_evaluates_the_same_queries_on_the_sidecar_and_the_recording()
     {

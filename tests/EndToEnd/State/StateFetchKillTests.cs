@@ -21,7 +21,7 @@ using Xunit;
 namespace OpSync.EndToEnd.State;
 
 /// <summary>A state download whose process is repeatedly killed by the serving peer after a random number of items.</summary>
-[Long]
+[Full(Part.Program)]
 public sealed class StateFetchKillTests
 {
     private static readonly ServeOptions Quick = new()

@@ -19,7 +19,7 @@ namespace OpSync.Gateway.Rpc.Tests.Logs;
 /// Benchmarks log searches over stored blocks of 100 logs each, and the disk usage of their receipts. The test prints
 /// the results, and fails only on a wrong response.
 /// </summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class LogBenchmarks(ITestOutputHelper output)
 {
     private const int Batch = 250;

@@ -14,7 +14,7 @@ namespace OpSync.Gateway.Rpc.Tests.Methods;
 /// Two documented deviations are allowed: a block that is not stored is null when selected by hash, and a deposit has no nonce
 /// while its receipt is unavailable.
 /// </remarks>
-[Long]
+[Full(Part.Interop)]
 public sealed class DifferentialTests : IAsyncDisposable
 {
     private const ulong Chain = Samples.ChainId;

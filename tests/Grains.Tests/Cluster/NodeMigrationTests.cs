@@ -15,7 +15,7 @@ using static OpSync.Grains.Tests.Cluster.FleetCluster;
 namespace OpSync.Grains.Tests.Cluster;
 
 /// <summary>Nodes move between silos that stop, fail or lose a connection.</summary>
-[Long]
+[Full(Part.Cluster)]
 public sealed class NodeMigrationTests
 {
     private const string Node = "replica-0";

@@ -110,7 +110,7 @@ public sealed class PeerMigrationTests
         await UntilAsync(() => earlier.Deactivated.IsCompleted, "The earlier activation did not end.");
     }
 
-    [Fact, Long]
+    [Fact, Full(Part.Cluster)]
     public async Task Six_peers_are_spread_over_three_silos_also_after_a_restart_and_inbound_only_peers_stay()
     {
         await using FleetCluster fleet = new();

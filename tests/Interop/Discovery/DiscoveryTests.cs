@@ -11,7 +11,7 @@ using Xunit;
 namespace OpSync.Interop.Discovery;
 
 /// <summary>Discovery against ChainSafe's discv5 implementation.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class DiscoveryTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -13,7 +13,7 @@ using Xunit;
 namespace OpSync.Interop.Ethereum;
 
 /// <summary>Our JSON-RPC returns the same receipts and logs as anvil for anvil's blocks.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class AnvilReceiptTests
 {
     [Fact]

@@ -16,7 +16,7 @@ using Xunit;
 namespace OpSync.Interop.Ethereum;
 
 /// <summary>State imported from an anvil dump is served by our JSON-RPC exactly as anvil serves it.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class AnvilStateTests
 {
     /// <summary>Init code that stores 42 in slot 0 and 7 in slot 1, and deploys one byte of code.</summary>

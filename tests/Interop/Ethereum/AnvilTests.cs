@@ -18,7 +18,7 @@ namespace OpSync.Interop.Ethereum;
 /// Blocks from a real execution client are posted with admin_postUnsafePayload and read back through our JSON-RPC, including by
 /// viem.
 /// </summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class AnvilTests
 {
     [Fact]

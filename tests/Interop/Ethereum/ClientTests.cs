@@ -12,7 +12,7 @@ using Xunit;
 namespace OpSync.Interop.Ethereum;
 
 /// <summary>ethers and viem read whole chains from <c>opsync up</c>.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class ClientTests
 {
     private const int PostsAtOnce = 20;

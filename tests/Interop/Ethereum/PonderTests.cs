@@ -5,7 +5,7 @@ using Xunit;
 namespace OpSync.Interop.Ethereum;
 
 /// <summary>An indexer builds its tables with our service as its only RPC endpoint.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class PonderTests : IClassFixture<EthereumPackages>, IClassFixture<PonderPackages>
 {
     /// <summary>Ponder fetches the latest 30 blocks individually and uses log queries for older ones.</summary>

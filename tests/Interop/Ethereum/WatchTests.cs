@@ -6,7 +6,7 @@ using Xunit;
 namespace OpSync.Interop.Ethereum;
 
 /// <summary>Common client libraries are notified by the service of new and removed events.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class WatchTests : IClassFixture<EthereumPackages>
 {
     /// <summary>The library that creates a new filter when the old one is not found.</summary>

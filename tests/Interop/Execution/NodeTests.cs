@@ -7,7 +7,7 @@ using Xunit;
 namespace OpSync.Interop.Execution;
 
 /// <summary>One service keeps a real execution client and nine scripted ones at the tip.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class NodeTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

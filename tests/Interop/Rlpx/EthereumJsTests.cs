@@ -15,7 +15,7 @@ using Xunit;
 namespace OpSync.Interop.Rlpx;
 
 /// <summary>Block exchange over RLPx against ethereumjs, in both roles.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class EthereumJsTests : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

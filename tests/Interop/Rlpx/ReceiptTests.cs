@@ -16,7 +16,7 @@ using Xunit;
 namespace OpSync.Interop.Rlpx;
 
 /// <summary>A service serves receipts even if its only client supports only devp2p.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class ReceiptTests : IDisposable
 {
     private readonly TempDirectory _temp = new();

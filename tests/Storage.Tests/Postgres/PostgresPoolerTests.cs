@@ -31,7 +31,7 @@ public sealed class PostgresPoolerTests
         Assert.Equal("0", await other.ScalarAsync("SHOW idle_session_timeout"));
     }
 
-    [Long]
+    [Full(Part.Cluster)]
     [Fact]
     public async Task Pool_is_reported_as_exhausted_only_while_other_clients_hold_its_connections_and_the_server_responds()
     {
