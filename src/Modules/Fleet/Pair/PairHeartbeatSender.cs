@@ -11,7 +11,7 @@ internal sealed class PairHeartbeatSender(NodeServices silo, ILogger<PairHeartbe
     /// <summary>Combines the changes of many clients into few requests.</summary>
     private static readonly TimeSpan IntervalMin = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Retry interval for an instance without heartbeats. After its upgrade, its own request ends the wait.</summary>
+    /// <summary>Retry interval for an instance without heartbeats. A heartbeat from that instance ends the wait.</summary>
     private static readonly TimeSpan UnsupportedInterval = TimeSpan.FromSeconds(30);
 
     private long? _unsupportedAt;

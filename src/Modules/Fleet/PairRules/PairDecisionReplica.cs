@@ -102,18 +102,12 @@ internal sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         if (isConflict && IsLaterButLosesTie(theirs, ours)) return ours.Mark is null;
 
         bool isTimeExact = _commandTimes.TryGetValue(ours.Key, out Instant commandTime) && commandTime == ours.At;
-        if (isConflict && isTimeExact && IsLaterButLosesTie(ours, theirs))
-        {
-            // A new version also prevails on an instance of 0.5.0, which has resolved the conflict as a tie.
-            Set(ours with { Own = Math.Max(ours.Own, theirs.Own) + 1, Others = Math.Max(ours.Others, theirs.Others) });
-            return ours.Mark is null;
-        }
-
+        bool isProvenLater = isConflict && isTimeExact && IsLaterButLosesTie(ours, theirs);
         PairDecision winner = (isNewer, isOlder) switch
         {
             (true, false) => theirs,
             (false, true) => ours,
-            _ => Later(ours, theirs),
+            _ => isProvenLater ? ours : Later(ours, theirs),
         };
         bool isAgain = isNewer && !isOlder;   // the decision was repeated, and the local state may have changed since
         bool isApplied = ours.Mark is not null && !isAgain && IsSame(ours, winner);
