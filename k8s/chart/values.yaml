@@ -25,8 +25,8 @@ configFiles: {}
 # an injected container writes, or that the same upgrade creates. Argo CD also runs the Job on the first sync.
 skipConfigCheck: false
 
-# Only for "helm template --show-only templates/task.yaml", which then renders a Job with the members' settings. See
-# docs/guide/upgrade.md and CHANGELOG.md. Either upgrade-check, or member-key for the image of 0.7.0.
+# Only for "helm template --show-only templates/task.yaml", which then renders a Job with the members' settings. The only
+# task is upgrade-check: see docs/guide/upgrade.md.
 task: ""
 
 # The replicas: execution clients that OpSync discovers through their Service. List other nodes in config.nodes.

@@ -148,18 +148,14 @@
 {{- end -}}
 {{- end -}}
 
-{{/*
-Members before 0.8.0 cannot work with later ones. Their workloads must be deleted, not only scaled to 0: the gateways' selector has
-changed, and Helm cannot set a number that "kubectl scale" has changed.
-*/}}
+{{/* Members before 0.8.0 cannot work with later ones, so a rolling update could never complete. */}}
 {{- define "opsync.validateRunningRelease" -}}
 {{- range $suffix, $kind := dict "-silo" "StatefulSet" "-gateway" "Deployment" -}}
   {{- with lookup "apps/v1" $kind $.Release.Namespace (print (include "opsync.fullname" $) $suffix) -}}
     {{- $version := dig "metadata" "labels" "helm.sh/chart" "" . | regexFind `[0-9]+\.[0-9]+\.[0-9]+` -}}
     {{- if semverCompare "<0.8.0" (default "0.0.0" $version) -}}
       {{- $problem := printf "The %s %s is from a release before 0.8.0, whose members cannot work with new ones." $kind .metadata.name -}}
-      {{- $check := "First run upgrade-check: see docs/guide/upgrade.md." -}}
-      {{- fail (printf "%s %s %s" $problem $check (include "opsync.stopAdvice" $)) -}}
+      {{- fail (print $problem " First upgrade to 0.8.0 with that release's chart, as CHANGELOG.md describes.") -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}

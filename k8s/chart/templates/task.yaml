@@ -8,9 +8,6 @@
 {{- $name := print (include "opsync.fullname" .) "-task" }}
 {{- $labels := dict "app.kubernetes.io/component" "task" }}
 {{- $commands := include "opsync.checkCommands" (list . "upgrade-check") | fromYaml }}
-{{- if eq .Values.task "member-key" }}
-  {{- $commands = dict "gateway" (list "member-key" "new") }}
-{{- end }}
 # Runs beside the release, and changes none of its objects.
 apiVersion: batch/v1
 kind: Job

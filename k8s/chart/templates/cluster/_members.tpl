@@ -55,11 +55,6 @@ cluster-identities:
 {{- with $cluster.postgres }}
 {{- if .trial.enabled }}
 - { name: OPSYNC_POSTGRES, value: "Host={{ $name }}-postgres;Database=opsync;Username=opsync;SSL Mode=Disable" }
-{{- /* This task runs the image of 0.7.0, which cannot read a Passfile that has only a password. */}}
-{{- if eq (default "" (first $).Values.task) "member-key" }}
-- name: PGPASSWORD
-  valueFrom: { secretKeyRef: { name: {{ quote $cluster.secretName }}, key: {{ quote .trial.passwordKey }} } }
-{{- end }}
 {{- else }}
 - name: OPSYNC_POSTGRES
   valueFrom: { secretKeyRef: { name: {{ default $cluster.secretName .secretName | quote }}, key: {{ quote .key }} } }
