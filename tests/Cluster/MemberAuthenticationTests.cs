@@ -53,11 +53,17 @@ public sealed class MemberAuthenticationTests(ClusterFixture fixture) : IAsyncLi
         }
 
         // A gateway that was left running during a replacement cannot connect, and exits.
+        await _cluster.AddNodeAsync(_address, "client");
         await silo.StopAsync();
         silo.Secret = ClusterSecrets.Second;
+        silo.ExtraArguments = ["--cluster-previous-secret", ClusterSecrets.First];
         await silo.StartAsync();
         Assert.Equal(1, await gateway.WaitForExitAsync());
         Assert.Contains(WrongSecret, gateway.Said, StringComparison.Ordinal);
+
+        Opsync.Result check = await Opsync.RunAsync(
+            ["upgrade-check", "--role", .. _cluster.Silo(), "--cluster-secret", silo.Secret, .. silo.ExtraArguments, "--json"]);
+        Assert.Contains("No stored secret needs cluster.previousSecret", check.ExpectExit(0).Output, StringComparison.Ordinal);
     }
 
     /// <summary>Orleans' own keepalive starts after 90 s. The kernel lists timers in hundredths of a second.</summary>

@@ -1,207 +1,254 @@
-using System.Net.Security;
-using System.Net.Sockets;
-using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
-using System.Text;
+using System.Text.Json.Nodes;
 using OpSync.Cluster.Kit;
+using OpSync.Codec.OpStack;
 using OpSync.ProcessKit;
 using OpSync.ProcessKit.Deployments;
-using OpSync.Storage;
-using OpSync.Storage.Postgres;
 using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>The documented steps with the last release: the stop, the way back, and the refusals.</summary>
+/// <summary>Follows docs/guide/upgrade.md: the last release and this build share a cluster, and open each other's data.</summary>
 [Full(Part.Upgrade)]
 public sealed class UpgradeTests(ClusterFixture fixture) : IAsyncLifetime
 {
-    private const string ShortSecret = "x";
-    private const string StopAdvice = "Stop all silos and gateways, then start them all with one version";
+    /// <summary>One third of the new blocks that each <see cref="FetchNewBlocksAsync"/> needs.</summary>
+    private const int Third = 6;
 
-    private readonly string _oldAddress = SmallCluster.FreeAddress();
-    private readonly string _newAddress = SmallCluster.FreeAddress();
+    private const int FetchesMax = 8;
+
+    private readonly HttpClient _http = new() { Timeout = TestTime.Max };
+    private readonly SampleEndpoint _endpoint = new(3 * Third * FetchesMax);
+    private readonly List<string> _ranges = [];
     private SmallCluster _cluster = null!;
-    private ReleasedProgram _program = null!;
+    private ReleasedProgram _release = null!;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private string[] Released => _program.Launcher(_cluster.Temp["never"]);
+    private int Fetched => 3 * Third * _ranges.Count;
 
     public async ValueTask InitializeAsync()
     {
         _cluster = await SmallCluster.CreateAsync(fixture.Postgres);
-        _program = await ReleasedProgram.GetAsync(ReleasedProgram.LastRelease);
+        _cluster.More = ["--endpoint", $"{_endpoint.Url}"];
+        await File.WriteAllBytesAsync(_cluster.Temp["rollup.json"], RollupConfig.Write(_endpoint.Spec), Token);
+        _release = await ReleasedProgram.GetAsync(ReleasedProgram.LastRelease);
     }
 
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
+        await _endpoint.DisposeAsync();
         _cluster?.Dispose();
-        return ValueTask.CompletedTask;
+        _http.Dispose();
+    }
+
+    /// <remarks>
+    /// The endpoint's grain is on the silo that ran alone last. While the members are mixed, that is a silo of the last release
+    /// during the upgrade, and one of this build during the rollback.
+    /// </remarks>
+    [Fact]
+    public async Task Cluster_serves_ranges_and_logs_during_a_rolling_upgrade_and_a_rollback_without_a_restore()
+    {
+        string[] addresses = [SmallCluster.FreeAddress(), SmallCluster.FreeAddress()];
+        await using Member silo0 = CreateReleased("silo-0", _cluster.Silo());
+        await using Member silo1 = CreateReleased("silo-1", _cluster.SecondSilo());
+        await using Member gateway0 = CreateReleased("gateway-0", _cluster.Gateway(addresses[0]));
+        await using Member gateway1 = CreateReleased("gateway-1", _cluster.Gateway(addresses[1]));
+        await Task.WhenAll(silo0.StartAsync(), gateway0.StartAsync());
+        await _cluster.AddNodeAsync(addresses[0], "before");
+        await UntilEndpointIsOnAsync("silo-0", addresses[0]);
+        await Task.WhenAll(silo1.StartAsync(), gateway1.StartAsync());
+        await AssertCheckPassesAsync(_cluster.Silo());
+        await AssertCheckPassesAsync(_cluster.Gateway(addresses[0]));
+
+        await UpgradeAsync(silo1, "silo-1");
+        await UpgradeAsync(gateway1, "gateway-1");
+        await AssertMixedClusterServesAsync(addresses, endpointSilo: "silo-0");
+
+        await silo0.StopAsync();
+        await UntilEndpointIsOnAsync("silo-1", addresses[1]);
+        _release.Leave(_cluster.Temp["silo-0.upgraded"]);
+        await silo0.StartAsync();
+        await UpgradeAsync(gateway0, "gateway-0");
+        await FetchNewBlocksAsync(addresses[0]);
+        await _cluster.AddNodeAsync(addresses[0], "after");
+
+        await RollBackAsync(silo0, "silo-0");
+        await RollBackAsync(gateway0, "gateway-0");
+        await AssertMixedClusterServesAsync(addresses, endpointSilo: "silo-1");
+
+        await RollBackAsync(silo1, "silo-1");
+        await RollBackAsync(gateway1, "gateway-1");
+        await FetchNewBlocksAsync(addresses[1]);
+        await AssertNothingIsLostAsync(addresses[1]);
     }
 
     [Fact]
-    public async Task Cluster_with_a_short_secret_keeps_its_nodes_and_peer_IDs_through_the_stop_and_the_way_back()
+    public async Task Instance_keeps_its_data_directory_through_an_upgrade_and_a_rollback_without_a_restore()
     {
-        await using Member oldSilo = new(_cluster.Silo(), Released) { Secret = ShortSecret };
-        await using Member oldGateway = new(_cluster.Gateway(_oldAddress), Released) { Secret = "" };
-        await Task.WhenAll(oldSilo.StartAsync(), oldGateway.StartAsync());
-        await _cluster.AddNodeAsync(_oldAddress, "before");
-        using X509Certificate2 dumped = await ReadMemberKeyAsync();
-        string[] keys = await KeepPeerIdAsync();
+        string address = SmallCluster.FreeAddress();
+        await using Member instance = CreateReleased(
+            "instance",
+            [
+                "up", "--rollup", _cluster.Temp["rollup.json"], .. _cluster.More, "--data-dir", _cluster.Temp["data"],
+                "--p2p-listen", "none", "--http-listen", address,
+            ]);
+        await instance.StartAsync();
+        await FetchNewBlocksAsync(address);
+        await _cluster.AddNodeAsync(address, "before");
 
-        string[] check = ["upgrade-check", "--role", .. _cluster.Silo(), .. keys];
-        string[] replaced = ["--cluster-secret", ClusterSecrets.First];
-        string[] previous = ["--cluster-previous-secret", ShortSecret];
-        await AssertPrintsAsync([.. check, "--cluster-secret", ShortSecret], 1, "must have at least 32 characters");
-        await AssertPrintsAsync([.. check, .. replaced], 1, "No configured secret decrypts the stored settings of before");
-        await AssertPrintsAsync([.. check, .. replaced, .. previous], 0, "still needed for before");
-        await AssertNewMembersAreRefusedAsync();
+        await UpgradeAsync(instance, "instance");
+        await FetchNewBlocksAsync(address);
+        await _cluster.AddNodeAsync(address, "after");
 
-        await Task.WhenAll(oldGateway.StopAsync(), oldSilo.StopAsync());
-        await using Member silo = new([.. _cluster.Silo(), .. keys, .. previous]);
-        await using Member gateway = new(_cluster.Gateway(_newAddress));
-        await Task.WhenAll(silo.StartAsync(), gateway.StartAsync());
-        await _cluster.UntilNodeIsReadAsync(_newAddress, "before");
-        await _cluster.AddNodeAsync(_newAddress, "after");
-        await AssertPrintsAsync([.. check, .. replaced, .. previous], 0, "No stored secret needs cluster.previousSecret");
-        await TlsTests.RefusesAsync(_cluster.GatewayPort, SslStreamCertificateContext.Create(dumped, null, offline: true));
-        string[] newKey = ["member-key", "new", "--postgres", _cluster.Database];
-        await AssertReleaseRefusesAsync(newKey, "these silos are running");
-
-        await Task.WhenAll(gateway.StopAsync(), silo.StopAsync());
-        await AssertReleaseRefusesAsync(_cluster.Silo(), "opsync member-key new");
-        (await Opsync.RunBehindAsync(Released, newKey)).ExpectExit(0);
-        oldSilo.Secret = ClusterSecrets.First;
-        oldSilo.ExtraArguments = keys;
-        await Task.WhenAll(oldSilo.StartAsync(), oldGateway.StartAsync());
-        await _cluster.UntilNodeIsReadAsync(_oldAddress, "before");
-        await _cluster.UntilNodeIsReadAsync(_oldAddress, "after");
-        await TlsTests.RefusesAsync(_cluster.GatewayPort, SslStreamCertificateContext.Create(dumped, null, offline: true));
-    }
-
-    /// <summary>Both versions trust the certificates, and no membership row reveals a gateway that still runs.</summary>
-    [Fact]
-    public async Task Members_of_both_versions_never_connect_with_cluster_tls_in_either_order_of_start()
-    {
-        using Certificates certificates = new(_cluster.Temp["tls"]);
-        _cluster.More = certificates.Arguments;
-        await using Member oldSilo = new(_cluster.Silo(), Released);
-        await using Member oldGateway = new(_cluster.Gateway(_oldAddress), Released);
-        await Task.WhenAll(oldSilo.StartAsync(), oldGateway.StartAsync());
-        await _cluster.UntilReadyAsync(_oldAddress);
-        await AssertNewMembersAreRefusedAsync();
-        await AssertProtocolIsRefusedAsync(certificates.Current);
-
-        await oldSilo.StopAsync();
-        await using Member silo = new(_cluster.Silo());
-        await using Member gateway = new(_cluster.Gateway(_newAddress)) { Secret = "" };
-        await Task.WhenAll(silo.StartAsync(), gateway.StartAsync());
-        await _cluster.UntilReadyAsync(_newAddress);
-        Assert.False(await TestTime.UntilAsync(
-            () => _cluster.IsReadyAsync(_oldAddress),
-            isReady => isReady || silo.Said.Contains("start it with this version of OpSync", StringComparison.Ordinal)));
-        await AssertReleaseRefusesAsync(_cluster.SecondSilo(), "silo-0 (contract 2");
-        await AssertReleaseRefusesAsync(_cluster.Gateway(SmallCluster.FreeAddress()), "silo-0 (contract 2");
-
-        await silo.StopAsync();
-        await oldSilo.StartAsync();
-        Assert.Equal(1, await gateway.WaitForExitAsync());
-        Assert.Contains(StopAdvice, gateway.Said, StringComparison.Ordinal);
-        await _cluster.UntilReadyAsync(_oldAddress);
+        await RollBackAsync(instance, "instance");
+        await FetchNewBlocksAsync(address);
+        await AssertNothingIsLostAsync(address);
     }
 
     [Fact]
-    public async Task Schema_of_a_single_instance_opens_in_the_last_release_but_gives_its_silos_no_open_ports()
+    public async Task Range_from_peers_that_begins_before_a_step_of_a_rolling_upgrade_completes_after_it()
     {
-        string[] up =
-            ["up", .. _cluster.Common, "--data-dir", _cluster.Temp["up"], "--p2p-listen", "none", "--http-listen", _newAddress];
-        await using Member current = new(up);
-        await current.StartAsync();
-        await _cluster.AddNodeAsync(_newAddress, "client");
-        await current.StopAsync();
-
-        await AssertReleaseRefusesAsync(_cluster.Silo(), "opsync member-key new");
-        await using Member rolledBack = new(up, Released);
-        await rolledBack.StartAsync();
-        await _cluster.UntilNodeIsReadAsync(_newAddress, "client");
-    }
-
-    [Fact]
-    public async Task Range_that_the_last_release_began_completes_after_the_stop()
-    {
-        SampleBlocks blocks = new(400);
-        await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, blocks, peers: 3, silos: 2, _program);
-        await deployment.AddNodeAsync("client");
-        string range = await deployment.PostAsync();
-
-        await deployment.UpgradeAsync(0, 1, 2);
-
-        deployment.Hurry();
-        Assert.True("complete" == (string?)(await deployment.EndAsync(range))["state"], await deployment.DescribeAsync(range));
-        await deployment.AssertCompleteAsync();
-        await deployment.SaysAsync("/v1/nodes/client", "\"name\":\"client\"");
-    }
-
-    private static async Task AssertPrintsAsync(string[] arguments, int exitCode, string expected)
-    {
-        Opsync.Result result = await Opsync.RunAsync([.. arguments, "--json"]);
-        Assert.Contains(expected, result.ExpectExit(exitCode).Output, StringComparison.Ordinal);
-    }
-
-    /// <summary>Exports the silo's identity, and returns the arguments with which both versions use it.</summary>
-    private async Task<string[]> KeepPeerIdAsync()
-    {
-        string directory = Directory.CreateDirectory(_cluster.Temp["keys"]).FullName;
-        string[] before = ["env", $"OPSYNC_CLUSTER_SECRET={ShortSecret}"];
-        string[] after = ["env", $"OPSYNC_CLUSTER_SECRET={ClusterSecrets.First}", $"OPSYNC_P2P_KEY_DIR={directory}"];
-        string[] show = ["key", "show", "silo-0"];
-        string peerId = (await Opsync.RunBehindAsync([.. before, .. Released], show)).ExpectExit(0).Output;
-
-        string[] export = ["key", "export", "silo-0", "--out", Path.Combine(directory, "opsync-silo-0.key")];
-        (await Opsync.RunBehindAsync(before, export)).ExpectExit(0);
-
-        Assert.Equal(peerId, (await Opsync.RunBehindAsync(after, show)).ExpectExit(0).Output);
-        Assert.Equal(peerId, (await Opsync.RunBehindAsync([.. after, .. Released], show)).ExpectExit(0).Output);
-        return ["--p2p-key-dir", directory];
-    }
-
-    private async Task AssertNewMembersAreRefusedAsync()
-    {
-        foreach (string[] member in (string[][])[_cluster.SecondSilo(), _cluster.Gateway(_newAddress)])
+        const int step = 400;
+        int[] order = [0, 1, 2];   // both silos, and then the gateway
+        SampleBlocks blocks = new(step * order.Length);
+        await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, blocks, peers: 3, silos: 2, _release);
+        foreach (int member in order)
         {
-            string[] arguments = [.. member, "--cluster-secret", ClusterSecrets.First, "--cluster-previous-secret", ShortSecret];
-            await AssertPrintsAsync(["upgrade-check", "--role", .. arguments], 0, StopAdvice);
-            Assert.Contains(StopAdvice, (await Opsync.RunAsync(arguments)).ExpectExit(1).Error, StringComparison.Ordinal);
+            int first = blocks.Count - (step * (member + 1)) + 1;
+            string range = await deployment.PostAsync(first);
+            await deployment.UpgradeAsync(member);
+            JsonNode done = await deployment.EndAsync(range);
+            Assert.True("complete" == (string?)done["state"], await deployment.DescribeAsync(range));
+            string download = $"/v1/chains/{blocks.Spec.ChainId}/blocks?range={range}&from={first}&format=header";
+            await deployment.SaysAsync(download, $"\"hash\":\"{blocks.Tip.Hash}\"");
+        }
+
+        await deployment.AssertCompleteAsync();
+    }
+
+    private static async Task AssertCheckPassesAsync(string[] member)
+    {
+        string[] check = ["upgrade-check", "--role", .. member, "--cluster-secret", ClusterSecrets.First, "--json"];
+        string output = (await Opsync.RunAsync(check)).ExpectExit(0).Output;
+        Assert.Contains("No migration is needed", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("Stop all silos", output, StringComparison.Ordinal);
+    }
+
+    private Member CreateReleased(string name, string[] arguments) =>
+        new(arguments, _release.Launcher(_cluster.Temp[$"{name}.upgraded"]));
+
+    private async Task UpgradeAsync(Member member, string name)
+    {
+        await member.StopAsync();
+        _release.Leave(_cluster.Temp[$"{name}.upgraded"]);
+        await member.StartAsync();
+    }
+
+    private async Task RollBackAsync(Member member, string name)
+    {
+        await member.StopAsync();
+        _release.Return(_cluster.Temp[$"{name}.upgraded"]);
+        await member.StartAsync();
+    }
+
+    private async Task AssertMixedClusterServesAsync(string[] gateways, string endpointSilo)
+    {
+        HashSet<string?> versions = [];
+        foreach (string gateway in gateways)
+        {
+            JsonNode status = await UntilAsync(
+                gateway, "status",
+                static s => s["verdict"]?["silos"]?.AsArray().Count(static silo => (string?)silo!["state"] == "active") == 2);
+            versions.Add((string?)status["version"]);
+            await FetchNewBlocksAsync(gateway);
+            await UntilEndpointIsOnAsync(endpointSilo, gateway);
+            await _cluster.UntilNodeIsReadAsync(gateway, "before");
+        }
+
+        Assert.Equal(2, versions.Count);
+    }
+
+    private async Task AssertNothingIsLostAsync(string gateway)
+    {
+        await _cluster.UntilNodeIsReadAsync(gateway, "before");
+        await _cluster.UntilNodeIsReadAsync(gateway, "after");
+        foreach (string range in _ranges) await UntilCompleteAsync(gateway, range);
+
+        // A download fetches nothing, and fails if a block is missing.
+        await UntilAsync(gateway, $"chains/{_endpoint.Spec.ChainId}/blocks/{Fetched}?format=header", static _ => true);
+        string download = await _http.GetStringAsync(
+            $"http://{gateway}/v1/chains/{_endpoint.Spec.ChainId}/blocks?from=1&to={Fetched}&format=header", Token);
+        Assert.Equal(
+            Enumerable.Range(1, Fetched).Select(_endpoint.HashAt), ParseLines(download).Select(static b => (string?)b["hash"]));
+    }
+
+    /// <summary>Fetches the next blocks of the endpoint, and their receipts, in each way that a caller can.</summary>
+    /// <remarks>
+    /// <code>
+    ///            first third   second third   last third
+    /// blocks     stream        range          range
+    /// receipts   stream        stream         JSON-RPC
+    /// </code>
+    /// </remarks>
+    private async Task FetchNewBlocksAsync(string gateway)
+    {
+        int first = Fetched + 1;
+        _ranges.Add(await PostRangeAsync(gateway, first + Third, first + (3 * Third) - 1));
+        await UntilCompleteAsync(gateway, _ranges[^1]);
+        await AssertStreamsLogsAsync(gateway, first, count: 2 * Third);
+
+        // A gateway sends these calls to the silos in turn. Unlike a stream, it does not hide a failure by retrying on another.
+        foreach (int height in Enumerable.Range(first + (2 * Third), Third))
+        {
+            var call = new { jsonrpc = "2.0", id = 1, method = "eth_getBlockReceipts", @params = new[] { $"0x{height:x}" } };
+            using HttpResponseMessage response = await _http.PostAsJsonAsync($"http://{gateway}/rpc", call, Token);
+            JsonNode body = (await response.Content.ReadFromJsonAsync<JsonNode>(Token))!;
+            Assert.True(body["result"] is JsonArray, body.ToJsonString());
+            Assert.Equal(_endpoint.LogCountAt(height), body["result"]!.AsArray().Sum(static r => r!["logs"]!.AsArray().Count));
         }
     }
 
-    private async Task AssertReleaseRefusesAsync(string[] arguments, string expected) => Assert.Contains(
-        expected, (await Opsync.RunBehindAsync(Released, arguments)).ExpectExit(1).Error, StringComparison.Ordinal);
-
-    /// <summary>Connects to the silo with a trusted certificate, and offers the protocol of this version.</summary>
-    private async Task AssertProtocolIsRefusedAsync(X509Certificate2 trusted)
+    private Task<string> PostRangeAsync(string gateway, int first, int last)
     {
-        using TcpClient connection = new("127.0.0.1", _cluster.GatewayPort);
-        await using SslStream stream = new(connection.GetStream());
-        SslClientAuthenticationOptions options = new()
-        {
-            TargetHost = "opsync",
-            ClientCertificateContext = SslStreamCertificateContext.Create(trusted, null, offline: true),
-            RemoteCertificateValidationCallback = static (_, _, _, _) => true,
-            ApplicationProtocols = [new SslApplicationProtocol($"opsync/{PostgresMembers.Contract}")],
-        };
-        Exception? refusal = await Record.ExceptionAsync(() => stream.AuthenticateAsClientAsync(options, Token));
-        Assert.True(refusal is AuthenticationException or IOException, $"{refusal}");
+        var anchor = new { number = last, hash = _endpoint.HashAt(last) };
+        var range = new { chain = $"{_endpoint.Spec.ChainId}", first, last, anchor };
+        return TestTime.UntilAsync(
+            async () =>
+            {
+                using HttpResponseMessage posted = await _http.PostAsJsonAsync($"http://{gateway}/v1/ranges", range, Token);
+                return (string)(await posted.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonNode>(Token))!["id"]!;
+            },
+            static _ => true);
     }
 
-    /// <summary>Returns the key that every dump of the last release's database contains.</summary>
-    private async Task<X509Certificate2> ReadMemberKeyAsync()
+    private async Task AssertStreamsLogsAsync(string gateway, int first, int count)
     {
-        byte[]? stored = await PostgresStateRows.ReadAsync(
-            new PostgresOptions { ConnectionString = _cluster.Database }, new StateKey("settings", "0", "memberKey"), Token);
-        string text = Encoding.UTF8.GetString(stored!);
-        return X509Certificate2.CreateFromPem(text, text);
+        string url = $"http://{gateway}/v1/chains/{_endpoint.Spec.ChainId}/stream"
+            + $"?from={first}&to={first + count - 1}&format=header&include=logs";
+        JsonNode[] records = await TestTime.UntilAsync(
+            async () => ParseLines(await _http.GetStringAsync(url, Token)),
+            static all => (bool?)all[^1]["problem"]?["retry"] != true, static all => all[^1].ToJsonString());
+
+        Assert.True((string?)records[^1]["type"] == "end", records[^1].ToJsonString());
+        Assert.Equal(
+            Enumerable.Range(first, count).Select(height => (_endpoint.HashAt(height), _endpoint.LogCountAt(height))),
+            records.Where(static r => (string?)r["type"] == "block")
+                .Select(static r => ((string)r["block"]!["hash"]!, r["logs"]!.AsArray().Count)));
+        Assert.Contains(records, static r => r["logs"] is JsonArray { Count: > 0 });
     }
+
+    private static JsonNode[] ParseLines(string text) =>
+        [.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonNode.Parse(line)!)];
+
+    private Task<JsonNode> UntilCompleteAsync(string gateway, string range) =>
+        UntilAsync(gateway, $"ranges/{range}", static report => (string?)report["state"] == "complete");
+
+    private Task<JsonNode> UntilEndpointIsOnAsync(string silo, string gateway) => UntilAsync(
+        gateway, "peers",
+        peers => peers["items"]!.AsArray().Any(p => EndpointKey.Is((string)p!["peerId"]!) && (string?)p["silo"] == silo));
+
+    private Task<JsonNode> UntilAsync(string gateway, string route, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
+        async () => (await _http.GetFromJsonAsync<JsonNode>($"http://{gateway}/v1/{route}", Token))!,
+        condition, static response => response.ToJsonString());
 }

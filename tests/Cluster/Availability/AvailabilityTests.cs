@@ -73,14 +73,16 @@ public sealed class AvailabilityTests
 
     [Full(Part.Upgrade)]
     [Fact]
-    public async Task Clients_advance_after_the_stop_for_an_upgrade_from_the_last_release()
+    public async Task Clients_advance_after_each_step_of_a_rolling_upgrade_from_the_last_release()
     {
         ReleasedProgram release = await ReleasedProgram.GetAsync(ReleasedProgram.LastRelease);
         await using FleetDeployment fleet = await FleetDeployment.StartAsync(TwoSilos with { Release = release });
+        for (int member = 0; member <= TwoSilos.Silos; member++)
+        {
+            await fleet.RestartAsync(member);
+            await fleet.UntilRecoveredAsync();
+        }
 
-        await fleet.RestartAllAsync();
-
-        await fleet.UntilRecoveredAsync();
         JsonNode status = await fleet.UntilStatusAsync(
             "2 active silos",
             static s => s["verdict"]?["silos"]?.AsArray().Count(static silo => (string?)silo!["state"] == "active") == 2);

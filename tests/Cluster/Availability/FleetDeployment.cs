@@ -111,7 +111,7 @@ internal sealed class FleetDeployment : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the silo with the most clients, and their indexes. Releases up to 0.2.0 do not report them.</summary>
+    /// <summary>Returns the silo with the most clients, and their indexes.</summary>
     public async Task<(int Silo, int[] Clients)> FindBusiestSiloAsync()
     {
         JsonNode status = await UntilStatusAsync("all nodes", s => s["nodes"]!.AsArray().Count == _clients.Count);
@@ -130,18 +130,6 @@ internal sealed class FleetDeployment : IAsyncDisposable
         if (await _members[member].TerminateAsync() != 0) UncleanStops++;
         _options.Release?.Leave(_temp[$"upgraded-{member}"]);
         await StartAgainAsync(member);
-    }
-
-    /// <summary>Stops all members together, and starts them with the current build.</summary>
-    public async Task RestartAllAsync()
-    {
-        int[] exitCodes = await Task.WhenAll(_members.Select(static member => member.TerminateAsync()));
-        UncleanStops += exitCodes.Count(static code => code != 0);
-        foreach ((int index, Member member) in _members.Index())
-        {
-            _options.Release?.Leave(_temp[$"upgraded-{index}"]);
-            await member.StartAsync(tries: 3);
-        }
     }
 
     /// <summary>Starts a stopped member with the build that it had.</summary>

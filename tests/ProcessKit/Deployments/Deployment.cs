@@ -99,18 +99,15 @@ internal sealed class Deployment : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the members, then starts them with the current build. One member is a step of a rolling upgrade.</summary>
-    /// <param name="members">Indexes of silos; the index after the last silo selects the gateway.</param>
-    public async Task UpgradeAsync(params int[] members)
+    /// <summary>Stops a member, and starts it with the current build.</summary>
+    /// <param name="member">Index of a silo; the index after the last silo selects the gateway.</param>
+    public async Task UpgradeAsync(int member)
     {
         if (_database is null) await OpenAsync();
-        Member[] all = [.. _silos, .. _gateways];
-        await Task.WhenAll(members.Select(member => all[member].StopAsync()));
-        foreach (int member in members)
-        {
-            _release!.Leave(_temp[$"member-{member}"]);
-            await all[member].StartAsync();
-        }
+        Member upgraded = _silos.Concat(_gateways).ElementAt(member);
+        await upgraded.StopAsync();
+        _release!.Leave(_temp[$"member-{member}"]);
+        await upgraded.StartAsync();
     }
 
     /// <summary>Posts a range from the given height to the tip.</summary>

@@ -7,8 +7,8 @@ namespace OpSync.ProcessKit.Deployments;
 /// <summary>A released version of OpSync, built from the repository's history and cached in the user's cache directory.</summary>
 internal sealed class ReleasedProgram
 {
-    /// <summary>The commit of version 0.7.0.</summary>
-    public const string LastRelease = "7b2cae0f";
+    /// <summary>The commit of version 0.8.0.</summary>
+    public const string LastRelease = "20419d15a";
 
     private readonly string _program;
 
@@ -61,6 +61,9 @@ internal sealed class ReleasedProgram
 
     /// <summary>Makes the member's next start use the current build.</summary>
     public void Leave(string name) => File.WriteAllText(name, "");
+
+    /// <summary>Makes the member's next start use this version again.</summary>
+    public void Return(string name) => File.Delete(name);
 
     /// <summary>Outside the checkout, so that a clean clone need not build the same commit again.</summary>
     private static string CacheDirectory() => Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } configured
