@@ -76,6 +76,7 @@ public sealed class StoredKeysTests
     [InlineData("c0b8694a")]
     [InlineData("3ded59f2")]
     [InlineData("7b2cae0f")]
+    [InlineData("20419d15a")]
     public void Documents_of_a_release_keep_every_value_when_read_and_written_again(string release)
     {
         string file = RepositoryRoot.Combine("tests", "Vectors", "released", release, "documents.txt");

@@ -9,6 +9,7 @@ exits 0 import blocks.opsync --rollup rollup.json --data-dir data/$chain --ancho
 configure
 start
 exits 0 health --config opsync.json
+exits 0 upgrade-check --role up --config opsync.json
 exits 0 nodes add replica --chain $chain --engine "$NODE" --jwt-secret jwt.hex --gateway $gateway
 (set -o pipefail; opsync backup - | opsync restore - --data-dir moved)
 stop
@@ -20,3 +21,11 @@ start
 same "$hash" "$(get "chains/$chain/blocks/48?format=json" .executionPayload.blockHash)"
 same replica "$(opsync nodes list --gateway $gateway --json | jq -r '.items[].name')"
 stop
+
+# Keep a silo's peer ID through a replacement of the cluster's secret.
+rm opsync.json
+export OPSYNC_CLUSTER_SECRET=$(printf '%064d' 1)
+id=$(opsync key show silo-0)
+mkdir -m 700 keys
+exits 0 key export silo-0 --out keys/opsync-silo-0.key
+same "$id" "$(OPSYNC_CLUSTER_SECRET=$(printf '%064d' 2) OPSYNC_P2P_KEY_DIR=keys opsync key show silo-0)"

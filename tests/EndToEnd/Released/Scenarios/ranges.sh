@@ -9,6 +9,7 @@ hash=$(get "chains/$chain/blocks/48?format=json" .executionPayload.blockHash)
 same 66 ${#hash}
 same complete "$(opsync sync --gateway $gateway --rollup rollup.json --first 33 --last 48 --anchor "48:$hash" --json | jq -r .state)"
 same true "$(opsync ranges list --gateway $gateway --json | jq '.items | length > 0')"
+same true "$(get 'ranges?limit=1' '.total > (.items | length)')"
 exits 0 peers block 203.0.113.0/24 --gateway $gateway
 same true "$(get blocked 'tostring | contains("203.0.113.0/24")')"
 
