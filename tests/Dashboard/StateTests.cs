@@ -10,9 +10,10 @@ using Xunit;
 namespace OpSync.Dashboard;
 
 /// <summary>The dashboard shows an accurate state when it has no data: loading, unauthorized or disconnected.</summary>
-[Full(Part.Dashboard)]
+[Long]
 public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle idle) : IClassFixture<StateTests.Idle>
 {
+    [Full(Part.Dashboard)]
     [Fact]
     public async Task Dashboard_shows_connecting_until_the_first_response()
     {
@@ -113,6 +114,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         Assert.Empty(tab.Complaints);
     }
 
+    [Full(Part.Dashboard)]
     [Fact]
     public async Task Sign_in_link_makes_the_tab_an_administrator_until_the_token_expires()
     {
@@ -143,6 +145,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SeeAsync("#token-state", "You can read and post ranges");
     }
 
+    [Full(Part.Dashboard)]
     [Fact]
     public async Task Lost_connection_is_shown_immediately_and_restored_when_the_service_returns()
     {
@@ -184,6 +187,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     /// <summary>Browsers allow six connections per host across all tabs.</summary>
+    [Full(Part.Dashboard)]
     [Fact]
     public async Task Seven_open_tabs_all_receive_updates()
     {
@@ -203,6 +207,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         Assert.All(tabs, static t => Assert.Empty(t.Complaints));
     }
 
+    [Full(Part.Dashboard)]
     [Fact]
     public async Task Stalled_range_shows_its_reason_and_invalid_input_is_explained_in_the_dialog()
     {
@@ -275,6 +280,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         Assert.Empty(tab.Complaints);
     }
 
+    [Full(Part.Dashboard)]
     [Fact]
     public async Task Target_and_state_forms_fail_without_a_safe_head_and_a_subnet_is_blocked_and_unblocked()
     {
@@ -296,6 +302,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         Assert.Empty(tab.Complaints);
     }
 
+    [Full(Part.Dashboard)]
     [Fact]
     public async Task Range_can_be_posted_by_keyboard_alone_and_focus_returns_to_the_add_button()
     {
@@ -361,6 +368,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.RemovePeerAsync(absentPeer.Id);
     }
 
+    [Full(Part.Dashboard)]
     [Fact]
     public async Task Stale_response_does_not_overwrite_a_newer_event()
     {

@@ -7,7 +7,7 @@ using Xunit;
 namespace OpSync.Dashboard;
 
 /// <summary>An operator's first session with the dashboard: adding peers, a range and a malicious peer.</summary>
-[Long]
+[Full(Part.Dashboard)]
 public sealed class SyncTests(Browser browser, DemoChain demo)
 {
     /// <summary>Blocks per second requested from one peer, slow enough to observe a range in progress.</summary>

@@ -25,7 +25,7 @@ public sealed class ProfileMatrixTests
         { ChainProfile.L3.Name, ProfileSource.ExecutionWithL1, false, true },
     };
 
-    [Long]
+    [Full(Part.Program)]
     [Theory]
     [MemberData(nameof(Setups))]
     public async Task Chain_is_healthy_and_finalizes_on_time_until_its_batcher_stops(
