@@ -1,4 +1,5 @@
 using OpSync.SimulationKit;
+using OpSync.TestKit;
 
 namespace OpSync.Simulation.Ranges;
 
@@ -29,6 +30,7 @@ public sealed class CallersTests
         Assert.Contains("is still Running", Assert.Throws<SimulationException>(run.Run).Message, StringComparison.Ordinal);
     }
 
+    [Long]
     [Fact]
     public void Streams_end_on_the_true_chain_through_reorgs_pruning_reconnects_a_diverged_source_and_lost_silos()
     {

@@ -8,6 +8,7 @@ namespace OpSync.Simulation.Ranges;
 /// <summary>What the chunks of streams cost the chain, and how they share it with other work.</summary>
 public sealed class ChunkTests
 {
+    [Long]
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

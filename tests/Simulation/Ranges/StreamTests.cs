@@ -2,6 +2,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Streaming.Rules;
 using OpSync.Sync.Holds;
 using OpSync.Sync.Peers;
+using OpSync.TestKit;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
@@ -384,6 +385,7 @@ public sealed class StreamTests
         }
     }
 
+    [Long]
     [Fact]
     public void Streams_do_not_fill_the_disk_while_a_backfill_blocks_pruning_and_name_it()
     {

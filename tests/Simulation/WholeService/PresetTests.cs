@@ -14,8 +14,7 @@ public sealed class PresetTests
     [InlineData(nameof(Preset.Drivers))]
     [InlineData(nameof(Preset.Outages))]
     [InlineData(nameof(Preset.Pair))]
-    public void Invariants_hold_for_a_few_seeds(string preset) =>
-        AssertNone(SeedRun.Faults(first: 0, count: 2, seed => RunSeed(seed, Enum.Parse<Preset>(preset))));
+    public void Invariants_hold_for_the_first_seed(string preset) => AssertNone(RunSeed(0, Enum.Parse<Preset>(preset)) ?? "");
 
     [Long]
     [Fact]

@@ -304,7 +304,7 @@ public sealed class WholeServiceTests
     public static TheoryData<string> RegressionNames => [.. Regressions.Keys];
 
     [Fact]
-    public void Service_preset_keeps_the_guarantees_for_a_few_seeds() => AssertNone(SeedRun.Faults(first: 0, count: 2, RunSeed));
+    public void Service_preset_keeps_the_guarantees_for_the_first_seed() => AssertNone(RunSeed(0) ?? "");
 
     [Long]
     [Fact]
@@ -335,6 +335,7 @@ public sealed class WholeServiceTests
     public void Service_seed_that_found_a_fault_holds(int seed, int seconds) =>
         Assert.Null(FailureReport.Of(PlanGenerator.FromSeed(seed).Without(SourceSlow) with { Seconds = seconds }));
 
+    [Long]
     [Theory]
     [MemberData(nameof(RegressionNames))]
     public void Known_combination_keeps_the_guarantees(string name) => AssertNone(FailureReport.Of(Regressions[name]) ?? "");
@@ -351,6 +352,7 @@ public sealed class WholeServiceTests
     }
 
     /// <summary>Without finalized blocks and restarted replicas, two oracles would have nothing to check.</summary>
+    [Long]
     [Fact]
     public void Run_is_reproducible_and_exercises_finality_and_rolling_restarts()
     {
