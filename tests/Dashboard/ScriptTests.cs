@@ -8,6 +8,7 @@ namespace OpSync.Dashboard;
 /// <summary>Dashboard logic that needs no browser: wording, proportions and requests.</summary>
 public sealed class ScriptTests
 {
+    [Long]
     [Fact]
     public async Task Dashboard_script_tests_pass()
     {
