@@ -98,7 +98,13 @@ internal sealed class BlockResolver(
         bool isPruned = number < call.Chain.Spec.Genesis.Number
             || ((await heads.FindAsync(call.Chain.ChainId))?.From is { } start ? number < start : runs.Length == 0);
         RpcError error = isPruned ? RpcError.Pruned(number) : RpcError.TryAgain($"block {number} is not stored yet");
-        return new RpcException(error with { Message = error.Message + StreamHint.ForMethod(call.Chain, call.Method, number) });
+
+        // Indexing frameworks cannot use the stream, so the settings come first. No setting reaches the first block or below.
+        string advice = isPruned && number > call.Chain.Spec.Genesis.Number
+            ? "; to backfill it, raise chains[].follow.depth, and chains[].keep if that is set"
+            : "";
+        string hint = StreamHint.ForMethod(call.Chain, call.Method, number);
+        return new RpcException(error with { Message = error.Message + advice + hint });
     }
 
     /// <summary>

@@ -160,12 +160,16 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Pruned_block_is_error_4444()
+    public async Task Block_below_the_retained_history_is_error_4444_and_names_the_setting_that_backfills_it()
     {
         await _host.StartAsync(Last);
         await _host.PruneAsync(10);
         foreach ((string method, string parameters) in Reads(6))
-            Assert.Equal((method, 4444), (method, (await _host.Rpc.ErrorAsync(Chain, method, parameters)).Code));
+        {
+            (int code, string message) = await _host.Rpc.ErrorAsync(Chain, method, parameters);
+            Assert.Equal((method, 4444), (method, code));
+            Assert.Contains("raise chains[].follow.depth", message, StringComparison.Ordinal);
+        }
     }
 
     [Fact]
