@@ -2,7 +2,7 @@ using OpSync.Modules.Fleet.Driving;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>The minimum versions for Lagoon on the public chains, as in docs/reference/supported-software.md.</summary>
+/// <summary>The minimum versions for Lagoon on the public chains, as in docs/reference/networks.md.</summary>
 internal static class MinimumVersions
 {
     public static readonly Version OpReth = new(2, 10, 0);

@@ -25,7 +25,7 @@ internal static class Examples
         ["up"] =
         [
             "opsync up --config opsync.json",
-            "opsync up --network op-mainnet --source http://10.0.0.7:9545 --keep 30d",
+            "opsync up --network op-mainnet --source http://op-supernode:8545/10 --keep 30d",
         ],
         ["silo"] = ["opsync silo --config opsync.json --postgres 'Host=10.0.0.5;Database=opsync'"],
         ["gateway"] = ["opsync gateway --config opsync.json --postgres 'Host=10.0.0.5;Database=opsync'"],
@@ -56,7 +56,7 @@ internal static class Examples
         [
             $"opsync sync --gateway http://127.0.0.1:8645 --first 109279674 --anchor {Block}",
             $"opsync sync --network op-mainnet --endpoint http://10.0.0.7:8545 --first 109279674 --anchor {Block}",
-            "opsync sync --to safe --source http://10.0.0.7:9545 --first 109279674",
+            "opsync sync --to safe --source http://op-supernode:8545/10 --first 109279674",
         ],
         ["serve"] = ["opsync serve --listen /ip4/0.0.0.0/tcp/9223"],
         ["ranges"] = ["opsync ranges", "opsync ranges show 10-0192f0a1b2", "opsync ranges watch 10-0192f0a1b2"],
