@@ -8,6 +8,9 @@ namespace OpSync.Demo;
 /// <summary>A sequencer, stub op-nodes and execution clients, and an <c>opsync up</c> that keeps them at the tip.</summary>
 public sealed class DemoFleet : IAsyncDisposable
 {
+    /// <summary>The name of the chain.</summary>
+    public const string Chain = "demo";
+
     /// <summary>Starts at the tip and has no op-node.</summary>
     public const string SyncedNode = "replica-1";
 
@@ -78,7 +81,7 @@ public sealed class DemoFleet : IAsyncDisposable
             {
               "dataDir": "data",
               "chains": [
-                { "name": "demo", "rollup": "rollup.json", "signer": "{{sequencer[1]}}", "peers": ["{{sequencer[0]}}"],
+                { "name": "{{Chain}}", "rollup": "rollup.json", "signer": "{{sequencer[1]}}", "peers": ["{{sequencer[0]}}"],
                   "source": "{{_source.Url}}", {{NoEndpoints}} }
               ],
               "nodes": [

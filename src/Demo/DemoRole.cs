@@ -6,7 +6,7 @@ public enum DemoRole
     /// <summary>Serves what it has.</summary>
     Honest,
 
-    /// <summary>Serves what it has, each block a quarter of a second late.</summary>
+    /// <summary>Serves what it has, each read a quarter of a second late.</summary>
     Slow,
 
     /// <summary>Serves what it has over payload_by_number alone, as an op-node does.</summary>

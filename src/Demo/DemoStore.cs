@@ -54,6 +54,7 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
     {
         if (range.First < lowest) return [];
         IReadOnlyList<StoredBlock> blocks = await inner.ReadAsync(range, rankMin, countMax, bytesMax, room, cancellationToken);
+        if (role == DemoRole.Slow) await Task.Delay(SlowBy, cancellationToken);
         return IsMalicious ? [.. blocks.Select(Forge)] : blocks;
     }
 

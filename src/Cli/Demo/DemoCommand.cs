@@ -50,7 +50,7 @@ internal static class DemoCommand
         {
             Description = "Leave the service running until Ctrl+C, and print the URL of its dashboard",
         };
-        Command command = new("demo", "Sync and verify a sample chain, then keep three stub replicas at the tip.")
+        Command command = new("demo", "Sync a sample chain, keep three stub replicas at the tip, and stream logs.")
         {
             keepRunning, tour, blocks, peers, profile, spanBlocks, json, dataDir, verbose,
         };

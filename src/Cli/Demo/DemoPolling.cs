@@ -6,7 +6,8 @@ namespace OpSync.Cli.Demo;
 /// <summary>Waits for the demo's service to reach a state.</summary>
 internal static class DemoPolling
 {
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Polls a resource until it meets a condition, or until the timeout, and returns its last state.</summary>

@@ -9,13 +9,12 @@ using OpSync.Hosting.AdminTokens;
 
 namespace OpSync.Cli.Demo;
 
-/// <summary>The second part of <c>opsync demo</c>: shows the status after a catch-up, a failover and a failback.</summary>
+/// <summary>Runs the service of <c>opsync demo</c> for a catch-up, a failover, a failback and <see cref="StreamDemo"/>.</summary>
 internal static class FleetDemo
 {
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <param name="onDone">Called when all replicas are at the tip, before waiting for Ctrl+C.</param>
+    /// <param name="onDone">Called after the last part, before waiting for Ctrl+C.</param>
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(
         string directory, bool keepRunning, bool verbose, Action onDone, CancellationToken cancellationToken)
@@ -34,17 +33,14 @@ internal static class FleetDemo
         try
         {
             if (!await ShowFailoverAsync(fleet, url, cancellationToken)) return ExitCode.Incomplete;
-            if (keepRunning)
-            {
-                await RangeDemo.RunAsync(fleet, url, admin?.Token, cancellationToken);
-                await AddEndpointAsync(fleet, url, cancellationToken);
-            }
+            if (keepRunning) await RangeDemo.RunAsync(fleet, url, admin?.Token, cancellationToken);
+            if (!await StreamDemo.RunAsync(fleet, url, cancellationToken)) return ExitCode.Incomplete;
 
             onDone();
             if (!keepRunning) return ExitCode.Done;
 
             Terminal.WriteError("\nThe demo runs until Ctrl+C. In another terminal, stream its blocks and logs up to the tip:");
-            string curl = $"curl -N '{url}v1/chains/demo/stream?from=1&format=header&include=logs'";
+            string curl = $"curl -N '{StreamDemo.UrlOf(url, from: 1)}'";
             await Console.Error.WriteLineAsync(curl, CancellationToken.None);   // not wrapped
             Terminal.WriteError($"Try 'opsync status --watch --gateway {url}', or open the dashboard:");
             await Console.Out.WriteLineAsync(
@@ -58,34 +54,25 @@ internal static class FleetDemo
         }
     }
 
-    /// <summary>Adds the source of receipts, and waits until streams can use it.</summary>
-    private static async Task AddEndpointAsync(DemoFleet fleet, Uri url, CancellationToken cancellationToken)
-    {
-        Terminal.WriteError("\nAdding an RPC endpoint, which serves the receipts of the chain's token transfers ...");
-        await fleet.AddEndpointAsync(cancellationToken);
-        using GatewayClient client = new(url, token: null);
-        await DemoPolling.WaitAsync<ChainDetailJson>(
-            client, "/v1/chains/demo", static c => c.UsablePeers.Any(static p => p.StartsWith("rpc:", StringComparison.Ordinal)),
-            cancellationToken);
-    }
-
     /// <returns>False on timeout.</returns>
     private static async Task<bool> ShowFailoverAsync(DemoFleet fleet, Uri url, CancellationToken cancellationToken)
     {
         using GatewayClient client = new(url, token: null);
-        if (!await ShowWhenAsync(client, IsHealthy, cancellationToken)) return false;
+        if (await WaitAsync(client, IsHealthy, cancellationToken) is not { } caughtUp) return false;
+        Print(caughtUp);
 
         ulong stoppedAt = fleet.StopOpNode();
         Terminal.WriteError(
             $"\n{DemoFleet.LaggingNode} has caught up. "
             + $"Stopping the op-node of {DemoFleet.FailoverNode} at block {stoppedAt} ...");
-        if (!await ShowWhenAsync(client, status => HasFailedOver(status, stoppedAt), cancellationToken)) return false;
+        if (await WaitAsync(client, s => HasFailedOver(s, stoppedAt), cancellationToken) is not { } failedOver) return false;
+        Print(failedOver);
 
         Terminal.WriteError($"\nOpSync took over {DemoFleet.FailoverNode}. Starting its op-node again ...");
         fleet.StartOpNode();
-        if (!await ShowWhenAsync(client, IsHealthy, cancellationToken)) return false;
+        if (await WaitAsync(client, IsHealthy, cancellationToken) is null) return false;
 
-        Terminal.WriteError($"\nOpSync is on standby for {DemoFleet.FailoverNode} again. All three replicas are at the tip.");
+        Terminal.WriteError($"OpSync is on standby for {DemoFleet.FailoverNode} again. All three replicas are at the tip.");
         return true;
     }
 
@@ -105,10 +92,10 @@ internal static class FleetDemo
             ? (long)top.Number - (long)head.Number
             : null;
 
-    /// <summary>Prints the status once it meets a condition, or on timeout.</summary>
+    /// <summary>Waits until the status meets a condition.</summary>
     /// <remarks>The timeout restarts whenever the lagging replica gains on the chain, which is slow on a busy machine.</remarks>
-    /// <returns>False on timeout.</returns>
-    private static async Task<bool> ShowWhenAsync(
+    /// <returns>That status; null after a timeout, which prints the last one.</returns>
+    private static async Task<StatusJson?> WaitAsync(
         GatewayClient client, Func<StatusJson, bool> condition, CancellationToken cancellationToken)
     {
         long started = Stopwatch.GetTimestamp();
@@ -122,17 +109,22 @@ internal static class FleetDemo
                 started = Stopwatch.GetTimestamp();
             }
 
-            bool isReached = condition(status);
-            if (isReached || Stopwatch.GetElapsedTime(started) > StepTimeout)
+            if (condition(status)) return status;
+            if (Stopwatch.GetElapsedTime(started) > DemoPolling.StepTimeout)
             {
-                await Console.Out.WriteLineAsync(CancellationToken.None);
-                foreach (string line in StatusView.Draw(status, status.Nodes ?? [], StatusLayout.OfConsole()))
-                    await Console.Out.WriteLineAsync(line, CancellationToken.None);
-                if (!isReached) Terminal.WriteError("Timed out waiting for the replicas. Run the demo with --verbose for logs.");
-                return isReached;
+                Print(status);
+                Terminal.WriteError("Timed out waiting for the replicas. Run the demo with --verbose for logs.");
+                return null;
             }
 
             await Task.Delay(PollInterval, cancellationToken);
         }
+    }
+
+    private static void Print(StatusJson status)
+    {
+        Console.Out.WriteLine();
+        foreach (string line in StatusView.Draw(status, status.Nodes ?? [], StatusLayout.OfConsole()))
+            Console.Out.WriteLine(line);
     }
 }

@@ -11,8 +11,6 @@ namespace OpSync.Cli.Demo;
 /// <summary>Fetches a range from a malicious peer and an honest one, so that the demo's dashboard shows both.</summary>
 internal static class RangeDemo
 {
-    private const string Chain = "demo";
-
     /// <param name="token">The service's admin token, which adding a peer requires; null if it could not be stored.</param>
     public static async Task RunAsync(DemoFleet fleet, Uri url, string? token, CancellationToken cancellationToken)
     {
@@ -20,7 +18,7 @@ internal static class RangeDemo
         Terminal.WriteError($"\nFetching blocks 1 to {DemoFleet.OldBlocks} as a range, from a peer that corrupts them ...");
         using GatewayClient client = new(url, token);
         string malicious = await AddPeerAsync(client, fleet, DemoRole.Corrupt, cancellationToken);
-        RangePostJson post = new() { Chain = Chain, First = 1, Last = DemoFleet.OldBlocks };
+        RangePostJson post = new() { Chain = DemoFleet.Chain, First = 1, Last = DemoFleet.OldBlocks };
         string path = $"/v1/ranges/{(await client.PostAsync<RangeReport>("/v1/ranges", post, cancellationToken)).Id}";
 
         // A ban takes three invalid blocks, and a peer gets no new request after the first. The honest peer therefore joins
@@ -40,9 +38,10 @@ internal static class RangeDemo
     private static async Task<string> AddPeerAsync(
         GatewayClient client, DemoFleet fleet, DemoRole role, CancellationToken cancellationToken)
     {
-        PeerPostJson post = new() { Chain = Chain, Address = await fleet.StartPeerAsync(role, cancellationToken) };
+        PeerPostJson post = new() { Chain = DemoFleet.Chain, Address = await fleet.StartPeerAsync(role, cancellationToken) };
         string id = (await client.PostAsync<PeerReport>("/v1/peers", post, cancellationToken)).PeerId;
-        await WaitAsync<ChainDetailJson>(client, $"/v1/chains/{Chain}", c => c.UsablePeers.Contains(id), cancellationToken);
+        await WaitAsync<ChainDetailJson>(
+            client, $"/v1/chains/{DemoFleet.Chain}", c => c.UsablePeers.Contains(id), cancellationToken);
         return id;
     }
 }

@@ -18,7 +18,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Demo;
 
-/// <summary>Syncs a generated range from peers in separate processes, verifies it, and serves it to another process.</summary>
+/// <summary>Syncs a generated range from peers in separate processes, and verifies it.</summary>
 /// <param name="count">Number of blocks.</param>
 internal sealed class SyncDemo(string directory, int count, SampleProfile profile)
 {
@@ -29,7 +29,7 @@ internal sealed class SyncDemo(string directory, int count, SampleProfile profil
 
     public required PeerLinkOptions Links { get; init; }
 
-    /// <summary>True to print only the measurements, as JSON.</summary>
+    /// <summary>True to also measure the disk and a downstream peer, and to print only the measurements, as JSON.</summary>
     public bool PrintsJson { get; init; }
 
     public bool IsVerbose { get; init; }
@@ -73,8 +73,7 @@ internal sealed class SyncDemo(string directory, int count, SampleProfile profil
         GeneratedChain generated, DemoRole[] roles, List<NamedPeer> addresses, CancellationToken cancellationToken)
     {
         (ChainSpec chain, BlockId tip, long sszBytes) = generated;
-        Terminal.WriteError(
-            "Syncing the range. All peers are local, so the default rate limit (4 blocks/s per peer) is lifted.");
+        Terminal.WriteError("Syncing the range, without the rate limits that public peers need ...");
         SyncPlan plan = new()
         {
             First = tip.Number - (ulong)count + 1,
@@ -104,6 +103,12 @@ internal sealed class SyncDemo(string directory, int count, SampleProfile profil
             (verified, problem) = await StoreChecks.VerifyAsync(store.Blocks, chain, tip, cancellationToken);
         }
 
+        if (!PrintsJson)
+        {
+            PrintResult(sync, verified, problem);
+            return ExitCodeOf(outcome, isOk: problem is null && verified == count);
+        }
+
         double raw = RawDisk.Measure(directory);
         (SyncJson? next, double nextSeconds) = outcome.ExitCode == ExitCode.Done
             ? await NextPeerAsync(directory, target, tip, Math.Min(count, NextPeerBlocksMax), cancellationToken)
@@ -130,28 +135,21 @@ internal sealed class SyncDemo(string directory, int count, SampleProfile profil
             NextPeerQuarantined = quarantined,
             Ok = ok,
         };
-        if (PrintsJson) Console.Out.WriteLine(JsonSerializer.Serialize(result, CliJson.Default.DemoJson));
-        else PrintResult(result, problem);
-        if (outcome.ExitCode != ExitCode.Done) return outcome.ExitCode;
-        return ok ? ExitCode.Done : ExitCode.Failed;
+        Console.Out.WriteLine(JsonSerializer.Serialize(result, CliJson.Default.DemoJson));
+        return ExitCodeOf(outcome, ok);
     }
 
-    private static void PrintResult(DemoJson result, string? problem)
+    private static int ExitCodeOf(SyncOutcome outcome, bool isOk) =>
+        outcome.ExitCode == ExitCode.Done && !isOk ? ExitCode.Failed : outcome.ExitCode;
+
+    private static void PrintResult(SyncJson sync, long verified, string? problem)
     {
-        SyncPrinter.PrintSummary(result.Sync);
-        SyncPrinter.PrintPeers(result.Sync.Peers, result.Roles);
-        if (result.Sync.Peers.Any(static p => p.Rejected > 0))
-            Terminal.WriteError("The lying peer was caught: its forged blocks do not link to the finalized anchor.");
+        if (sync.Reason.Length > 0) Terminal.WriteError(sync.Reason);
+        if (sync.Peers.Any(static p => p.Rejected > 0))
+            Terminal.WriteError("The lying peer was caught: its forged blocks do not link to the trusted block.");
         Terminal.WriteError(problem is null
-            ? $"Verified: {result.Verified} stored blocks decoded, hashed and linked to the anchor."
+            ? $"Verified: {verified} stored blocks decoded, hashed and linked to the trusted block."
             : $"Verification failed: {problem}");
-        Terminal.WriteError(string.Create(
-            CultureInfo.InvariantCulture,
-            $"Persisted at {result.StoredMegabytesPerSecond} MB/s in {result.Commits} commits ({result.BlocksPerCommit} "
-                + $"blocks each). Raw synced writes on this disk: {result.RawSyncedWriteMegabytesPerSecond} MB/s."));
-        Terminal.WriteError(string.Create(
-            CultureInfo.InvariantCulture,
-            $"Served to another process over P2P: {result.NextPeerBlocks} blocks in {result.NextPeerSeconds:F1} s."));
     }
 
     private async Task<GeneratedChain> MakeChainAsync(string rollup, string source, CancellationToken cancellationToken)

@@ -19,7 +19,7 @@ internal static class SyncPrinter
         }
 
         PrintSummary(result);
-        PrintPeers(result.Peers, null);
+        PrintPeers(result.Peers);
     }
 
     public static SyncJson ToJson(ChainSpec chain, SyncPlan plan, SyncOutcome outcome)
@@ -47,7 +47,7 @@ internal static class SyncPrinter
         };
     }
 
-    public static void PrintSummary(SyncJson result)
+    private static void PrintSummary(SyncJson result)
     {
         string speed = result.BlocksPerSecond > 0 ? $", {result.BlocksPerSecond:F0} blocks/s" : "";
         Terminal.WriteOutput(string.Create(
@@ -64,7 +64,7 @@ internal static class SyncPrinter
         if (result.Reason.Length > 0) Terminal.WriteOutput(result.Reason);
     }
 
-    public static void PrintPeers(IReadOnlyList<SyncJson.PeerJson> peers, IReadOnlyList<string>? roles)
+    private static void PrintPeers(IReadOnlyList<SyncJson.PeerJson> peers)
     {
         (string Name, Func<SyncJson.PeerJson, long> Value)[] counters =
         [
@@ -73,19 +73,18 @@ internal static class SyncPrinter
             ("rejected", p => p.Rejected),
         ];
         Func<string, string> shorten = ShortId.For(peers.Select(static p => p.PeerId));
-        List<TableColumn<(SyncJson.PeerJson Peer, string Role)>> columns = roles is null ? [] : [new("role", static p => p.Role)];
-        columns.Add(new("peer", p => shorten(p.Peer.PeerId)));
-        columns.Add(new("state", static p => StateOf(p.Peer)) { IsText = true });
+        List<TableColumn<SyncJson.PeerJson>> columns =
+            [new("peer", p => shorten(p.PeerId)), new("state", StateOf) { IsText = true }];
         foreach ((string name, Func<SyncJson.PeerJson, long> value) in counters.Where(
             c => c.Name is "requests" or "ok" || peers.Any(p => c.Value(p) != 0)))
         {
             columns.Add(new(
-                name, p => value(p.Peer).ToString(CultureInfo.InvariantCulture),
+                name, p => value(p).ToString(CultureInfo.InvariantCulture),
                 name is "ok" or "rejected" or "malformed" ? 2 : 3));
         }
 
-        columns.Add(new("score", static p => p.Peer.Score.ToString("F1", CultureInfo.InvariantCulture), 4));
-        TextTable.Print([.. peers.Select((p, i) => (p, roles is not null && i < roles.Count ? roles[i] : ""))], columns);
+        columns.Add(new("score", static p => p.Score.ToString("F1", CultureInfo.InvariantCulture), 4));
+        TextTable.Print(peers, columns);
     }
 
     private static string StateOf(SyncJson.PeerJson peer) => peer switch

@@ -30,21 +30,24 @@ public sealed class DemoTests
 
             // Each table lists nodes with an incident first.
             Assert.Equal(
-                [
-                    "1 at the tip", "2 at the tip", "3 standby", "1 at the tip", "2 at the tip", "3 at the tip",
-                    "1 at the tip", "2 at the tip", "3 standby",
-                ],
+                ["1 at the tip", "2 at the tip", "3 standby", "1 at the tip", "2 at the tip", "3 at the tip"],
                 Regex.Matches(output, @"^replica-(\d) +(at the tip|\w+)", RegexOptions.Multiline)
                     .Select(static m => $"{m.Groups[1]} {m.Groups[2]}")
                     .Chunk(3).SelectMany(static table => table.Order(StringComparer.Ordinal)));
-            Assert.Equal(3, output.Split('\n').Count(static l => l == "Health checks pass on 3 of 3 replicas."));
-            Assert.EndsWith("\nHealthy.\n", output, StringComparison.Ordinal);
+            Assert.Equal(2, output.Split('\n').Count(static l => l == "Health checks pass on 3 of 3 replicas."));
+            Assert.Equal(
+                ["2998", "2999", "3000"],
+                Regex.Matches(output, @"^block (\d+) 0x\w{64}\n  log: transfer of token 0x", RegexOptions.Multiline)
+                    .Select(static m => m.Groups[1].Value));
 
             // The last columns of the chain's row are the highest, safe and finalized blocks, and the peers.
-            MatchCollection heads = Regex.Matches(output, @"^demo .* (\d+) +(\d+) +(\d+) +\d+ of \d", RegexOptions.Multiline);
-            Assert.All([1, 2, 3], i => Assert.True(int.Parse(heads[2].Groups[i].Value) > int.Parse(heads[0].Groups[i].Value)));
-            JsonArray nodes = (await Opsync.RunAsync("status", "--gateway", line, "--json"))
-                .ExpectExit(0).Json["nodes"]!.AsArray();
+            Match heads = Regex.Match(output, @"^demo .* (\d+) +(\d+) +(\d+) +\d+ of \d", RegexOptions.Multiline);
+            JsonObject status = (await Opsync.RunAsync("status", "--gateway", line, "--json")).ExpectExit(0).Json;
+            Assert.All(
+                ["stored", "safe", "finalized"],
+                (head, i) => Assert.True((int)status["chains"]![0]![head]!["number"]! > int.Parse(heads.Groups[i + 1].Value)));
+            JsonArray nodes = status["nodes"]!.AsArray();
+            Assert.Equal("standby", (string?)nodes.Single(static n => (string?)n!["name"] == "replica-3")!["state"]);
             Assert.Equal(4, nodes.Count(static n => (long)n!["head"]!["number"]! > 3_000));
 
             // The dashboard shows this range, with the banned peer among those that sent blocks.
