@@ -20,7 +20,7 @@ public sealed class HeadTests
     public async Task Chain_status_is_reported_in_JSON_and_metrics()
     {
         FakeHeads heads = new(TestChain.Id);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: heads.Over);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: heads.Over, sharesSilo: true);
         DateTimeOffset read = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
         heads.Update(r => r with
         {

@@ -117,7 +117,7 @@ public sealed class HeightTests
     {
         FakeChainTip tip = new();
         tip.Grow(1, 3);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over, sharesSilo: true);
         JsonNode problem = await gateway.GetAsync($"{Chain}/blocks/finalized", HttpStatusCode.UnprocessableEntity);
         Assert.Equal("no-head", (string?)problem["code"]);
 

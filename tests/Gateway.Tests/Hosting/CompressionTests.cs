@@ -69,7 +69,7 @@ public sealed class CompressionTests
     {
         FakeChainTip tip = new();
         tip.Grow(298, 299);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over, time: new FakeTime());
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over, time: new FakeTime(), sharesSilo: true);
 
         using HttpResponseMessage response = await FollowAsync(gateway, encoding);
 
@@ -89,7 +89,7 @@ public sealed class CompressionTests
     {
         FakeChainTip tip = new();
         tip.Grow(298, 299);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over, sharesSilo: true);
         CallerBudget budget = ((ResponseEncodings)gateway.Services.GetRequiredService<IResponseCompressionProvider>()).Budget;
         long held = new GatewayLimits().EncoderBytes.PerCaller - ResponseEncodings.EncoderBytes;
         Assert.True(budget.TryTake(Caller.OfToken("admin"), held));

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using OpSync.Gateway.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -12,6 +13,10 @@ namespace OpSync.Gateway.Tests.Kit;
 public sealed class SharedTestGateway : Fixture
 {
     private static readonly ConcurrentDictionary<string, Lazy<Task<TestGateway>>> Doors = new();
+    private static readonly Lazy<Task<SiloWorld>> Silo = new(static () => SiloWorld.StartAsync());
+
+    /// <summary>Returns the empty silo of the gateways that differ only in their own settings or stubs.</summary>
+    internal static Task<SiloWorld> GetSiloAsync() => Silo.Value;
 
     /// <summary>Returns the gateway with default settings.</summary>
     internal static Task<TestGateway> GetAsync() => GetAsync(static () => TestGateway.OpenAsync(), "");
@@ -39,5 +44,6 @@ public sealed class SharedTestGateway : Fixture
     protected override async ValueTask StopAsync()
     {
         foreach (Lazy<Task<TestGateway>> gateway in Doors.Values) await (await gateway.Value).DisposeAsync();
+        if (Silo.IsValueCreated) await (await Silo.Value).DisposeAsync();
     }
 }

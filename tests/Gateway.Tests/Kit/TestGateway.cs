@@ -32,17 +32,19 @@ internal sealed class TestGateway : IAsyncDisposable
 
     private readonly WebApplication _app;
     private readonly UnexpectedErrorLog _mistakes;
+    private readonly SiloWorld? _ownWorld;
 
-    private TestGateway(SiloWorld world, WebApplication app, UnexpectedErrorLog mistakes)
+    private TestGateway(SiloWorld? ownWorld, WebApplication app, UnexpectedErrorLog mistakes)
     {
-        World = world;
+        _ownWorld = ownWorld;
+        IsShared = ownWorld is null;
         _app = app;
         _mistakes = mistakes;
         Address = new Uri(app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First());
         Client = NewClient(Admin);
     }
 
-    public SiloWorld World { get; }
+    public SiloWorld World => _ownWorld ?? throw new InvalidOperationException("The silo is shared: start one of your own.");
 
     public Uri Address { get; }
 
@@ -63,7 +65,7 @@ internal sealed class TestGateway : IAsyncDisposable
 
     public IServiceProvider Services => _app.Services;
 
-    /// <summary>Whether other tests use the gateway concurrently, in which case mutating requests fail the test.</summary>
+    /// <summary>Whether other tests use the gateway or its silo, in which case mutating requests fail the test.</summary>
     public bool IsShared { get; set; }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -76,14 +78,17 @@ internal sealed class TestGateway : IAsyncDisposable
     /// <remarks>
     /// A metrics collector takes megabytes and records the measurements of every concurrent test. Unless
     /// <paramref name="collectsMetrics"/> is true, it exists only during a scrape, which therefore shows no earlier events.
+    /// A silo costs more to start than a gateway, so a test that changes nothing in it sets <paramref name="sharesSilo"/>.
     /// </remarks>
     public static async Task<TestGateway> OpenAsync(
         GatewayLimits? limits = null, bool tokens = true, bool openRead = false, bool collectsMetrics = false,
         WorldOptions? world = null, RpcLimits? rpc = null, string[]? hosts = null, string[]? cors = null,
         Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null, TimeProvider? time = null,
-        Func<IGrainFactory, IPayloadReader>? payloads = null, Action<IServiceCollection>? services = null)
+        Func<IGrainFactory, IPayloadReader>? payloads = null, Action<IServiceCollection>? services = null,
+        bool sharesSilo = false)
     {
-        SiloWorld silo = await SiloWorld.StartAsync(world);
+        Assert.False(sharesSilo && world is not null, "The shared silo has the default options.");
+        SiloWorld silo = await (sharesSilo ? SharedTestGateway.GetSiloAsync() : SiloWorld.StartAsync(world));
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         UnexpectedErrorLog mistakes = new();
         builder.Logging.AddProvider(mistakes);
@@ -130,7 +135,7 @@ internal sealed class TestGateway : IAsyncDisposable
         WebApplication app = builder.Build().UseOpSyncGateway();
         if (collectsMetrics) _ = app.Services.GetRequiredService<PrometheusScrape>();
         await app.StartAsync(Token);
-        return new TestGateway(silo, app, mistakes);
+        return new TestGateway(sharesSilo ? null : silo, app, mistakes);
     }
 
     public HttpClient NewClient((string Token, byte[] Hash)? token = null)
@@ -195,7 +200,7 @@ internal sealed class TestGateway : IAsyncDisposable
         Client.Dispose();
         await _app.StopAsync(CancellationToken.None);
         await _app.DisposeAsync();
-        await World.DisposeAsync();
+        if (_ownWorld is not null) await _ownWorld.DisposeAsync();
         Assert.True(_mistakes.All is [], string.Join('\n', _mistakes.All));
     }
 

@@ -123,7 +123,7 @@ public sealed class LiveTests
         FakeChainTip tip = new();
         tip.Grow(299, 303);
         tip.Reorganise(301, 304);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Heads.Over);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Heads.Over, sharesSilo: true);
         await using Subscriber subscriber = await Subscriber.OpenAsync(gateway, "/v1/events");
 
         await subscriber.UntilAsync("chain", c => c["unsafe"] is not null && c["lag"] is null && (string)c["state"]! == "live");

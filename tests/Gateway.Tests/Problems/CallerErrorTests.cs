@@ -160,7 +160,7 @@ public sealed class CallerErrorTests
     [Fact]
     public async Task Healthz_and_readyz_are_exempt_from_the_anonymous_rate_limit()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
+        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 }, sharesSilo: true);
         using HttpClient prober = gateway.NewClient();
         // concurrently, because the rate limiter uses the real clock
         HttpResponseMessage[] asked = await Task.WhenAll(

@@ -22,7 +22,7 @@ public sealed class RpcFairnessTests
     [Fact]
     public async Task Batch_of_a_thousand_calls_completes_even_above_the_callers_burst_limit()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { TokenRate = 400 });
+        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { TokenRate = 400 }, sharesSilo: true);
         string call =
             $$"""{"jsonrpc":"2.0","id":1000,"method":"eth_getBlockByHash","params":["{{TestChain.Right.HashAt(2)}}",false]}""";
 
@@ -36,7 +36,7 @@ public sealed class RpcFairnessTests
     public async Task Each_call_of_a_batch_counts_against_the_callers_rate_limit()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync(
-            new GatewayLimits { TokenRate = 1 }, rpc: new RpcLimits { BatchWaitMax = TimeSpan.Zero });
+            new GatewayLimits { TokenRate = 1 }, rpc: new RpcLimits { BatchWaitMax = TimeSpan.Zero }, sharesSilo: true);
         using HttpClient reader = gateway.NewClient(TestGateway.Reader);
 
         JsonArray answers = (await PostAsync(reader, $"[{string.Join(',', Enumerable.Repeat(Call, 50))}]")).AsArray();

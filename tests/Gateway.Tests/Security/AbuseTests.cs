@@ -123,7 +123,8 @@ public sealed class AbuseTests
     [Fact]
     public async Task Connections_above_the_limit_are_closed_and_existing_ones_keep_working()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { ConnectionsMax = 50 });
+        await using TestGateway gateway = await TestGateway.OpenAsync(
+            new GatewayLimits { ConnectionsMax = 50 }, sharesSilo: true);
         await gateway.GetAsync("/v1/status");   // its connection stays
         List<TcpClient> peers = [];
         int closed = 0;

@@ -22,7 +22,7 @@ public sealed class BrowserTests
     public async Task CORS_headers_are_sent_only_to_configured_origins_including_on_error_responses(
         string? named, string origin, string? allowed)
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync(cors: named is null ? null : [named]);
+        await using TestGateway gateway = await TestGateway.OpenAsync(cors: named is null ? null : [named], sharesSilo: true);
         using HttpClient anonymous = gateway.NewClient();
         using HttpRequestMessage preflight = new(HttpMethod.Options, Rpc)
         {

@@ -131,8 +131,9 @@ public sealed class ChainStreamTests
         FakeTime time = new();
         TaskCompletionSource<HeadsReport> report = new(TaskCreationOptions.RunContinuationsAsynchronously);
         IHeadGrain heads = StubProxy.Of<IHeadGrain>((_, _) => report.Task);
-        await using TestGateway gateway = await TestGateway.OpenAsync(time: time, grains: inner => StubProxy.Over(
-            inner, (method, _) => method.ReturnType == typeof(IHeadGrain) ? heads : null));
+        await using TestGateway gateway = await TestGateway.OpenAsync(
+            time: time, sharesSilo: true,
+            grains: inner => StubProxy.Over(inner, (method, _) => method.ReturnType == typeof(IHeadGrain) ? heads : null));
 
         Task<(StreamReader Lines, JsonNode Record)> reading = ReadUntilReasonAsync();
         await TestTime.UntilAsync(

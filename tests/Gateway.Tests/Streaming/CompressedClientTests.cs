@@ -16,7 +16,7 @@ public sealed class CompressedClientTests
     {
         FakeChainTip tip = new();
         tip.Grow(298, 299);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over, sharesSilo: true);
         using BreakableProxy proxy = new() { To = gateway.Address };
         using Redirect redirect = new(proxy.Near);
         using HttpClient http = new(redirect) { BaseAddress = new Uri("http://gateway.test") };

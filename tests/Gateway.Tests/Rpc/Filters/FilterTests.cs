@@ -42,7 +42,7 @@ public sealed class FilterTests
         FakeChainTip tip = new();
         tip.Grow(1, 1);
         await using TestGateway gateway =
-            await TestGateway.OpenAsync(grains: tip.Over, rpc: new RpcLimits { CallerFiltersMax = 1 });
+            await TestGateway.OpenAsync(grains: tip.Over, rpc: new RpcLimits { CallerFiltersMax = 1 }, sharesSilo: true);
         string filter = (string)(await ResultAsync(gateway, "eth_newBlockFilter"))!;
         Assert.Equal(-32005, (int)(await CallAsync(gateway, "eth_newBlockFilter"))["error"]!["code"]!);
 

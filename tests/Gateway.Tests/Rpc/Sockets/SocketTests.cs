@@ -52,7 +52,7 @@ public sealed class SocketTests
     {
         FakeChainTip tip = new();
         tip.Grow(290, 300);
-        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over, sharesSilo: true);
         using SocketClient client = await SocketClient.OpenAsync(gateway);
         string id = (string)(await client.CallAsync(Subscribe))["result"]!;
         Assert.Matches("^0x[0-9a-f]{32}$", id);
@@ -108,7 +108,8 @@ public sealed class SocketTests
     [Fact]
     public async Task Subscribe_returns_an_error_for_an_unsupported_type_above_the_limit_or_over_HTTP()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync(rpc: new RpcLimits { SubscriptionsMax = 1 });
+        await using TestGateway gateway = await TestGateway.OpenAsync(
+            rpc: new RpcLimits { SubscriptionsMax = 1 }, sharesSilo: true);
         using SocketClient client = await SocketClient.OpenAsync(gateway);
         JsonNode pending =
             (await client.CallAsync(
@@ -124,7 +125,8 @@ public sealed class SocketTests
     [Fact]
     public async Task Oversized_message_closes_the_connection_with_the_reason()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync(rpc: new RpcLimits { BodyBytesMax = 1_000 });
+        await using TestGateway gateway = await TestGateway.OpenAsync(
+            rpc: new RpcLimits { BodyBytesMax = 1_000 }, sharesSilo: true);
         using SocketClient client = await SocketClient.OpenAsync(gateway, token: TestGateway.Reader.Token);
         await client.SendAsync(new string(' ', 200_000));
         (WebSocketCloseStatus? status, string? why) = await client.CloseStatusAsync();
@@ -154,7 +156,8 @@ public sealed class SocketTests
     [Fact]
     public async Task WebSocket_requires_a_token_and_a_known_chain_and_enforces_scopes_and_a_per_caller_limit()
     {
-        await using TestGateway gateway = await TestGateway.OpenAsync(rpc: new RpcLimits { CallerSocketsMax = 1 });
+        await using TestGateway gateway = await TestGateway.OpenAsync(
+            rpc: new RpcLimits { CallerSocketsMax = 1 }, sharesSilo: true);
         Assert.Equal(HttpStatusCode.Unauthorized, await RefusalAsync(SocketClient.OpenAsync(gateway, token: null)));
         Assert.Equal(HttpStatusCode.NotFound, await RefusalAsync(SocketClient.OpenAsync(gateway, "/rpc/nowhere")));
         using SocketClient reader = await SocketClient.OpenAsync(gateway, token: TestGateway.Reader.Token);
@@ -169,7 +172,7 @@ public sealed class SocketTests
     public async Task Stopping_service_closes_WebSockets_with_the_reason()
     {
         SocketClient client;
-        await using (TestGateway gateway = await TestGateway.OpenAsync())
+        await using (TestGateway gateway = await TestGateway.OpenAsync(sharesSilo: true))
         {
             client = await SocketClient.OpenAsync(gateway);
             Task<(WebSocketCloseStatus? Status, string? Why)> end = client.CloseStatusAsync();
