@@ -45,7 +45,7 @@ public sealed class RunShortTests : Microsoft.Build.Utilities.Task, ICancelableT
     {
         Directory.CreateDirectory(ResultsDirectory);
         Queue<string> waiting = new(
-            First.Select(name => Assemblies.Single(a => Path.GetFileNameWithoutExtension(a) == name)).Union(Assemblies));
+            First.SelectMany(name => Assemblies.Where(a => Path.GetFileNameWithoutExtension(a) == name)).Union(Assemblies));
         Print($"Running the short tests of {waiting.Count} projects, {ProcessesMax} at a time.");
         try
         {
@@ -94,6 +94,7 @@ public sealed class RunShortTests : Microsoft.Build.Utilities.Task, ICancelableT
     {
         _running.Remove(test);
         string[] problems = [.. test.FindProblems()];
+        if (test.HasAborted) Print(test.LastOutput);
         test.Dispose();
         Print($"{(problems.Length == 0 ? "Passed!" : "Failed!")}  - {test.Summary} - {test.Name}");
         foreach (string problem in problems) Log.LogError("{0}", problem);
@@ -116,17 +117,21 @@ public sealed class RunShortTests : Microsoft.Build.Utilities.Task, ICancelableT
     /// <summary>One project's executable, and what its output has reported so far.</summary>
     private sealed class TestProcess : IDisposable
     {
+        private const int LastLinesMax = 200;
+
         private static readonly Regex TestEvent = new(@"    (\S.*) \[(STARTING|FINISHED|FAIL|SKIP)\]( Time: \S+)?$");
-        private static readonly Regex Heading = new(@"^  (Discovering|Discovered|Starting|Finished): |^=== TEST |  Total: \d+");
+        private static readonly Regex OtherFailure = new(@"^    \[(FATAL ERROR|Test .*Cleanup Failure)");
 
         private readonly Process _process;
         private readonly Stopwatch _elapsed = Stopwatch.StartNew();
         private readonly Stopwatch _silence = Stopwatch.StartNew();
         private readonly List<string> _unfinished = [];
         private readonly List<string> _failed = [];
+        private readonly Queue<string> _lastLines = new();
         private int _skipped;
         private int _openStreams = 2;
         private bool _hasTotal;
+        private bool _isInReport;
 
         /// <param name="name">The project's name.</param>
         /// <param name="start">The command.</param>
@@ -151,6 +156,12 @@ public sealed class RunShortTests : Microsoft.Build.Utilities.Task, ICancelableT
 
         public bool HasEnded => _openStreams == 0 && _process.HasExited;
 
+        /// <summary>Whether the process hangs, crashed, or failed without a failed test.</summary>
+        public bool HasAborted => !HasEnded || !_hasTotal || (_process.ExitCode != 0 && _failed.Count == 0);
+
+        /// <summary>The last lines that were not shown. Most come from the commands that tests run.</summary>
+        public string LastOutput => string.Join(Environment.NewLine, _lastLines);
+
         public TimeSpan Silence => _silence.Elapsed;
 
         /// <summary>The result in VSTest's format, which <c>.ci/run</c> reads.</summary>
@@ -170,6 +181,10 @@ public sealed class RunShortTests : Microsoft.Build.Utilities.Task, ICancelableT
 
             Match match = TestEvent.Match(line);
             string test = match.Groups[1].Value;
+
+            // The report of a failed or skipped test continues with lines that are indented further.
+            _isInReport = match.Groups[2].Value is "FAIL" or "SKIP" || OtherFailure.IsMatch(line)
+                || (_isInReport && line.StartsWith("      ", StringComparison.Ordinal));
             switch (match.Groups[2].Value)
             {
                 case "STARTING":
@@ -187,7 +202,10 @@ public sealed class RunShortTests : Microsoft.Build.Utilities.Task, ICancelableT
                     return line;
                 default:
                     _hasTotal |= line.Contains($"{Name}  Total: ");
-                    return Heading.IsMatch(line) ? null : line;
+                    if (_isInReport) return line;
+                    _lastLines.Enqueue(line);
+                    if (_lastLines.Count > LastLinesMax) _lastLines.Dequeue();
+                    return null;
             }
         }
 
@@ -201,7 +219,7 @@ public sealed class RunShortTests : Microsoft.Build.Utilities.Task, ICancelableT
                 yield return $"{Name} was killed after {HangTimeout.TotalMinutes} silent minutes. Running tests: {running}.";
             else if (!_hasTotal)
                 yield return $"{Name} crashed with exit code {_process.ExitCode}. Running tests: {running}.";
-            else if (_process.ExitCode != 0 && _failed.Count == 0)
+            else if (HasAborted)
                 yield return $"{Name} failed outside its tests, with exit code {_process.ExitCode}. See its output above.";
             else if (Finished == 0)
                 yield return $"{Name} has no short test. Add it to LongTestFolder in Directory.Solution.targets.";
