@@ -12,6 +12,9 @@ internal enum Part
     /// <summary>Silos, gateways and PostgreSQL.</summary>
     Cluster,
 
+    /// <summary>Further seeds of the simulations.</summary>
+    Simulation,
+
     /// <summary>The dashboard in a browser.</summary>
     Dashboard,
 

@@ -18,7 +18,7 @@ public sealed class FleetSourceTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     public async Task Replica_catches_up_from_the_fleet_also_after_a_restart_and_a_lost_gossip_message()
     {

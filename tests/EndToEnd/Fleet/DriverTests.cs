@@ -61,7 +61,7 @@ public sealed class DriverTests : IDisposable
     }
 
     /// <summary>The service reserves disk space for this case.</summary>
-    [Long]
+    [Full(Part.Program)]
     [Fact]
     [InProcess]
     public async Task Client_gets_new_blocks_after_another_program_has_filled_the_disk()

@@ -9,7 +9,7 @@ using Xunit;
 namespace OpSync.Gateway.Rpc.Tests.Logs;
 
 /// <summary>A log consumer eventually holds exactly the canonical logs, regardless of outages.</summary>
-[Long]
+[Full(Part.Interop)]
 public sealed class LogCatchUpTests : IAsyncDisposable
 {
     private const ulong Last = 900;

@@ -311,7 +311,7 @@ public sealed class WholeServiceTests
     public void Service_preset_keeps_the_guarantees_whatever_the_seed() => AssertNone(SeedRun.Play(usual: 10, RunSeed));
 
     /// <summary>On a busy machine, all 40 seeds in one test would exceed the timeout for a hung test.</summary>
-    [Long]
+    [Full(Part.Simulation)]
     [Theory]
     [InlineData(10)]
     [InlineData(20)]
