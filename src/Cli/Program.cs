@@ -48,6 +48,7 @@ public static class Program
             AlertsCommand.Create(),
             HealthCommand.Create(),
             RangesCommand.Create(),
+            AnchorsCommand.Create(),
             PeersCommand.Create(),
             NodesCommand.Create(),
             BlocksCommand.Create(),

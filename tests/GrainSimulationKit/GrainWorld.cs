@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -91,6 +92,12 @@ internal sealed class GrainWorld
     public ulong? ForkMissingFrom { get; private set; }
 
     public bool IsDiskFull { get; set; }
+
+    /// <summary>The caller quota of all chains in bytes; null for none.</summary>
+    public long? CallerQuota { get; set; }
+
+    /// <summary>The anchors that the configuration lists. They are not posted.</summary>
+    public BlockId[] ConfiguredAnchors { get; set; } = [];
 
     /// <inheritdoc cref="WorldPlan.CommitTime"/>
     public TimeSpan CommitTime { get; set; }

@@ -21,6 +21,10 @@ internal sealed class SimChains(GrainWorld world) : IBlockStores, IHeadSourcePol
 
     public RetentionPolicy? ReceiptRetentionOf(ulong chainId) => world.Plan.Receipts;
 
+    public long? CallerQuotaOf(ulong chainId) => world.CallerQuota;
+
+    public IEnumerable<BlockId> AnchorsOf(ulong chainId) => world.ConfiguredAnchors;
+
     public ChainSpec? SpecOf(ulong chainId) => ChainIds.Contains(chainId) ? world.Plan.Chain(chainId).Spec : null;
 
     (ChainSpec Spec, FollowOptions Following)? IHeadSourcePoller.Find(ulong chainId) =>

@@ -263,7 +263,7 @@ internal sealed class SiloWorld : IAsyncDisposable
             [
                 new ServedChain(Rules, Store)
                 {
-                    Options = new() { Following = Following, Retention = _options.Keep },
+                    Options = new() { Following = Following, Retention = _options.Keep, CallerQuota = _options.CallerQuota },
                     Tries = _directory is not null ? StateTries.In(_directory)
                         : _database is not null ? StateTries.In(_database, Identity) : null,
                 },
@@ -311,6 +311,9 @@ internal sealed record WorldOptions
 
     /// <summary>Parses the block retention policy. Null retains all blocks.</summary>
     public RetentionPolicy? Keep { get; init; }
+
+    /// <summary>The caller quota in bytes; null for none.</summary>
+    public long? CallerQuota { get; init; }
 
     /// <summary>The database to use; null for a data directory.</summary>
     public PostgresOptions? Postgres { get; init; }

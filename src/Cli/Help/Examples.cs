@@ -60,6 +60,7 @@ internal static class Examples
         ],
         ["serve"] = ["opsync serve --listen /ip4/0.0.0.0/tcp/9223"],
         ["ranges"] = ["opsync ranges", "opsync ranges show 10-0192f0a1b2", "opsync ranges watch 10-0192f0a1b2"],
+        ["anchors"] = ["opsync anchors", "opsync anchors withdraw 109279679 --chain op-mainnet"],
         ["peers"] = ["opsync peers", "opsync peers show 16Uiu2HAm26wE", "opsync peers block 198.51.100.0/24"],
         ["peers add"] = ["opsync peers add /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR"],
         ["nodes"] =

@@ -18,7 +18,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
         ("Get started", ["demo", "init", "up"]),
         ("Stream blocks to programs", ["stream", "streams", "token"]),
         ("Run a cluster", ["silo", "gateway", "migrate", "key"]),
-        ("Download and serve blocks", ["sync", "ranges", "peers", "blocks", "serve"]),
+        ("Download and serve blocks", ["sync", "ranges", "anchors", "peers", "blocks", "serve"]),
         ("Keep nodes at the tip", ["nodes", "sidecar"]),
         ("Monitor", ["status", "doctor", "incidents", "alerts", "health"]),
         ("Configure and maintain", ["config", "chains", "backup", "restore", "upgrade-check"]),

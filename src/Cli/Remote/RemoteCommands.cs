@@ -161,6 +161,17 @@ internal sealed class RemoteCommands<T>(
         GatewayClient client, string? chain, CancellationToken cancellationToken, string others = "") =>
         (await JoinPagesAsync(client, chain, others, cancellationToken)).Items;
 
+    /// <summary>Fetches and prints all pages of the collection.</summary>
+    /// <param name="others">An additional query filter, or empty.</param>
+    public async Task PrintAllAsync(
+        GatewayClient client, string? chain, string others, bool isJson, CancellationToken cancellationToken)
+    {
+        PageJson<T> all = await JoinPagesAsync(client, chain, others, cancellationToken);
+        if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(all), CancellationToken.None);
+        else if (all.Items.Length > 0 || Terminal.Width is null) print(all.Items);
+        else Terminal.WriteError($"No {resourceName}s found.");
+    }
+
     private async Task<PageJson<T>> JoinPagesAsync(
         GatewayClient client, string? chain, string others, CancellationToken cancellationToken)
     {
@@ -213,10 +224,7 @@ internal sealed class RemoteCommands<T>(
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             string others = Others is { } o && parsed.GetValue(o.Flag) ? o.Filter : "";
-            PageJson<T> all = await JoinPagesAsync(client, hasChains ? parsed.GetValue(_chain) : null, others, cancellationToken);
-            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(all), CancellationToken.None);
-            else if (all.Items.Length > 0 || Terminal.Width is null) print(all.Items);
-            else Terminal.WriteError($"No {resourceName}s found.");
+            await PrintAllAsync(client, hasChains ? parsed.GetValue(_chain) : null, others, isJson, cancellationToken);
         });
     }
 }

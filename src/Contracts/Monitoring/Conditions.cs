@@ -366,6 +366,10 @@ public static class Conditions
         "Set a retention limit with --keep, free space with 'opsync blocks prune --gateway URL --below N', or enlarge the disk.")
     { CriticalWhen = "less than a day is left" });
 
+    public static readonly Condition CallerQuotaUsed = Add(new(
+        "callerQuotaUsed", Notice, "Callers and peers have added as much to the database as they may without a retention.",
+        "Set chains[].keep to a retention that the database's disk can hold, or to 'all'."));
+
     public static readonly Condition PruningPending = Add(new(
         "pruningPending", Warning, "A changed retention policy will delete many blocks or receipts within 10 minutes.",
         "If that is unintended, correct the setting now. To delete blocks immediately, run "

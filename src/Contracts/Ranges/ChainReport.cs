@@ -53,6 +53,9 @@ public sealed record ChainReport(
     /// <summary>The recent failures of posted ranges that still matter to their owners, oldest first.</summary>
     [Id(40)] public FailedRangeReport[] FailedRanges { get; init; } = [];
 
+    /// <summary>Human-readable reason why callers' fetches are refused; null unless the caller quota is used up.</summary>
+    [Id(60)] public string? QuotaRefusal { get; init; }
+
     /// <summary>Open internal ranges, except the chunks of streams.</summary>
     public string[] InternalRangeIds =>
         [.. Ranges.Where(static r => r.Kind.Rules.Listing == RangeListing.Own).Select(static r => r.Id)];

@@ -14,6 +14,9 @@ public sealed record ChunkDemand(
 
     /// <summary>The stream also accepts an anchor that stored blocks link to one of these.</summary>
     [Id(4)] public BlockId[] Heads { get; init; } = [];
+
+    /// <summary>True if the caller lacks the scope admin, so that the caller quota applies.</summary>
+    [Id(5)] public bool IsUnderQuota { get; init; }
 }
 
 /// <summary>Consecutive blocks that a stream needs.</summary>
@@ -42,4 +45,7 @@ public enum ChunkState : byte
 
     /// <summary>The source's anchor conflicts with the canonical chain, or with the blocks that peers serve.</summary>
     Conflict = 3,
+
+    /// <summary>The blocks would have to be fetched, and the caller quota is used up.</summary>
+    OverQuota = 4,
 }

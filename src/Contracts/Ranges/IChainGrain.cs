@@ -148,7 +148,11 @@ public sealed record RangePostResult(
 /// <param name="Accepted">True if the block is an anchor of the chain.</param>
 /// <param name="Conflict">Hash of the different anchor or stored block that prevails at that height, if any.</param>
 [GenerateSerializer, Immutable, Alias("opsync.anchor-posted")]
-public sealed record AnchorPostResult([property: Id(0)] bool Accepted, [property: Id(1)] Hash32? Conflict);
+public sealed record AnchorPostResult([property: Id(0)] bool Accepted, [property: Id(1)] Hash32? Conflict)
+{
+    /// <summary>Human-readable reason why no block can exist at that height yet, or null.</summary>
+    [Id(2)] public string? HeightProblem { get; init; }
+}
 
 /// <summary>The silos that serve a chain, or did.</summary>
 /// <param name="PeerIds">Their libp2p identities in base58, the newest last.</param>

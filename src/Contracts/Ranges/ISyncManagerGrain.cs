@@ -52,6 +52,9 @@ public sealed record TargetPost(
     /// owner.
     /// </summary>
     [Id(6)] public string? Caller { get; init; }
+
+    /// <inheritdoc cref="RangePost.IsAdministrator"/>
+    [Id(7)] public bool IsAdministrator { get; init; }
 }
 
 /// <summary>Result of a <see cref="TargetPost"/>.</summary>

@@ -12,8 +12,8 @@ namespace OpSync.Contracts.Ranges;
 public interface ISyncRangeGrain : IGrainWithStringKey
 {
     /// <summary>
-    /// Persists the target, then starts. Idempotent for the same target. If the anchor differs, the range continues with the new
-    /// anchor.
+    /// Persists the target, then starts. Idempotent for the same target. If the anchor or the last height differs, the range
+    /// continues with the new ones.
     /// </summary>
     [Alias("start")]
     Task<RangeReport> Start(StartRangeRequest request);
@@ -144,7 +144,7 @@ public sealed record RangeContext(
     /// <summary>The value for <see cref="RangeReport.PostedBy"/>; null to keep the previous one.</summary>
     [Id(50)] public string[]? PostedBy { get; init; }
 
-    /// <summary>Why the range must send no requests until more disk space is free; null if it may send them.</summary>
+    /// <summary>Why the range must send no requests for now, such as a lack of disk space; null if it may send them.</summary>
     [Id(51)] public string? DiskWait { get; init; }
 
     /// <summary>Why the range that must fetch this range's next block is stalled; null if there is none, or it is not.</summary>

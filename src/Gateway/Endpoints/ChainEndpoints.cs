@@ -37,6 +37,13 @@ internal static class ChainEndpoints
             .RequireAuthorization(Policies.Admin).AddEndpointFilter<IdempotencyFilter>()
             .Produces<AnchorJson>(StatusCodes.Status201Created).WithProblems(400, 404, 409, 422)
             .WithName("postAnchor").WithSummary("Adds a trusted block. The default rank is 'configured'.");
+        group.MapDelete("/{chain}/anchors/{number}", WithdrawAnchorAsync).RequireAuthorization(Policies.Admin)
+            .Produces(StatusCodes.Status204NoContent).WithProblems(400, 404, 409)
+            .WithName("withdrawAnchor").WithSummary("Withdraws the anchor at a height. No block is deleted.")
+            .WithDescription(
+                "Blocks lose the rank that the anchor gave them, unless they are finalized. "
+                    + "A range for which OpSync selected the anchor continues with another, if there is one. "
+                    + "The anchor's other ranges end as anchorMismatch.");
     }
 
     /// <summary>Lists chains in configuration order. Returns all of them unless a limit is given.</summary>
@@ -115,6 +122,7 @@ internal static class ChainEndpoints
         AnchorPostResult posted = await grains.GetChain(found.ChainId).PostAnchor(new Anchor(block, rank));
         if (posted.Accepted)
             return TypedResults.Created($"/v1/chains/{found.ChainId}/anchors", body with { Hash = hash.ToString() });
+        if (posted.HeightProblem is { } early) return Problem.Refused("anchor-refused", early);
         return posted.Conflict is { } other
             ? Problem.Conflict(
                 "anchor-conflict",
@@ -122,6 +130,23 @@ internal static class ChainEndpoints
                     + "Check that the number and the hash are of the same block of this chain.")
             : Problem.Refused(
                 "anchors-full", "The anchor limit is reached, and all existing anchors outrank this one or are above it.");
+    }
+
+    private static async Task<IResult> WithdrawAnchorAsync(string chain, ulong number, GatewayChains chains, IGrainFactory grains)
+    {
+        if (chains.Find(chain) is not { } found) return NoChain(chain);
+        return await grains.GetChainStore(found.ChainId).WithdrawAnchor(number) switch
+        {
+            AnchorWithdrawalResult.Withdrawn => TypedResults.NoContent(),
+            AnchorWithdrawalResult.NotFound => Problem.NotFound("no-such-anchor", $"No anchor found at height {number}."),
+            AnchorWithdrawalResult.SourceHead => Problem.Conflict(
+                "anchor-retained",
+                $"Cannot withdraw the anchor {number}, because it is a head of the trusted source. Check chains[].source."),
+            AnchorWithdrawalResult.Configured => Problem.Conflict(
+                "anchor-retained",
+                $"Cannot withdraw the anchor {number}, because the configuration lists it. Remove it from chains[].anchors, and "
+                    + "then withdraw it."),
+        };
     }
 
     /// <summary>Returns an error if a block is incompatible with the chain's genesis, otherwise null.</summary>

@@ -43,6 +43,7 @@ internal static class StateEndpoints
         if (block is null && body.Block != "safe")
             return Problem.Bad("bad-block", "block must be safe, or NUMBER:HASH with 0x and 64 hex digits.");
 
+        StateCallContext.IsUnderQuota = !Caller.May(context.User, Policies.Admin);
         StateSyncPostResult posted = await grains.GetStateSync(found.ChainId).Post(block, Caller.NameOf(context));
         views.Invalidate(found.ChainId);
         if (posted.Report is { } report)

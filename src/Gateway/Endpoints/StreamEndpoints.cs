@@ -62,6 +62,7 @@ internal static class StreamEndpoints
         {
             Caller = Caller.NameOf(context),
             MayFetch = Caller.May(context.User, Policies.Stream) || Caller.May(context.User, Policies.Sync),
+            IsAdministrator = Caller.May(context.User, Policies.Admin),
             Includes = includes,
             NeedsHeaders = blockFormat == BlockFormat.Header || includes.NeedsReceipts,
         };

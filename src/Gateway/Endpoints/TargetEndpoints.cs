@@ -75,6 +75,7 @@ internal static class TargetEndpoints
         TargetPost post = new(hash, head?.Id.Number ?? body.Number, rank, body.First, body.Source, body.Deadline)
         {
             Caller = Caller.NameOf(context),
+            IsAdministrator = Caller.May(context.User, Policies.Admin),
         };
         TargetPostResult posted = await grains.GetSyncManager(found.ChainId).Post(post);
         return posted.Report is { } report

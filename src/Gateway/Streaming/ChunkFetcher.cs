@@ -38,9 +38,15 @@ internal sealed class ChunkFetcher(
 
         if (_isClosed) return StreamProblems.Stopping;   // a request after the release would renew the lease
         _hasChunks = true;
-        ChunkStatus status = await RequestAsync(
-            new ChunkDemand(streamId, query.Caller, Plan.Chunks) { AnchorRanks = Plan.AnchorRanks, Heads = bounds.Heads });
-        if (status.State != ChunkState.Conflict || !bounds.MayBeReplaced(wanted)) return Plan.Apply(status);
+        ChunkStatus status = await RequestAsync(new ChunkDemand(streamId, query.Caller, Plan.Chunks)
+        {
+            AnchorRanks = Plan.AnchorRanks,
+            Heads = bounds.Heads,
+            IsUnderQuota = !query.IsAdministrator,
+        });
+        bool isLeftToBackfill = (status.State == ChunkState.Conflict && bounds.MayBeReplaced(wanted))
+            || (status.State == ChunkState.OverQuota && bounds.IsFollowed(wanted));
+        if (!isLeftToBackfill) return Plan.Apply(status);
 
         Plan.Clear();
         return AwaitBackfill(wanted, bounds);

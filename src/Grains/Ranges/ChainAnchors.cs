@@ -2,6 +2,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Sync.Ranges;
 using OpSync.Sync.Storing;
+using FormerRank = OpSync.Grains.Ranges.ChainDocument.FormerRank;
 
 namespace OpSync.Grains.Ranges;
 
@@ -50,7 +51,9 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     /// <summary>Adds or confirms an anchor, or rejects it as conflicting. The caller persists the document.</summary>
     /// <param name="isHead">True for a head of the trusted source, which replaces the previous head of the same rank.</param>
     /// <param name="conflict">The conflict, if a different hash was known.</param>
-    public AnchorPostResult Post(Anchor anchor, string source, bool isHead, out HashConflict? conflict)
+    /// <param name="formerRanks">The result of <see cref="FindFormerRanksAsync"/>; null for a head.</param>
+    public AnchorPostResult Post(
+        Anchor anchor, string source, bool isHead, List<FormerRank>? formerRanks, out HashConflict? conflict)
     {
         // An L1 reorg can revert a safe head, but never a finalized one.
         if (isHead && anchor.Rank < TrustRank.Finalized && document.Anchors.Exists(
@@ -76,9 +79,69 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         [
             .. _set.Anchors.Select(a => before.Find(b => b.ToAnchor() == a)
                 ?? new ChainDocument.AnchorEntry { Number = a.Number, Hash = a.Hash, Rank = a.Rank,
-                    IsHead = isHead && a == anchor }),
+                    IsHead = isHead && a == anchor, FormerRanks = formerRanks }),
         ];
         return new AnchorPostResult(true, null);
+    }
+
+    /// <summary>Returns the ranks that stored blocks have without an operator's anchor, for its withdrawal.</summary>
+    public async Task<List<FormerRank>?> FindFormerRanksAsync(Anchor anchor)
+    {
+        if (FindOperatorAnchor(anchor.Number) is { } same && same.Hash == anchor.Hash) return same.FormerRanks;
+        if (store is null) return null;
+        List<FormerRank> former = [];
+        foreach (TrustRank rank in (TrustRank[])[TrustRank.Signed, TrustRank.Configured, TrustRank.Safe])
+        {
+            if (await store.GetRunsAsync(new BlockRange(0, anchor.Number), rank, CancellationToken.None) is [.., var run])
+                former.Add(new FormerRank(run.Range.Last, run.LastHash, rank));
+        }
+
+        return former;
+    }
+
+    /// <summary>Moves an operator's anchor to the withdrawn ones. The caller persists the document.</summary>
+    /// <param name="configured">The anchors in the configuration.</param>
+    public async Task<AnchorWithdrawalResult> WithdrawAsync(ulong number, IEnumerable<BlockId> configured)
+    {
+        if (FindOperatorAnchor(number) is not { } entry)
+        {
+            if (At(number) is not null) return AnchorWithdrawalResult.SourceHead;
+            bool isRepeated = document.Withdrawn?.Exists(a => a.Number == number) == true;
+            return isRepeated ? AnchorWithdrawalResult.Withdrawn : AnchorWithdrawalResult.NotFound;
+        }
+
+        if (configured.Contains(entry.ToAnchor().Block)) return AnchorWithdrawalResult.Configured;
+        await StopWalkAsync();
+        Remove(entry);
+        document.Withdrawn = [.. document.Withdrawn ?? [], entry];
+        return AnchorWithdrawalResult.Withdrawn;
+    }
+
+    /// <summary>Called when a withdrawal has lowered ranks from a height. A walk may have raised them just before.</summary>
+    public void OnLowered(ulong first)
+    {
+        _raiseAgain = true;
+        foreach (ChainDocument.AnchorEntry anchor in document.Anchors)
+        {
+            if (anchor.Number >= first && anchor.Rank < TrustRank.Finalized) anchor.Raised = false;
+        }
+    }
+
+    /// <summary>Forgets a withdrawn anchor, and that later anchors have found the ranks that it gave.</summary>
+    public void Forget(ChainDocument.AnchorEntry withdrawn)
+    {
+        List<ChainDocument.AnchorEntry> pending = document.Withdrawn!.FindAll(a => a != withdrawn);
+        document.Withdrawn = pending.Count > 0 ? pending : null;
+        if (withdrawn.FormerRanks is not { } former) return;
+        foreach (ChainDocument.AnchorEntry other in document.Anchors.Concat(pending))
+            other.FormerRanks = other.FormerRanks?.Select(Revert).OfType<FormerRank>().ToList();
+
+        FormerRank? Revert(FormerRank found)
+        {
+            FormerRank? before = former.Find(s => s.Rank == found.Rank);
+            bool isGiven = found.Rank <= withdrawn.Rank && found.Number <= withdrawn.Number;
+            return isGiven && (before is null || before.Number < found.Number) ? before : found;
+        }
     }
 
     /// <summary>
@@ -153,12 +216,7 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         if (first > range.Last) return false;
         range = new BlockRange(first, range.Last);
 
-        // Cancel any running walk, which would raise the ranks again.
-        await _raiseStop.CancelAsync();
-        await _raised.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        _raising = null;
-        _raised = Task.CompletedTask;
-        _raiseStop = new CancellationTokenSource();
+        await StopWalkAsync();
         List<ChainDocument.AnchorEntry> removed = [];
         foreach (ChainDocument.AnchorEntry anchor in document.Anchors)
         {
@@ -250,6 +308,16 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     private void Remove(ChainDocument.AnchorEntry entry)
     {
         if (document.Anchors.Remove(entry)) _set.Remove(entry.Number);
+    }
+
+    /// <summary>Cancels any running walk, which would raise lowered ranks again.</summary>
+    private async Task StopWalkAsync()
+    {
+        await _raiseStop.CancelAsync();
+        await _raised.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        _raising = null;
+        _raised = Task.CompletedTask;
+        _raiseStop = new CancellationTokenSource();
     }
 
     private async Task RaiseAsync(Anchor anchor, ulong lowest, CancellationToken stop)

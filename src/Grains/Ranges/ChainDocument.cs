@@ -17,6 +17,9 @@ internal sealed class ChainDocument : IDocument
 
     public List<AnchorEntry> Anchors { get; set; } = [];
 
+    /// <summary>Withdrawn anchors whose ranks are not lowered yet; null if there are none.</summary>
+    public List<AnchorEntry>? Withdrawn { get; set; }
+
     public List<RangeEntry> Ranges { get; set; } = [];
 
     public List<string> Peers { get; set; } = [];
@@ -56,6 +59,12 @@ internal sealed class ChainDocument : IDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ChunkBacklog? UnprunedChunks { get; set; }
 
+    /// <summary>The blocks that count toward the caller quota; null if there are none.</summary>
+    public List<CallerSpan>? CallerSpans { get; set; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long CallerStateBytes { get; set; }
+
     /// <summary>Returns the core's part of the document.</summary>
     public ChainState ToState() => new()
     {
@@ -67,6 +76,8 @@ internal sealed class ChainDocument : IDocument
         ReadDelay = DelayedPruning,
         PruningBelow = PruningBelow,
         UnprunedChunks = UnprunedChunks,
+        CallerSpans = [.. CallerSpans ?? []],
+        CallerStateBytes = CallerStateBytes,
     };
 
     /// <summary>Replaces the core's part of the document.</summary>
@@ -80,6 +91,8 @@ internal sealed class ChainDocument : IDocument
         DelayedPruning = state.ReadDelay;
         PruningBelow = state.PruningBelow;
         UnprunedChunks = state.UnprunedChunks;
+        CallerSpans = state.CallerSpans.Count > 0 ? [.. state.CallerSpans] : null;
+        CallerStateBytes = state.CallerStateBytes;
     }
 
     public sealed class AnchorEntry
@@ -97,8 +110,13 @@ internal sealed class ChainDocument : IDocument
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool IsHead { get; set; }
 
+        /// <summary>The highest block up to the anchor's height that had each rank before its post; null if unknown.</summary>
+        public List<FormerRank>? FormerRanks { get; set; }
+
         public Anchor ToAnchor() => new(Number, Hash, Rank);
     }
+
+    public sealed record FormerRank(ulong Number, Hash32 Hash, TrustRank Rank);
 
     /// <summary>The stored form of an <see cref="OpenRange"/>, which describes the members.</summary>
     public sealed class RangeEntry
@@ -119,6 +137,15 @@ internal sealed class ChainDocument : IDocument
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool IsConfirmed { get; set; }
 
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsToHead { get; set; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsAnchorWithdrawn { get; set; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public long CountedBytes { get; set; }
+
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         [JsonPropertyName("Wish")]
         public string? Purpose { get; set; }
@@ -134,6 +161,9 @@ internal sealed class ChainDocument : IDocument
             PausedBy = range.PausedBy,
             AwaitsPruning = range.AwaitsPruning,
             IsConfirmed = range.IsConfirmed,
+            IsToHead = range.IsToHead,
+            IsAnchorWithdrawn = range.IsAnchorWithdrawn,
+            CountedBytes = range.CountedBytes,
             Purpose = range.Purpose,
             Target = new RangeDocument
             {
@@ -159,6 +189,9 @@ internal sealed class ChainDocument : IDocument
             PausedBy = PausedBy,
             AwaitsPruning = AwaitsPruning,
             IsConfirmed = IsConfirmed,
+            IsToHead = IsToHead,
+            IsAnchorWithdrawn = IsAnchorWithdrawn,
+            CountedBytes = CountedBytes,
             Deadline = Target.Deadline,
             Began = Target.Began,
         };

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -18,7 +19,7 @@ internal sealed class ChainGrain(
     NextRangeId nextId,
     TimeProvider time,
     ILogger<ChainGrain> log)
-    : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IRemindable
+    : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IChainStoreGrain, IRemindable
 {
     /// <summary>Maximum number of recorded silos; the one that joined first is evicted first.</summary>
     private const int SilosMax = 256;
@@ -34,6 +35,8 @@ internal sealed class ChainGrain(
 
     private ChainCore _core = null!;   // set on activation, once the state is loaded
     private ChainAnchors _anchors = null!;
+    private AnchorWithdrawer _withdrawer = null!;
+    private CallerQuotaMonitor _quota = null!;
     private ChainPeers _peers = null!;
     private RangeOpener _opener = null!;
     private RangeCommander _ranges = null!;
@@ -54,6 +57,9 @@ internal sealed class ChainGrain(
     {
         _core = new ChainCore(Document.ToState(), Now);
         _anchors = new ChainAnchors(Document, stores.Find(ChainId));
+        _withdrawer = new AnchorWithdrawer(Document, _core, _anchors, stores.Find(ChainId), CommitAsync, time);
+        _quota = new CallerQuotaMonitor(ChainId, _core, stores, CommitAsync, time);
+        _quota.ApplyLimit();
         _peers = new ChainPeers(Document, time);
         _opener = new RangeOpener(ChainId, _core, _anchors, stores, nextId, CommitAsync, time, log);
         _ranges = new RangeCommander(ChainId, _core, _peers, GrainFactory, stores, Epoch);
@@ -152,6 +158,45 @@ internal sealed class ChainGrain(
         await RaiseAsync();
     }
 
+    /// <remarks>Waits briefly, so that the ranks are usually lowered when the command returns.</remarks>
+    public async Task<AnchorWithdrawalResult> WithdrawAnchor(ulong number)
+    {
+        AnchorWithdrawalResult result = await _anchors.WithdrawAsync(number, stores.AnchorsOf(ChainId));
+        if (result != AnchorWithdrawalResult.Withdrawn) return result;
+        await SaveAsync();
+
+        // The withdrawn anchor has kept out the configuration's, if the operator has corrected its hash there.
+        foreach (BlockId listed in stores.AnchorsOf(ChainId).Where(b => b.Number == number))
+            await PostAnchor(new Anchor(listed, TrustRank.Configured));
+        await _withdrawer.ContinueAsync(LogStoreFailure).WaitAtMostAsync(WalkTimeout, time);
+        return result;
+    }
+
+    public async Task<bool> AdmitBlock(ulong number, int bytes)
+    {
+        if (_core.Quota.Refusal is not null) return false;
+        ChainDecision decision = new();
+        _core.Quota.Add(new BlockRange(number, number), bytes, decision);
+        await CommitAsync(decision);
+        return true;
+    }
+
+    public async Task<string?> AdmitState(long bytes)
+    {
+        if (_core.Quota.Refusal is { } refusal) return refusal;
+        ChainDecision decision = new();
+        _core.Quota.SetStateBytes(_core.State.CallerStateBytes + bytes, decision);
+        await CommitAsync(decision);
+        return null;
+    }
+
+    public Task ReleaseStates()
+    {
+        ChainDecision decision = new();
+        _core.Quota.SetStateBytes(0, decision);
+        return CommitAsync(decision);
+    }
+
     public async Task<SiloList> JoinSilo(string peerId)
     {
         if (!Document.Silos.Contains(peerId))
@@ -212,6 +257,7 @@ internal sealed class ChainGrain(
         GossipOnlyPeerIds = [.. _peers.GossipOnly],
         NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
         FetchedBlocks = _core.Fetched.ByOwner.ToDictionary(),
+        QuotaRefusal = _core.Quota.Refusal,
         OpenStreams = _core.Streams.All.Count,
         StreamWaits = _chunks.ListWaits(),
         StreamBlocksPerSecond = _core.Chunks.Rate.Measure(Now.Steady),
@@ -220,6 +266,9 @@ internal sealed class ChainGrain(
     private async Task<AnchorPostResult> PostAsync(Anchor anchor, string source, bool isHead)
     {
         if (!anchor.IsChainRank || !Enum.IsDefined(anchor.Rank)) return new AnchorPostResult(false, null);
+
+        if (!isHead && await _opener.Resolver.CheckHeightAsync(anchor.Number) is { } early)
+            return new AnchorPostResult(false, null) { HeightProblem = early };
 
         // Fork choice has already compared a head with the stored chain.
         if (!isHead && await _anchors.FindRefutationAsync(anchor) is { } stored)
@@ -230,8 +279,9 @@ internal sealed class ChainGrain(
             return new AnchorPostResult(false, stored);
         }
 
+        List<ChainDocument.FormerRank>? formerRanks = isHead ? null : await _anchors.FindFormerRanksAsync(anchor);
         await _anchors.RemoveWrongRivalAsync(anchor);
-        AnchorPostResult posted = _anchors.Post(anchor, source, isHead, out HashConflict? conflict);
+        AnchorPostResult posted = _anchors.Post(anchor, source, isHead, formerRanks, out HashConflict? conflict);
         if (conflict is { } found) Log.HashConflictFound(log, "-", found.Number, found.Expected, found.Source, found.Found);
         if (!posted.Accepted) return posted;
         await SaveAsync();
@@ -241,14 +291,17 @@ internal sealed class ChainGrain(
 
     private async Task RaiseAsync()
     {
-        if (_anchors.Raise(e => SharedLog.CallFailed(log, "store", e))) await SaveAsync();
+        if (_anchors.Raise(LogStoreFailure)) await SaveAsync();
     }
+
+    private void LogStoreFailure(Exception failure) => SharedLog.CallFailed(log, "store", failure);
 
     private async Task ReviewAsync()
     {
         await ConfirmEpochAsync();
         ChainDecision decision = new();
         await LogFailureAsync("store", _opener.CheckFailureAsync(decision));
+        _ = _withdrawer.ContinueAsync(LogStoreFailure);
         _core.Review(Now, decision);
         await PollAsync(_core.State.Ranges.FindAll(static r => r.Kind != RangeKind.Chunk), decision);
 
@@ -262,6 +315,7 @@ internal sealed class ChainGrain(
     /// <summary>The part of the review whose work grows with the streams. It interleaves, so it never delays the tip.</summary>
     private async Task ReviewChunksAsync()
     {
+        await LogFailureAsync("store", _quota.ReviewAsync());
         await LogFailureAsync("range", _chunks.ReviewAsync());
         await PollAsync(_core.State.Ranges.FindAll(static r => r.Kind == RangeKind.Chunk), new ChainDecision());
         await LogFailureAsync("range", Task.WhenAll(_core.State.Discarded.ToArray().Select(_ranges.DeleteAsync)));
@@ -271,7 +325,14 @@ internal sealed class ChainGrain(
     private async Task PollAsync(List<OpenRange> ranges, ChainDecision decision)
     {
         if (ranges.Exists(static r => r.Rules.IsForCaller)) await LogFailureAsync("store", _opener.CheckDiskAsync(decision));
-        foreach (OpenRange range in ranges) await LogFailureAsync("store", _opener.CheckAnchorAsync(range, decision));
+        foreach (OpenRange range in ranges)
+        {
+            if (!range.IsAnchorWithdrawn)
+                await LogFailureAsync("store", _opener.CheckAnchorAsync(range, decision));
+            else if (Document.Withdrawn is null)
+                await LogFailureAsync("store", _opener.ReplaceWithdrawnAnchorAsync(range, decision));
+        }
+
         await LogFailureAsync("range", CommitAsync(decision));
 
         ChainDecision polls = new();

@@ -18,6 +18,7 @@ internal static class ChainMessages
             KeepsPriority = post.AnyPriority,
             IsConfirmed = post.IsConfirmed || post.Anchor is null,
             IsAdministrator = post.IsAdministrator,
+            IsToHead = post is { Last: RangePost.ToHead, Anchor: null },
         };
     }
 
@@ -28,6 +29,7 @@ internal static class ChainMessages
         HasConflict = report is { State: RangeState.AnchorMismatch } or { State: RangeState.Complete, IsProven: false },
         Stored = report.Stored,
         Fetched = report.Shares.Sum(static s => (long)s.Blocks),
+        Bytes = report.Bytes,
         BlocksPerSecond = report.BlocksPerSecond,
         Cursor = report.Cursor,
         Stall = report.Stall,

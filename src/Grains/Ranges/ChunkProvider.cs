@@ -3,6 +3,7 @@ using OpSync.Contracts;
 using OpSync.Contracts.Ranges;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Chains;
+using OpSync.Sync.Ranges;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
@@ -40,7 +41,7 @@ internal sealed class ChunkProvider(
         ChunkKey[] chunks = Array.ConvertAll(demand.Chunks, ChainMessages.ToKey);
         bool dropsChunk = core.Streams.Find(demand.StreamId)?.Chunks.Except(chunks).Any() == true;
         StreamLease lease = core.Streams.Demand(demand.StreamId, demand.Caller, chunks, Now.Steady);
-        StreamWaitCause? known = core.Chunks.FindKnownWait(lease, Now);
+        StreamWaitCause? known = FindRefusal(demand) is null ? core.Chunks.FindKnownWait(lease, Now) : null;
         if (dropsChunk) await EndExpiredAsync();
         if (known is null && !await IsAnchorAcceptedAsync(demand))
         {
@@ -50,7 +51,7 @@ internal sealed class ChunkProvider(
         }
 
         (ChunkStatus first, StreamWaitCause? wait) =
-            known is { } cause ? Waiting(chunks[0], cause) : await ProvideAsync(demand.Caller, chunks[0], isLookAhead: false);
+            known is { } cause ? Waiting(chunks[0], cause) : await ProvideAsync(demand, chunks[0], isLookAhead: false);
         lease.Wait = wait == StreamWaitCause.Fetching ? null : wait;
         if (known is null) lease.LookedUpAt = Now.Steady;
 
@@ -59,7 +60,7 @@ internal sealed class ChunkProvider(
         {
             if (core.Chunks.Find(chunks[i]) is not null) continue;
             if (core.Chunks.CheckAdmission(chunks[i], demand.Caller, isLookAhead: true, Now) is null)
-                await ProvideAsync(demand.Caller, chunks[i], isLookAhead: true);
+                await ProvideAsync(demand, chunks[i], isLookAhead: true);
         }
 
         return first;
@@ -111,7 +112,7 @@ internal sealed class ChunkProvider(
     private async Task<bool> IsAnchorAcceptedAsync(ChunkDemand demand)
     {
         if (demand.AnchorRanks is not { } ranks || demand.Chunks[0].SourceAnchor is not null) return true;
-        if (await anchors.ChooseAsync(ToPost(demand.Chunks[0].ToKey(), demand.Caller, isLookAhead: false)) is not { } anchor)
+        if (await anchors.ChooseAsync(ToPost(demand.Chunks[0].ToKey(), demand, isLookAhead: false)) is not { } anchor)
             return false;
         foreach (BlockId head in demand.Heads)
         {
@@ -122,24 +123,26 @@ internal sealed class ChunkProvider(
     }
 
     /// <returns>The chunk's status, and the reason if it may not start.</returns>
-    private async Task<(ChunkStatus Status, StreamWaitCause? Wait)> ProvideAsync(string caller, ChunkKey key, bool isLookAhead)
+    private async Task<(ChunkStatus Status, StreamWaitCause? Wait)> ProvideAsync(
+        ChunkDemand demand, ChunkKey key, bool isLookAhead)
     {
+        string caller = demand.Caller;
         Chunk? chunk = core.Chunks.Find(key);
         if (chunk is { Failure: { } failure }) return (Fail(key, failure), null);
-        if (chunk is { RangeId: not null }) return (await JoinAsync(chunk, key, isLookAhead), null);
+        if (chunk is { RangeId: not null }) return (await JoinAsync(demand, chunk, key, isLookAhead), null);
 
-        RangePost post = ToPost(key, caller, isLookAhead);
+        RangePost post = ToPost(key, demand, isLookAhead);
         if (await anchors.ChooseAsync(post) is not { } anchor)
             return (new ChunkStatus(ChunkState.NoAnchor, ""), StreamWaitCause.Anchor);
         if (key.SourceAnchor is { } given && await anchors.IsCanonicalAsync(given) == false)
             return (Fail(key, $"The canonical chain has another block than {given}."), null);
 
-        BlockRange heights = new(key.Heights.First, anchor.Number);
-        bool isStored = await Store.GetRunsAsync(heights, TrustRank.Caller, CancellationToken.None) is [var run]
-            && run.Range == heights && run.LastHash == anchor.Hash;
+        bool isStored = await opener.IsStoredAsync(new RangeTarget(key.Heights, anchor, LowerLink: null));
         ChunkStatus stored = new(ChunkState.Stored, "", anchor);
         if (chunk is not null && isStored) return (stored, null);
         if (chunk is not null) core.Chunks.Remove(chunk);   // pruned manually, or on a full disk
+
+        if (!isStored && FindRefusal(demand) is { } overQuota) return (overQuota, null);
 
         await UpdateRetentionAsync();
         StreamWaitCause? wait = core.Chunks.CheckAdmission(key, caller, isLookAhead, Now);
@@ -164,22 +167,34 @@ internal sealed class ChunkProvider(
         if (posted.RangeId is not null) core.Chunks.Add(key, post.Caller!, posted.RangeId, isLookAhead, Now);
         await commit(decision);
         if (posted.Refusal is not { } refusal) return (Fetching(key, stall: ""), null);
+        if (CallerQuotaRules.IsRefusal(refusal)) return (new ChunkStatus(ChunkState.OverQuota, refusal), null);
         return (posted.IsTemporary ? new ChunkStatus(ChunkState.Waiting, refusal) : Fail(key, refusal), null);
     }
 
-    /// <summary>Raises the priority of a look-ahead chunk once a stream needs it next.</summary>
-    private async Task<ChunkStatus> JoinAsync(Chunk chunk, ChunkKey key, bool isLookAhead)
+    /// <summary>Raises the priority of a look-ahead chunk once a stream needs it next, and applies the caller quota.</summary>
+    private async Task<ChunkStatus> JoinAsync(ChunkDemand demand, Chunk chunk, ChunkKey key, bool isLookAhead)
     {
-        if (chunk.IsLookAhead && !isLookAhead && core.State.Find(chunk.RangeId!) is { } range)
+        if (core.State.Find(chunk.RangeId!) is not { } range) return Fetching(key, chunk.Stall);
+        ChainDecision decision = new();
+        if (RangeOwners.IsUnderQuota(range))
         {
-            chunk.IsLookAhead = false;
-            ChainDecision decision = new();
-            core.SetPriority(range, 0, decision);
-            await commit(decision);
+            if (FindRefusal(demand) is { } overQuota) return overQuota;
+            if (!demand.IsUnderQuota) RangeOwners.Exempt(range);   // its next poll delivers that
         }
 
+        if (chunk.IsLookAhead && !isLookAhead)
+        {
+            chunk.IsLookAhead = false;
+            core.SetPriority(range, 0, decision);
+        }
+
+        await commit(decision);
         return Fetching(key, chunk.Stall);
     }
+
+    /// <summary>Returns the status of a chunk that would have to be fetched, if the caller quota forbids that.</summary>
+    private ChunkStatus? FindRefusal(ChunkDemand demand) =>
+        demand.IsUnderQuota && core.Quota.Refusal is { } refusal ? new ChunkStatus(ChunkState.OverQuota, refusal) : null;
 
     private Task UpdateRetentionAsync()
     {
@@ -212,14 +227,15 @@ internal sealed class ChunkProvider(
         (new ChunkStatus(ChunkState.Waiting, _waits.Describe(key, cause)), cause);
 
     /// <remarks>A source's anchor has a caller's rank, so one response neither reaches clients nor penalizes peers.</remarks>
-    private static RangePost ToPost(ChunkKey key, string caller, bool isLookAhead)
+    private static RangePost ToPost(ChunkKey key, ChunkDemand demand, bool isLookAhead)
     {
         string purpose = RangePurpose.ForChunk(key.Heights, key.SourceAnchor);
         int priority = isLookAhead ? LookAheadPriority : 0;
         return new RangePost(
             key.Heights.First, key.Heights.Last, key.SourceAnchor, TrustRank.Caller, null, priority, Purpose: purpose)
         {
-            Caller = caller,
+            Caller = demand.Caller,
+            IsAdministrator = !demand.IsUnderQuota,
             IsConfirmed = key.SourceAnchor is not null,
         };
     }

@@ -103,7 +103,7 @@ internal sealed class RangeCommander(
         {
             ReadLimit = core.Holds.Completed.LimitOf(range.Heights.First, Now.Wall),
             AwaitsPruning = range.AwaitsPruning || range.IsYielding,
-            DiskWait = core.Order.DiskWaitOf(range),
+            DiskWait = core.Order.StoreWaitOf(range),
             AwaitedStall = core.Order.FindAwaitedStall(range),
             IsConfirmed = range.IsConfirmed,
             Caller = RangeOwners.FindMostUrgent(range),

@@ -12,6 +12,8 @@ internal sealed class RangeOpener(
     ulong chainId, ChainCore core, ChainAnchors anchors, IBlockStores stores, NextRangeId nextId,
     Func<ChainDecision, Task> commit, TimeProvider time, ILogger log)
 {
+    public RangeTargetResolver Resolver { get; } = new(chainId, anchors, stores, time);
+
     /// <summary>Validates a post and selects its anchor. Cancels the range that it replaces.</summary>
     /// <returns>The request, or the result for a post that is refused.</returns>
     public async Task<(RangeRequest? Request, RangePostResult? Refusal)> PrepareAsync(RangePost post, ChainDecision decision)
@@ -23,14 +25,17 @@ internal sealed class RangeOpener(
             if (RangePostRules.CheckTarget(post, open.Target.Anchor) is null) return (post.ToRequest(open.Target), null);
         }
 
-        (RangeTarget? target, string? refusal) = await new RangeTargetResolver(chainId, anchors, stores, time).ResolveAsync(post);
+        (RangeTarget? target, string? refusal) = await Resolver.ResolveAsync(post);
         if (target is null)
             return (null, new RangePostResult(null, false, refusal) { LacksAnchor = refusal == RangeTargetResolver.NoAnchor });
         RangeRequest request = post.ToRequest(target);
         if (core.FindSame(request) is not null) return (request, null);
         if (core.FindReplaced(request) is { } previous)
             await commit(new ChainDecision { Commands = { new ChainCommand.Cancel(previous.Id) } });
-        if (request.Kind.Rules.IsForCaller) await CheckDiskAsync(decision);
+        if (!request.Kind.Rules.IsForCaller) return (request, null);
+        await CheckDiskAsync(decision);
+        if (request.IsUnderQuota && core.Quota.Refusal is { } overQuota && !await IsStoredAsync(request.Target))
+            return (null, new RangePostResult(null, false, overQuota));
         return (request, null);
     }
 
@@ -81,5 +86,30 @@ internal sealed class RangeOpener(
         RangePost post = new(range.Heights.First, range.Heights.Last, null, TrustRank.None, null, range.Priority);
         if (await anchors.ChooseAsync(post) is { } next && AnchorReorgRules.Replace(range, next, decision))
             Log.AnchorReplaced(log, range.Id, previous.Block, next.Block);
+    }
+
+    /// <summary>Continues or ends a range whose anchor was withdrawn. Call it once no block has that anchor's rank.</summary>
+    public async Task ReplaceWithdrawnAnchorAsync(OpenRange range, ChainDecision decision)
+    {
+        if (range.Kind == RangeKind.Chunk)
+        {
+            decision.Commands.Add(new ChainCommand.Cancel(range.Id));   // its streams request it again
+            return;
+        }
+
+        // A caller that has specified the anchor wants only its ancestors.
+        ulong last = range.IsToHead ? RangePost.ToHead : range.Heights.Last;
+        RangePost post = new(range.Heights.First, last, null, TrustRank.None, range.Target.LowerLink, range.Priority);
+        RangeTarget? target = range.IsConfirmed ? (await Resolver.ResolveAsync(post)).Target : null;
+        AnchorReorgRules.OnWithdrawn(range, target, decision);
+    }
+
+    /// <summary>Returns true if a range would fetch nothing.</summary>
+    public async Task<bool> IsStoredAsync(RangeTarget target)
+    {
+        BlockRange heights = new(target.Range.First, target.Anchor.Number);
+        return stores.Find(chainId) is { } store
+            && await store.GetRunsAsync(heights, TrustRank.Caller, CancellationToken.None) is [var run]
+            && run.Range == heights && run.LastHash == target.Anchor.Hash;
     }
 }

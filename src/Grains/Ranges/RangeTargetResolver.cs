@@ -40,14 +40,15 @@ internal sealed class RangeTargetResolver(ulong chainId, ChainAnchors anchors, I
         }
 
         // Internal ranges skip this check: their anchors were signed or reported by the trusted source.
-        if (post.Kind == RangeKind.Posted && stores.SpecOf(chainId) is { } spec && RangePostRules.CheckTime(
-            anchor.Number, spec, (await anchors.FindHeadAsync())?.Number, time.GetUtcNow()) is { } early)
-        {
-            return Refuse(early);
-        }
+        if (post.Kind == RangeKind.Posted && await CheckHeightAsync(anchor.Number) is { } early) return Refuse(early);
 
         return (new RangeTarget(new BlockRange(post.First, post.Last), anchor, post.LowerLink), null);
     }
+
+    /// <summary>Returns the human-readable reason why no block can exist at a height yet, or null.</summary>
+    public async Task<string?> CheckHeightAsync(ulong number) => stores.SpecOf(chainId) is { } spec
+        ? RangePostRules.CheckTime(number, spec, (await anchors.FindHeadAsync())?.Number, time.GetUtcNow())
+        : null;
 
     private static (RangeTarget?, string) Refuse(string reason) => (null, reason);
 }

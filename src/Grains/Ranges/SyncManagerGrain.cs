@@ -82,7 +82,7 @@ internal sealed class SyncManagerGrain(
         if (stores.Find(ChainId) is null)
             return new TargetPostResult(null, $"Chain {ChainId} is not served here; add it to the configuration.");
         if (Document.Targets.Find(t => t.Hash == post.Hash && t.State == TargetState.Running) is { } same)
-            return await JoinAsync(same, post.Caller);
+            return await JoinAsync(same, post);
         if (Open.Count() >= OpenMax)
         {
             string refusal = $"{OpenMax} targets of this chain are already open: wait until one has ended.";
@@ -98,6 +98,7 @@ internal sealed class SyncManagerGrain(
             Source = post.Source,
             Deadline = post.Deadline,
             PostedBy = post.Caller is { } caller ? [caller] : null,
+            Administrators = post is { IsAdministrator: true, Caller: { } administrator } ? [administrator] : null,
             Began = time.GetUtcNow(),
         };
         List<TargetsDocument.TargetEntry> targets = [.. Document.Targets.Where(t => t.Hash != post.Hash), target];
@@ -116,10 +117,11 @@ internal sealed class SyncManagerGrain(
 
     /// <summary>Adds an owner to a target and to its range, so that another owner's cancellation does not end them.</summary>
     /// <remarks>If no owners were recorded, posting again must not entitle a caller to cancel the range.</remarks>
-    private async Task<TargetPostResult> JoinAsync(TargetsDocument.TargetEntry target, string? caller)
+    private async Task<TargetPostResult> JoinAsync(TargetsDocument.TargetEntry target, TargetPost post)
     {
-        if (caller is null || target.PostedBy is not { } owners) return new TargetPostResult(ReportOf(target));
+        if (post.Caller is not { } caller || target.PostedBy is not { } owners) return new TargetPostResult(ReportOf(target));
         if (!owners.Contains(caller)) owners.Add(caller);
+        if (post.IsAdministrator) target.Administrators = [.. (target.Administrators ?? []).Union([caller])];
         if (target.RangeId is { } id)
         {
             RangeReport range = await GrainFactory.GetRange(ChainId, id).GetReport();
@@ -301,7 +303,9 @@ internal sealed class SyncManagerGrain(
         RangePost post = new(heights.First, heights.Last, anchor, target.Rank, lowerLink, 1, target.Source, target.Deadline)
         {
             Caller = caller,
-            IsAdministrator = target.Rank == TrustRank.Configured,   // only an administrator can sync to a hash
+
+            // Only an administrator can sync to a hash.
+            IsAdministrator = target.Rank == TrustRank.Configured || target.Administrators?.Exists(a => a == caller) == true,
         };
         return GrainFactory.GetChain(ChainId).PostRange(post);
     }

@@ -124,9 +124,9 @@ internal sealed class SyncRangeGrain(
             Document.Began = time.GetUtcNow();
             await BeginAsync(request.Context);
         }
-        else if (IsOpen && request.Anchor.Hash != Document.AnchorHash)
+        else if (IsOpen && HasOtherTarget(request))
         {
-            await ReplaceAnchorAsync(new Anchor(request.Anchor, request.AnchorRank));
+            await ReplaceTargetAsync(request);
         }
         else if (request.Context.AwaitsPruning && _runner?.Status.Result == RangeResult.None)
         {
@@ -353,14 +353,18 @@ internal sealed class SyncRangeGrain(
         Step(new RangeEvent.Tick());
     }
 
+    private bool HasOtherTarget(StartRangeRequest request) =>
+        (request.Anchor.Hash, request.AnchorRank, request.Last) != (Document.AnchorHash, Document.AnchorRank, Document.Last);
+
     /// <summary>
-    /// Replaces an anchor that was reorged out. The range keeps its stored blocks and discards the unstored ones fetched for the
-    /// previous anchor.
+    /// Replaces an anchor that was reorged out or withdrawn. The range keeps its stored blocks and discards the unstored ones
+    /// fetched for the previous anchor.
     /// </summary>
-    private Task ReplaceAnchorAsync(Anchor anchor)
+    private Task ReplaceTargetAsync(StartRangeRequest request)
     {
         Stop();
-        (Document.AnchorNumber, Document.AnchorHash, Document.AnchorRank) = anchor;
+        (Document.AnchorNumber, Document.AnchorHash, Document.AnchorRank) = new Anchor(request.Anchor, request.AnchorRank);
+        Document.Last = request.Last;
         return WriteAsync();
     }
 

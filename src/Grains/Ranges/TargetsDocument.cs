@@ -35,6 +35,9 @@ internal sealed class TargetsDocument : IDocument
         /// <summary>The callers that posted it; null if none were recorded.</summary>
         public List<string>? PostedBy { get; set; }
 
+        /// <summary>Those of them that have the scope admin; null if there are none.</summary>
+        public List<string>? Administrators { get; set; }
+
         public string? RangeId { get; set; }
 
         public DateTimeOffset Began { get; set; }

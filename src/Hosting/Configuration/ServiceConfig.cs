@@ -126,6 +126,9 @@ internal sealed record ChainConfig(
 
     public RetentionPolicy? Keep { get; init; }
 
+    /// <inheritdoc cref="ChainOptions.CallerQuota"/>
+    public long? CallerQuota { get; init; }
+
     /// <summary>Receipt retention policy. Null retains receipts as long as their blocks.</summary>
     public RetentionPolicy? Receipts { get; init; }
 
@@ -146,6 +149,8 @@ internal sealed record ChainConfig(
         Peers = [.. Peers.Select(static p => p.Id)],
         PeerAddresses = [.. Peers.Select(static p => p.Address)],
         Retention = Keep,
+        CallerQuota = CallerQuota,
+        Anchors = Anchors,
         Receipts = Receipts,
     };
 

@@ -247,6 +247,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
                     Settings.ChainAnchors[index], t => Anchor(t, spec)), served)
             {
                 Keep = keep,
+                CallerQuota = values.Has(Settings.Postgres) && !values.Has(Settings.ChainKeep[index])
+                    ? CallerQuotaRules.PostgresBytes : null,
                 Receipts = follow.Receipts(index),
                 Following = follow.Parse(
                     index, spec, rollup, served.Sources,

@@ -134,7 +134,8 @@ internal static class Settings
     };
     public static readonly EntrySetting<string> ChainKeep = Text(
         "chains[].keep", "all",
-        "Block retention: a number of blocks (100000), days (30d), a size (50GB) or all. The oldest blocks are pruned") with
+        "Block retention: a number of blocks (100000), days (30d), a size (50GB) or all. The oldest blocks are pruned. "
+            + "On PostgreSQL, callers and peers may add only 10 GB until it is set") with
     { IsLive = true };
     public static readonly EntrySetting<string> ChainReceipts = Text(
         "chains[].receipts", $"{RetentionPolicy.Day}",

@@ -79,6 +79,8 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
                 .PostAnchor(new Anchor(anchor, TrustRank.Configured));
             if (posted.Conflict is { } other)
                 LogMessages.AnchorRefused(log, anchor.Number, anchor.Hash, chain.Name, chain.Spec.ChainId, other);
+            if (posted.HeightProblem is { } problem)
+                LogMessages.Warning(log, $"Rejected the configured anchor {anchor} of chain {chain.Name}. {problem}");
         }
     }
 

@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.Sync.Chains;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
@@ -12,6 +13,12 @@ public sealed record ChainOptions
 
     /// <summary>Block retention policy; null to retain all blocks.</summary>
     public RetentionPolicy? Retention { get; init; }
+
+    /// <summary>The <see cref="CallerQuotaRules">caller quota</see> in bytes; null for none.</summary>
+    public long? CallerQuota { get; init; }
+
+    /// <summary>The configured anchors.</summary>
+    public IReadOnlyList<BlockId> Anchors { get; init; } = [];
 
     /// <summary>Receipt retention policy. Null retains receipts as long as their blocks.</summary>
     public RetentionPolicy? Receipts { get; init; } = RetentionPolicy.Day;

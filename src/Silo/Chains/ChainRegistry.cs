@@ -25,6 +25,10 @@ public sealed class ChainRegistry : IBlockStores, ITrieStores
 
     public RetentionPolicy? RetentionOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Options.Retention;
 
+    public long? CallerQuotaOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Options.CallerQuota;
+
+    public IEnumerable<BlockId> AnchorsOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Options.Anchors ?? [];
+
     public IEnumerable<PeerKey> EndpointsOf(ulong chainId) =>
         _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Options.Endpoints.Select(static e => e.Key) : [];
 

@@ -17,8 +17,8 @@ namespace OpSync.Silo.Serving;
 /// <remarks>
 /// <code>
 /// requested ──► arrives by gossip or range sync?  ──► served
-///          └──► another peer has it?  ──► trusted: stored
-///                                    └──► not trusted: forwarded if its hash is consistent, but not stored
+///          └──► another peer has it?  ──► trusted: stored, within the disk's reserve and the caller quota
+///                                    └──► not trusted: forwarded, but not stored
 /// </code>
 /// The requesting peer verifies the block against its own chain anyway. Concurrent requests for a block share one search.
 /// </remarks>
@@ -37,6 +37,9 @@ internal sealed class OnDemandBlockFetcher(
 
     /// <summary>How long to wait for a block that is already in flight before requesting it from other peers.</summary>
     private static readonly TimeSpan ArrivalGracePeriod = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Timeout for checking the caller quota, which leaves time to forward the block.</summary>
+    private static readonly TimeSpan AdmissionTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Interval for polling the store.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
@@ -108,12 +111,7 @@ internal sealed class OnDemandBlockFetcher(
 
             try
             {
-                // The block is stored only if it is trusted. Otherwise this copy is just forwarded.
-                BlockPostResult posted = await grains.GetBlock(chain.Spec.ChainId, number)
-                    .Post(new PostedBlock(
-                        block.Id.Hash, block.ParentHash, block.Timestamp, block.Wire, TrustRank.None, SkipQuarantine: true))
-                    .ConfigureAwait(false);
-                if (posted.Outcome != BlockPostOutcome.Contradicted) return block.Wire;
+                if (await AcceptAsync(chain, block, cancellationToken).ConfigureAwait(false)) return block.Wire;
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
             {
@@ -122,5 +120,38 @@ internal sealed class OnDemandBlockFetcher(
         }
 
         return null;
+    }
+
+    /// <summary>Stores a block if its stored child verifies it, and peers may add to the store.</summary>
+    /// <returns>False if it conflicts with stored blocks, so that it must not be forwarded.</returns>
+    private async Task<bool> AcceptAsync(ServedChain chain, CheckedBlock block, CancellationToken cancellationToken)
+    {
+        ulong number = block.Id.Number;
+        IReadOnlyList<BlockRun> above = await chain.Store
+            .GetRunsAsync(new BlockRange(number + 1, number + 1), TrustRank.Signed, cancellationToken).ConfigureAwait(false);
+        if (above is not [var child]) return true;
+        if (child.FirstParentHash != block.Id.Hash) return false;
+        if (!await AdmitAsync(chain, block, cancellationToken).ConfigureAwait(false)) return true;
+
+        PostedBlock posted = new(
+            block.Id.Hash, block.ParentHash, block.Timestamp, block.Wire, TrustRank.None, SkipQuarantine: true);
+        BlockPostResult result = await grains.GetBlock(chain.Spec.ChainId, number).Post(posted).ConfigureAwait(false);
+        return result.Outcome != BlockPostOutcome.Contradicted;
+    }
+
+    private async Task<bool> AdmitAsync(ServedChain chain, CheckedBlock block, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (await chain.Store.CheckCallerSpaceAsync(cancellationToken).ConfigureAwait(false) is not null) return false;
+            return chain.Options.CallerQuota is null || await grains.GetChainStore(chain.Spec.ChainId)
+                .AdmitBlock(block.Id.Number, block.Wire.Length).WaitAsync(AdmissionTimeout, time, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+        {
+            SharedLog.CallFailed(log, "chain", e);   // the peer still gets its block
+            return false;
+        }
     }
 }

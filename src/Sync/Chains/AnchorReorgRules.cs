@@ -1,6 +1,8 @@
+using OpSync.Sync.Ranges;
+
 namespace OpSync.Sync.Chains;
 
-/// <summary>Decides what happens to an open range whose anchor was reorged out.</summary>
+/// <summary>Decides what happens to an open range whose anchor was reorged out or withdrawn.</summary>
 /// <remarks>
 /// An anchor that the chain selected is replaced. A caller that specifies an anchor wants only that anchor's ancestors, so such a
 /// range ends instead, and internal ranges are requested again. An anchor that was never canonical may be meant to replace the
@@ -21,6 +23,24 @@ internal static class AnchorReorgRules
         range.AnchorProblem = $"The anchor {anchor.Number}, {anchor.Hash} was reorged out. "
             + "Request the range again, without an anchor or with the block that is now at that height.";
         return false;
+    }
+
+    /// <summary>Continues or ends a posted range whose anchor was withdrawn. Its next poll delivers that.</summary>
+    /// <param name="target">The heights and the anchor that the chain selects for it now; null if there are none.</param>
+    public static void OnWithdrawn(OpenRange range, RangeTarget? target, ChainDecision decision)
+    {
+        if (target is null)
+        {
+            range.AnchorProblem = $"An administrator has withdrawn the anchor that verified block {range.Target.Anchor.Number}. "
+                + "Request the range again.";
+            return;
+        }
+
+        range.Target = target with { PreferredPeer = range.Target.PreferredPeer };
+        range.IsAnchorWithdrawn = false;
+        range.WasAnchorCanonical = false;
+        range.AnchorProblem = null;
+        decision.MustWrite = true;
     }
 
     /// <returns>False if the range already has that anchor.</returns>

@@ -27,6 +27,7 @@ internal sealed class ChainCore
         Chunks.Restore(now);
         Failures = new RangeFailureList(state);
         Fetched = new FetchedBlockCounter(now.Wall);
+        Quota = new CallerQuota(state);
     }
 
     public ChainState State { get; }
@@ -42,6 +43,8 @@ internal sealed class ChainCore
     public RangeFailureList Failures { get; }
 
     public FetchedBlockCounter Fetched { get; }
+
+    public CallerQuota Quota { get; }
 
     /// <summary>Returns the open range that satisfies a request, or null.</summary>
     public OpenRange? FindSame(RangeRequest request) =>
@@ -94,6 +97,7 @@ internal sealed class ChainCore
         {
             Priority = request.Priority,
             IsConfirmed = request.IsConfirmed,
+            IsToHead = request.IsToHead,
             Deadline = request.Deadline,
             Began = now.Wall,
         };
@@ -116,14 +120,16 @@ internal sealed class ChainCore
     /// <summary>Applies the caller, priority and preferred peer of a repeated request to the open range.</summary>
     public void Join(OpenRange range, RangeRequest request, ChainTime now, ChainDecision decision)
     {
-        (int Priority, RangeTarget, bool) before = (range.Priority, range.Target, range.IsConfirmed);
+        (int Priority, RangeTarget, bool, bool) before = (range.Priority, range.Target, range.IsConfirmed, range.IsToHead);
         range.RenewedAt = now.Steady;
         range.IsConfirmed |= request.IsConfirmed;
+        range.IsToHead &= request.IsToHead;
         range.Target = range.Target with { PreferredPeer = request.Target.PreferredPeer ?? range.Target.PreferredPeer };
         bool hasNewOwners = range.Rules.Owner == RangeOwnership.Callers && RangeOwners.Join(range, request);
         if (range.Rules.IsInternal && !request.KeepsPriority) range.Priority = request.Priority;
         if (range.Priority != before.Priority) Order.Prioritize(range);
-        if (hasNewOwners || before != (range.Priority, range.Target, range.IsConfirmed)) decision.WriteAndNotify();
+        if (hasNewOwners || before != (range.Priority, range.Target, range.IsConfirmed, range.IsToHead))
+            decision.WriteAndNotify();
         if (RangeOwners.MustResume(range)) Resume(range, decision);
     }
 
@@ -199,7 +205,7 @@ internal sealed class ChainCore
         if (range.ProgressAt is null || range.Position != (progress.Stored, progress.Cursor)) range.ProgressAt = now.Steady;
         range.Position = (progress.Stored, progress.Cursor);
         Chunks.OnProgress(rangeId, progress, now);
-        Fetched.Count(range, progress);
+        Count(range, progress, decision);
         if (range.IsYielding && (progress.IsPaused || progress.Stall == StallReason.WaitingForPruning))
             Yield(range, now, decision);
         if (progress.HasEnded) Close(rangeId, progress, now, decision);   // its own notification was lost
@@ -219,7 +225,7 @@ internal sealed class ChainCore
         if (last.ReadableUntil is { } until) Holds.Completed.Add(range, until, now.Wall);
         Chunks.OnClosed(rangeId, last, now);
         Failures.OnClosed(range, last, now);
-        Fetched.Count(range, last);
+        Count(range, last, decision);
         State.Ranges.Remove(range);
         if (range.Rules.Listing == RangeListing.Default) State.Ended.Add(rangeId);
         if (State.Ended.Count > EndedMax) State.Ended.RemoveAt(0);
@@ -277,6 +283,13 @@ internal sealed class ChainCore
         return range.Kind != RangeKind.Chunk || State.Ranges.Exists(r => r != range && Reach(r).Overlaps(Reach(range)));
 
         static BlockRange Reach(OpenRange open) => new(open.Heights.First, open.Target.Anchor.Number);
+    }
+
+    private void Count(OpenRange range, RangeProgress progress, ChainDecision decision)
+    {
+        Fetched.Count(range, progress);
+        Quota.Count(range, progress, decision);
+        decision.MustNotify |= Order.SetQuotaWait(Quota.Refusal);
     }
 
     private void Discard(OpenRange range)

@@ -18,6 +18,12 @@ internal sealed record RangeRequest(RangeTarget Target, int Priority = 0, string
     public bool IsConfirmed { get; init; }
 
     public bool IsAdministrator { get; init; }
+
+    /// <summary>True if what the range fetches for this request counts toward the <see cref="CallerQuota"/>.</summary>
+    public bool IsUnderQuota => Caller is not null && !IsAdministrator;
+
+    /// <inheritdoc cref="OpenRange.IsToHead"/>
+    public bool IsToHead { get; init; }
 }
 
 /// <summary>A caller's command for a range.</summary>
@@ -40,6 +46,9 @@ internal sealed record RangeProgress
 
     /// <summary>Blocks that data sources have supplied. Unlike <see cref="Stored"/>, it omits those found in the store.</summary>
     public long Fetched { get; init; }
+
+    /// <summary>Bytes that the range's current activation has received.</summary>
+    public long Bytes { get; init; }
 
     public double BlocksPerSecond { get; init; }
 

@@ -27,6 +27,12 @@ internal sealed class ChainState
 
     public ChunkBacklog? UnprunedChunks { get; set; }
 
+    /// <summary>The blocks that count toward the <see cref="CallerQuota"/>, ascending.</summary>
+    public List<CallerSpan> CallerSpans { get; set; } = [];
+
+    /// <summary>The bytes of world states that count toward it.</summary>
+    public long CallerStateBytes { get; set; }
+
     /// <summary>After a restart, streams request their chunks again, and blocks that were pruned are fetched again.</summary>
     public List<Chunk> Chunks { get; } = [];
 

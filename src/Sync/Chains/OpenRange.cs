@@ -41,6 +41,15 @@ internal sealed class OpenRange(string id, string? purpose, RangeTarget target)
     /// <summary>True if the chain has selected the anchor, or a trusted source has confirmed it.</summary>
     public bool IsConfirmed { get; set; }
 
+    /// <summary>True if its callers have left both the last height and the anchor to the chain.</summary>
+    public bool IsToHead { get; set; }
+
+    /// <summary>True while it fetches nothing, because the anchor that it depends on was withdrawn.</summary>
+    public bool IsAnchorWithdrawn { get; set; }
+
+    /// <summary>The <see cref="RangeProgress.Bytes"/> that the <see cref="CallerQuota"/> has seen.</summary>
+    public long CountedBytes { get; set; }
+
     /// <summary>True if the anchor rests only on the caller that supplied it, and so may be that caller's mistake.</summary>
     public bool HasCallersAnchor =>
         Kind == RangeKind.Posted && !IsConfirmed && Target.Anchor.Rank is TrustRank.Caller or TrustRank.Configured;
@@ -82,4 +91,5 @@ internal sealed class OpenRange(string id, string? purpose, RangeTarget target)
 
 /// <param name="Name">Name of the caller's token; empty without one.</param>
 /// <param name="HasWithdrawn">The entry remains, so that a repeated cancellation does not end the range for others.</param>
-internal sealed record RangeOwner(string Name, int Priority, bool HasWithdrawn = false);
+/// <param name="IsUnderQuota">See <see cref="RangeRequest.IsUnderQuota"/>; false if that was not recorded.</param>
+internal sealed record RangeOwner(string Name, int Priority, bool HasWithdrawn = false, bool IsUnderQuota = false);

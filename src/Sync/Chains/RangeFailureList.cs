@@ -22,7 +22,7 @@ internal sealed class RangeFailureList(ChainState state)
         if (!hasFailed || range.Kind != RangeKind.Posted || RangeOwners.IsAbandoned(range)) return;
 
         // If a fault of the service caused a missed deadline, the range's stall has reported it.
-        bool isMistake = last.Result != RangeResult.AnchorMismatch || range.HasCallersAnchor;
+        bool isMistake = last.Result != RangeResult.AnchorMismatch || range.HasCallersAnchor || range.IsAnchorWithdrawn;
         string[] owners = RangeOwners.ListCallers(range) ?? [];
         List<RangeFailure> alike = state.Failures.FindAll(f => f.IsMistake == isMistake);
         if (alike.Count >= FailuresMax || alike.Count(f => f.Owners.SequenceEqual(owners)) >= OwnerFailuresMax) return;

@@ -6,31 +6,28 @@ namespace OpSync.Sync.Chains;
 /// <remarks>Ranges are in order of age, except for urgent ones, which move ahead, and stuck ones, which move back.</remarks>
 internal sealed class RangeOrder(ChainState state)
 {
+    private const string WithdrawalWait = "The range's anchor was withdrawn. OpSync is selecting another.";
+
     private string? _diskWait;
+    private string? _quotaWait;
 
     /// <summary>The current assignment of heights to ranges.</summary>
     public RangeOverlapAssignment Overlaps => new(state.Ranges.Select(DemandOf));
 
-    /// <summary>Returns why a range waits for disk space, or null. Only callers' ranges wait.</summary>
-    public string? DiskWaitOf(OpenRange range) => range.Rules.IsForCaller ? _diskWait : null;
+    /// <summary>Returns why a range may add nothing to the store, or null. Only callers' ranges wait.</summary>
+    public string? StoreWaitOf(OpenRange range)
+    {
+        if (!range.Rules.IsForCaller) return null;
+        if (range.IsAnchorWithdrawn) return WithdrawalWait;
+        return _diskWait ?? (RangeOwners.IsUnderQuota(range) ? _quotaWait : null);
+    }
 
     /// <summary>Starts or ends the callers' wait for disk space. A waiting range leaves its heights to the others.</summary>
     /// <returns>True if that is a change.</returns>
-    public bool SetDiskWait(string? reason)
-    {
-        if (reason == _diskWait) return false;
-        _diskWait = reason;
-        if (reason is not null) return true;
+    public bool SetDiskWait(string? reason) => SetWait(ref _diskWait, reason, static r => r.Rules.IsForCaller);
 
-        // Ranges that took over their heights keep them, unless they are less urgent.
-        foreach (OpenRange range in state.Ranges.FindAll(static r => r.Rules.IsForCaller))
-        {
-            PutLast(range);
-            Prioritize(range);
-        }
-
-        return true;
-    }
+    /// <summary>Does the same for the ranges to which the caller quota applies.</summary>
+    public bool SetQuotaWait(string? reason) => SetWait(ref _quotaWait, reason, RangeOwners.IsUnderQuota);
 
     /// <summary>Returns the heights that other ranges fetch for a range, and its effective priority.</summary>
     public (BlockRange[] Withheld, int Priority) AssignmentOf(OpenRange range)
@@ -109,6 +106,22 @@ internal sealed class RangeOrder(ChainState state)
         return changed;
     }
 
+    private bool SetWait(ref string? wait, string? reason, Predicate<OpenRange> isAffected)
+    {
+        if (reason == wait) return false;
+        wait = reason;
+        if (reason is not null) return true;
+
+        // Ranges that took over their heights keep them, unless they are less urgent.
+        foreach (OpenRange range in state.Ranges.FindAll(isAffected))
+        {
+            PutLast(range);
+            Prioritize(range);
+        }
+
+        return true;
+    }
+
     private OpenRange[] FindStuck(OpenRange range) =>
         [.. Overlaps.Before(range.Id).Select(r => state.Find(r.Id)!).Where(other => IsStuckAbove(other, range))];
 
@@ -142,7 +155,7 @@ internal sealed class RangeOrder(ChainState state)
 
     private RangeDemand DemandOf(OpenRange range)
     {
-        bool isPaused = range.IsPaused || range.AwaitsPruning || DiskWaitOf(range) is not null;
+        bool isPaused = range.IsPaused || range.AwaitsPruning || StoreWaitOf(range) is not null;
         return new RangeDemand(range.Id, range.Target, range.Priority, isPaused);
     }
 }

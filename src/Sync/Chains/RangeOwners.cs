@@ -58,6 +58,14 @@ internal static class RangeOwners
         return names.Length > 0 ? [.. names.Except([Service]).Order(StringComparer.Ordinal)] : null;
     }
 
+    /// <summary>Returns true if the caller quota applies to a range, because no administrator needs it.</summary>
+    public static bool IsUnderQuota(OpenRange range) => range.Owners is { } owners
+        && owners.Exists(static o => o.IsUnderQuota) && owners.TrueForAll(static o => o.IsUnderQuota || o.HasWithdrawn);
+
+    /// <summary>Exempts a chunk from the caller quota, because an administrator's stream needs it.</summary>
+    public static void Exempt(OpenRange range) =>
+        range.Owners = range.Owners?.ConvertAll(static o => o with { IsUnderQuota = false });
+
     /// <summary>Returns true if all owners have withdrawn, so the range must be canceled.</summary>
     public static bool IsAbandoned(OpenRange range) =>
         range.Owners?.TrueForAll(static o => o.HasWithdrawn) == true;
@@ -78,7 +86,7 @@ internal static class RangeOwners
         range.Owners ??= [new RangeOwner(Service, range.Priority)];
         int priority = post.KeepsPriority && Find(range, NameOf(post)) is { HasWithdrawn: false } known
             ? known.Priority : post.Priority;
-        return Set(range, new RangeOwner(NameOf(post), priority));
+        return Set(range, new RangeOwner(NameOf(post), priority, IsUnderQuota: post.IsUnderQuota));
     }
 
     /// <summary>Withdraws an owner.</summary>

@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Storing;
 
@@ -20,6 +21,12 @@ public interface IBlockStores
 
     /// <summary>Returns a chain's retention policy for receipts; null to retain them as long as their blocks.</summary>
     RetentionPolicy? ReceiptRetentionOf(ulong chainId);
+
+    /// <summary>Returns a chain's <see cref="CallerQuotaRules">caller quota</see> in bytes; null if it has none.</summary>
+    long? CallerQuotaOf(ulong chainId) => null;
+
+    /// <summary>Returns the anchors in a chain's configuration.</summary>
+    IEnumerable<BlockId> AnchorsOf(ulong chainId) => [];
 
     /// <summary>Returns a chain's configured RPC endpoints, whether reachable or not.</summary>
     IEnumerable<PeerKey> EndpointsOf(ulong chainId) => [];

@@ -21,8 +21,9 @@ public sealed class OddInputTests : IAsyncLifetime
     /// <summary>Commands that use only files and a gateway.</summary>
     private static readonly string[] Runnable =
     [
-        "alerts", "backup", "blocks", "chains", "completion", "config", "export", "help", "import", "incidents", "key", "migrate",
-        "nodes", "peers", "ranges", "restore", "state", "status", "stream", "streams", "sync", "token", "upgrade-check",
+        "alerts", "anchors", "backup", "blocks", "chains", "completion", "config", "export", "help", "import", "incidents", "key",
+        "migrate", "nodes", "peers", "ranges", "restore", "state", "status", "stream", "streams", "sync", "token",
+        "upgrade-check",
     ];
 
     private static readonly string[] Numbers =

@@ -47,6 +47,7 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
     [InlineData($"GET /v1/ranges/{Range}7", "ranges", "watch", $"{Range}7")]
     [InlineData($"POST /v1/ranges/{Range}6/pause", "ranges", "pause", $"{Range}6")]
     [InlineData($"DELETE /v1/ranges/{Range}6", "ranges", "cancel", $"{Range}6")]
+    [InlineData("GET /v1/chains/samples/anchors", "anchors", "--chain", "samples")]
     [InlineData("GET /v1/streams", "streams")]
     [InlineData("GET /v1/peers", "peers", "list")]
     [InlineData("GET /v1/peers", "peers")]
@@ -136,6 +137,20 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
         Assert.Matches(@"\(none\) .* - +- +Unknown: its gateway has not reported for 12 s", lines[2]);
         Opsync.Result ended = await Opsync.RunAsync("streams", "end", id, "--gateway", url);
         Assert.Equal($"Ended: {id}", ended.ExpectExit(0).Output.TrimEnd());
+    }
+
+    [Fact]
+    public async Task Anchors_lists_and_withdraws_those_of_the_only_chain()
+    {
+        string url = _gateway.Urls.Single();
+        _answers["GET /v1/chains/7735701/anchors"] = _answers["GET /v1/chains/samples/anchors"];
+        _answers["DELETE /v1/chains/7735701/anchors/4"] = (204, "");
+
+        string[] lines = (await Opsync.RunAsync("anchors", "--gateway", url)).ExpectExit(0).Output.Split('\n');
+        Opsync.Result withdrawn = await Opsync.RunAsync("anchors", "withdraw", "4", "--gateway", url);
+
+        Assert.Matches(@"^ *9 +finalized +0x[0-9a-f]{64}", lines[1]);
+        Assert.Equal("Withdrawn: 4", withdrawn.ExpectExit(0).Output.TrimEnd());
     }
 
     [Fact]

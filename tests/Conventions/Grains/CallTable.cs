@@ -7,7 +7,7 @@ internal static class CallTable
     private static readonly Dictionary<string, (string[] Awaited, string[] OneWay)> Arrows = new()
     {
         ["NodeGrain"] = (["IHeadGrain", "IChainGrain", "ISyncRangeGrain"], []),
-        ["StateSyncGrain"] = (["IChainGrain", "IPeerGrain"], []),
+        ["StateSyncGrain"] = (["IChainGrain", "IChainStoreGrain", "IPeerGrain"], []),
         ["SyncManagerGrain"] = (["IHeadGrain", "IChainGrain", "ISyncRangeGrain", "IPeerGrain"], []),
         ["HeadGrain"] = (["IChainGrain", "ISyncRangeGrain"], []),
         ["ChainGrain"] = (["ISyncRangeGrain", "IPeerGrain"], []),
@@ -66,7 +66,7 @@ internal static class CallTable
     }
 
     /// <summary>Returns the grain class that implements an interface.</summary>
-    private static string ClassOf(string contract) => contract[1..];
+    private static string ClassOf(string contract) => contract == "IChainStoreGrain" ? "ChainGrain" : contract[1..];
 
     private static IEnumerable<string> ForbiddenCalls(CallReader reader, GrainCall[] calls)
     {

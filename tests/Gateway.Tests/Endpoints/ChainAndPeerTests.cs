@@ -35,7 +35,7 @@ public sealed class ChainAndPeerTests
     }
 
     [Fact]
-    public async Task Anchors_are_posted_with_a_rank_and_a_contradicting_anchor_returns_a_conflict()
+    public async Task Anchors_are_posted_listed_and_withdrawn_and_a_contradicting_or_early_one_is_refused()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();
         const string path = "/v1/chains/samples/anchors";
@@ -51,6 +51,15 @@ public sealed class ChainAndPeerTests
         JsonArray listed = (await gateway.GetAsync(path))["items"]!.AsArray();
         Assert.Equal([(60UL, "finalized"), (50UL, "configured")], listed.Select(a => ((ulong)a!["number"]!, (string)a["rank"]!)));
         Assert.Equal(60UL, (ulong)(await gateway.GetAsync("/v1/chains/samples"))["chain"]!["finalized"]!["number"]!);
+
+        await gateway.SendAsync(HttpMethod.Delete, $"{path}/60", null, HttpStatusCode.NoContent);
+        Assert.Equal(50UL, (ulong)Assert.Single((await gateway.GetAsync(path))["items"]!.AsArray())!["number"]!);
+        await gateway.SendAsync(HttpMethod.Delete, $"{path}/61", null, HttpStatusCode.NotFound);
+        await gateway.SendAsync(HttpMethod.Delete, $"{path}/latest", null, HttpStatusCode.BadRequest);
+
+        JsonNode early = await gateway.PostAsync(
+            path, $$"""{"number":1000000000000,"hash":"{{TestChain.Right.HashAt(50)}}"}""", HttpStatusCode.UnprocessableEntity);
+        Assert.Equal("anchor-refused", (string)early["code"]!);
     }
 
     [Theory]

@@ -94,6 +94,7 @@ public sealed class TokenTests
             HttpStatusCode.Forbidden,
             await StatusAsync(syncer, "POST", "/v1/peers", body: """{"chain":"samples","address":"x"}"""));
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(syncer, "POST", "/v1/chains/samples/anchors", body: "{}"));
+        Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(syncer, "DELETE", "/v1/chains/samples/anchors/5"));
     }
 
     [Fact]

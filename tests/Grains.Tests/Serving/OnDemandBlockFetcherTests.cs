@@ -43,13 +43,57 @@ public sealed class OnDemandBlockFetcherTests
         IBlockGrain height = StubProxy.Of<IBlockGrain>((_, _) => !isQuestion && Interlocked.Increment(ref calls) == 1
             ? Task.FromException<BlockPostResult>(new TimeoutException("its silo is gone"))
             : Task.FromResult(new BlockPostResult(BlockPostOutcome.Queued, null)));
-        IGrainFactory grains = StubProxy.Of<IGrainFactory>(
-            (method, _) => method.GetGenericArguments() is [var one] && one == typeof(IBlockGrain) ? height : peer);
 
-        ServedChain chain = new(TestChain.Right.Spec, StubProxy.Of<IBlockStore>((_, _) => default(ValueTask<StoredBlock?>)))
+        Assert.Equal(wire, await FindAsync(peer, height));
+        Assert.Equal(2, calls);
+    }
+
+    [Theory]
+    [InlineData(null, true, 1)]
+    [InlineData("The disk is nearly full.", true, 0)]
+    [InlineData(null, false, 0)]
+    [InlineData(null, null, 0)]
+    public async Task Block_is_forwarded_but_not_stored_in_the_reserve_or_beyond_the_caller_quota(
+        string? diskWait, bool? isAdmitted, int expectedPosts)
+    {
+        int posts = 0;
+        byte[] wire = TestChain.Right.WireAt(Number);
+        PeerResponse response = new(FetchOutcome.Good, new[] { CheckedBlock.Of(TestChain.Right[Number], wire) });
+        IPeerGrain peer = StubProxy.Of<IPeerGrain>(
+            (method, _) => method.Name == nameof(IPeerGrain.LinkChanged) ? Task.FromResult(1L) : Task.FromResult(response));
+        IBlockGrain height = StubProxy.Of<IBlockGrain>((_, _) =>
         {
-            Options = new() { Following = new FollowOptions() },
+            Interlocked.Increment(ref posts);
+            return Task.FromResult(new BlockPostResult(BlockPostOutcome.Queued, null));
+        });
+
+        Assert.Equal(wire, await FindAsync(peer, height, diskWait, isAdmitted));
+        Assert.Equal(expectedPosts, posts);
+    }
+
+    /// <summary>Requests a block whose child is stored.</summary>
+    /// <param name="isAdmitted">Whether the caller quota admits the block; null if the chain's grain does not respond.</param>
+    private static async Task<byte[]?> FindAsync(
+        IPeerGrain peer, IBlockGrain height, string? diskWait = null, bool? isAdmitted = true)
+    {
+        IChainStoreGrain quota = StubProxy.Of<IChainStoreGrain>(
+            (_, _) => isAdmitted is { } known ? Task.FromResult(known) : Task.FromException<bool>(new TimeoutException()));
+        object[] stubs = [peer, height, quota];
+        IGrainFactory grains = StubProxy.Of<IGrainFactory>(
+            (method, _) => Array.Find(stubs, method.ReturnType.IsInstanceOfType) ?? peer);
+        BlockRun child =
+            new(new BlockRange(Number + 1, Number + 1), TestChain.Right.HashAt(Number + 1), TestChain.Right.HashAt(Number));
+        IBlockStore store = StubProxy.Of<IBlockStore>((method, _) => method.Name switch
+        {
+            nameof(IBlockStore.GetRunsAsync) => new ValueTask<IReadOnlyList<BlockRun>>([child]),
+            nameof(IBlockStore.CheckCallerSpaceAsync) => new ValueTask<string?>(diskWait),
+            _ => (object)default(ValueTask<StoredBlock?>),
+        });
+        ServedChain chain = new(TestChain.Right.Spec, store)
+        {
+            Options = new() { Following = new FollowOptions(), CallerQuota = 1 },
         };
+
         SwarmHolder holder = new();
         using PeerIdentity own = PeerIdentity.Create(KeyType.Ed25519);
         await using Swarm swarm = new(new SwarmOptions(), own, NullLogger.Instance, PatientTime.Instance);
@@ -67,9 +111,9 @@ public sealed class OnDemandBlockFetcherTests
         SourceFailoverClient inquiries = new(grains, PatientTime.Instance, NullLogger<SourceFailoverClient>.Instance);
         OnDemandBlockFetcher missing = new(
             links, new SignerDirectory(), inquiries, grains, PatientTime.Instance, NullLogger<OnDemandBlockFetcher>.Instance);
-        Assert.Equal(wire, await missing.FindAsync(chain, Number, own.Id, Token));
-        Assert.Equal(2, calls);
+        byte[]? found = await missing.FindAsync(chain, Number, own.Id, Token);
         links.Stop();
+        return found;
 
         async Task<Swarm> JoinAsync(PeerIdentity identity)
         {

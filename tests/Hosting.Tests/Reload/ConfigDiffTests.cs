@@ -498,6 +498,21 @@ public sealed class ConfigDiffTests : IDisposable
             { "name": "reader", "hash": "{{Convert.ToHexStringLower(Hash(token))}}", "scopes": [ "read" ] } ] }{{more}} }
         """;
 
+    [Fact]
+    public void Caller_quota_applies_only_on_PostgreSQL_and_a_reload_that_sets_keep_to_all_lifts_it()
+    {
+        const string chain = """ "chains": [ { "network": "op-mainnet" } ] """;
+        const string withDatabase = $$"""{ "postgres": "Host=127.0.0.1;Database=opsync", {{chain}} }""";
+        Assert.Null(Start($$"""{ {{chain}} }""").Plan.Chains[0].Options.CallerQuota);
+        (ConfigSource source, ServiceConfig started) = Start(withDatabase);
+        Assert.Equal(10_000_000_000, started.Chains[0].Options.CallerQuota);
+
+        Write("opsync.json", withDatabase.Replace("\"network\"", "\"keep\": \"all\", \"network\"", StringComparison.Ordinal));
+        ConfigDiff diff = ConfigDiff.Find(started, started, source.Read(out _)!);
+
+        Assert.Null(Assert.Single(diff.Steps.OfType<ConfigChange.Chain>()).Current.Options.CallerQuota);
+    }
+
     private void Write(string name, string text) => File.WriteAllText(_temp[name], text);
 
     private SettingValues Values(string? text)

@@ -52,7 +52,7 @@ public sealed class PostTests
     public void Range_too_high_to_exist_by_the_clock_is_accepted_if_a_safe_anchor_is_above_it()
     {
         GrainWorld world = Start();
-        world.Anchor(20_000_100, Safe);
+        world.Wait(world.ChainGrain.MoveHead(new Anchor(Id(20_000_100), Safe)));
         world.Post(NewRangePost(19_999_990, 20_000_000));
     }
 

@@ -88,13 +88,14 @@ internal sealed class StreamWorld
     /// <param name="parentFork">The branch of the block below <paramref name="from"/> that the caller has; null for none.</param>
     public StreamCaller Open(
         ulong from, ulong? to = null, HeadTag head = HeadTag.Unsafe, ulong? parentFork = null, string name = "caller",
-        bool mayFetch = true, StreamIncludes? includes = null)
+        bool mayFetch = true, StreamIncludes? includes = null, bool isAdministrator = false)
     {
         Hash32? parent = parentFork is { } fork ? Truth.Hash(from - 1, fork) : null;
         ChainStreamQuery query = new(Truth.Id, Truth.IdAt(0), from, to, parent, head)
         {
             Caller = name,
             MayFetch = mayFetch,
+            IsAdministrator = isAdministrator,
             Includes = includes ?? StreamIncludes.None,
         };
         StreamCaller caller = new(this, $"{name}-{_callers.Count}", query);

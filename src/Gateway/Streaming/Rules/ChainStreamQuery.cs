@@ -14,6 +14,9 @@ internal sealed record ChainStreamQuery(ulong ChainId, BlockId Genesis, ulong Fr
     /// <summary>True if the caller may have missing blocks fetched.</summary>
     public bool MayFetch { get; init; }
 
+    /// <summary>True if the caller has the scope admin, so that the caller quota does not apply.</summary>
+    public bool IsAdministrator { get; init; }
+
     /// <summary>The additions that the caller has requested.</summary>
     public StreamIncludes Includes { get; init; } = StreamIncludes.None;
 

@@ -96,6 +96,7 @@ internal sealed class ChunkPlan(ChainStreamQuery query)
         Anchor = null;
         if (status.State == ChunkState.Waiting) return new StreamStep.Wait(status.Text);
         if (status.State == ChunkState.Conflict) return StreamProblems.HistoryConflict(status.Text);
+        if (status.State == ChunkState.OverQuota) return StreamProblems.OverQuota(chunk.Heights.First, status.Text);
         if (status.Anchor is { } anchor && (chunk.SourceAnchor is not null || Trusts(anchor.Rank)))
         {
             Anchor = anchor.Block;

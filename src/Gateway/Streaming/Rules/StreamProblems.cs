@@ -34,6 +34,9 @@ internal static class StreamProblems
         $"Block {number} cannot be verified, because no trusted hash is known at or shortly above it. {cause} "
             + "Set chains[].historySource to the JSON-RPC URL of an execution client that you trust.");
 
+    public static StreamStep.Fail OverQuota(ulong number, string cause) =>
+        new(422, "quota-exceeded", $"Block {number} cannot be fetched. {cause}");
+
     public static StreamStep.Fail NoReceipts(ulong number, string cause) => new(
         422, "no-receipts",
         $"No data source has the receipts of block {number}: {cause}. Add the JSON-RPC URL of an archive node to "

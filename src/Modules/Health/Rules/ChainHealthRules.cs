@@ -5,6 +5,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
 using OpSync.Modules.Heads.ForkChoice;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Modules.Health.Rules;
 
@@ -59,6 +60,8 @@ internal static class ChainHealthRules
                 ? new HealthFinding(Conditions.Unreadable, StoreUnreadableText) : null,
             snapshot.Store?.PendingPruning is { } pending
                 ? new HealthFinding(Conditions.PruningPending, pending) { GracePeriod = TimeSpan.Zero } : null,
+            chain.QuotaRefusal is { } refusal
+                ? new HealthFinding(Conditions.CallerQuotaUsed, refusal) { Advice = null, GracePeriod = TimeSpan.Zero } : null,
             heads.ClockProblem is { } clock ? new HealthFinding(Conditions.ClockOff, clock) { Advice = null } : null,
             heads.Dispute is { } dispute
                 ? new HealthFinding(Conditions.SourcesDiffer, dispute) { Advice = null, GracePeriod = TimeSpan.Zero } : null,
@@ -211,6 +214,7 @@ internal static class ChainHealthRules
 
     /// <summary>True for a running range, unless the fleet's own nodes are serving it.</summary>
     private static bool NeedsPeers(RangeReport range, ChainReport chain) => range.State == RangeState.Running
+        && !CallerQuotaRules.IsRefusal(range.StallText)
         && (!chain.UsableNodeIds.Any() || range.Stall is StallReason.NoPeers or StallReason.NobodyHasHeight);
 
     private static string ExplainNoPeers(ChainReport chain)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Ranges;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Modules.Health.Rules;
 
@@ -24,7 +25,7 @@ internal static class RangeHealthRules
     }
 
     /// <summary>True if a range is stalled, other than by a wait that OpSync or its owner has chosen.</summary>
-    public static bool IsStuck(RangeReport range) => range.IsStalled
+    public static bool IsStuck(RangeReport range) => range.IsStalled && !CallerQuotaRules.IsRefusal(range.StallText)
         && range.Stall is not (StallReason.WaitingForOtherRange or StallReason.WaitingForPruning or StallReason.Paused);
 
     /// <summary>True if a range only waits for its turn, because callers request more blocks than the limits allow.</summary>

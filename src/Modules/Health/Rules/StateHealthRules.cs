@@ -1,5 +1,6 @@
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.StateSync;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Modules.Health.Rules;
 
@@ -21,7 +22,8 @@ internal static class StateHealthRules
         state is { State: StateSyncState.Running, ItemsPerSecond: 0, Note: not null };
 
     private static bool HasFailed(StateReport state, DateTimeOffset now) =>
-        state.State == StateSyncState.Failed && state.Ended > now - FailureShown && state.PostedBy is not [];
+        state.State == StateSyncState.Failed && state.Ended > now - FailureShown && state.PostedBy is not []
+        && !CallerQuotaRules.IsRefusal(state.Text);
 
     private static HealthFinding ReportFault(StateReport state)
     {

@@ -230,6 +230,7 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
 
         // Old receipts are stored only for later callers, so they must not use the space that is reserved for the tip.
         if (!download.IsNew && await store.CheckCallerSpaceAsync(CancellationToken.None) is not null) return;
+        if (!download.IsNew && await IsOverQuotaAsync(reader, receiptStore, retention, download.Blocks[places[0]].Block)) return;
 
         List<StoredReceipts> items = [];
         foreach (int i in places)
@@ -241,6 +242,17 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
         }
 
         if (items.Count > 0) await receiptStore.AppendAsync(items, reader.Head ?? 0, CancellationToken.None);
+    }
+
+    /// <summary>Returns true if a block is older than the receipts' retention, and enough such receipts are cached.</summary>
+    private async Task<bool> IsOverQuotaAsync(Reader reader, IReceiptStore receipts, RetentionPolicy? retention, BlockId block)
+    {
+        if (stores.CallerQuotaOf(reader.ChainId) is not { } quota || retention is not { } policy) return false;
+        if (reader.Head is not { } head) return false;   // receipts without a head expire at the next pruning pass
+        ulong retained = policy.FindEnd(stores.SpecOf(reader.ChainId)!, 0, 0, head, needed: null);
+        if (block.Number >= retained) return false;
+        long all = await receipts.SizeFromAsync(0, CancellationToken.None);
+        return all - await receipts.SizeFromAsync(retained, CancellationToken.None) >= CallerQuotaRules.ReceiptBytesOf(quota);
     }
 
     /// <summary>

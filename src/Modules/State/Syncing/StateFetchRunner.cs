@@ -97,6 +97,12 @@ internal sealed class StateFetchRunner
         }
     }
 
+    /// <summary>Called with the size of each batch before it is stored. Returns why it must not be stored, or null.</summary>
+    public Func<long, Task<string?>> Admit { get; init; } = static _ => Task.FromResult<string?>(null);
+
+    /// <summary>Why a batch was not admitted, or null. The fetch can then continue only with a new runner.</summary>
+    public string? Refusal { get; private set; }
+
     /// <summary>The outcome, if the fetch has ended.</summary>
     public StateFetchResult Result => _core.Result;
 
@@ -209,6 +215,9 @@ internal sealed class StateFetchRunner
     private async Task StoreAsync(StateBatch batch)
     {
         await RetryStoreAsync(WaitForDiskAsync);
+        long bytes = batch.Items.Sum(static i => (long)Hash32.Size + i.Bytes.Length);
+        await RetryStoreAsync(async () => Refusal ??= await Admit(bytes).WaitAsync(_stopping.Token));
+        if (Refusal is not null) return;
         foreach (TrieItem[] part in batch.Items.Chunk(AppendMax))
             await RetryStoreAsync(async () => await _store.AppendAsync(part, _stopping.Token));
         Step(new StateFetchEvent.Stored(batch.BatchId));

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 using OpSync.Grains;
@@ -120,6 +121,7 @@ internal sealed class StateSyncGrain(
             Number = block.Value.Number,
             Hash = block.Value.Hash,
             Root = root,
+            IsUnderQuota = StateCallContext.IsUnderQuota,
             Began = time.GetUtcNow(),
         };
         if ((await store.GetRootsAsync(CancellationToken.None)).Any(r => r.Root == root) && !_queue.IsPendingRemoval(root))
@@ -133,6 +135,8 @@ internal sealed class StateSyncGrain(
         }
 
         if (caller is not null) entry.PostedBy = [caller];
+        if (await AdmitAsync(entry, bytes: 0) is { } overQuota) return new StateSyncPostResult(null, overQuota);
+        Document.UsesQuota |= entry.IsUnderQuota;
         _queue.Begin(entry, _runner?.Status);
         await ChangeAsync();
         return new StateSyncPostResult(ReportOf(entry));
@@ -184,11 +188,15 @@ internal sealed class StateSyncGrain(
     /// <summary>Adds an owner. If none were recorded, posting again must not entitle a caller to cancel the fetch.</summary>
     private async Task<StateSyncPostResult> JoinAsync(StatesDocument.StateEntry entry, string? caller)
     {
+        bool isChanged = entry.IsUnderQuota && !StateCallContext.IsUnderQuota;
+        entry.IsUnderQuota &= StateCallContext.IsUnderQuota;
         if (caller is not null && entry.PostedBy is { } owners && !owners.Contains(caller))
         {
             owners.Add(caller);
-            await ChangeAsync();
+            isChanged = true;
         }
+
+        if (isChanged) await ChangeAsync();
 
         return new StateSyncPostResult(ReportOf(entry));
     }
@@ -314,7 +322,10 @@ internal sealed class StateSyncGrain(
         try
         {
             await WantAsync(store, entry);
-            _runner = new StateFetchRunner(ChainId, entry.Root, store, blocks.Find(ChainId), bytes, GrainFactory, time, log);
+            _runner = new StateFetchRunner(ChainId, entry.Root, store, blocks.Find(ChainId), bytes, GrainFactory, time, log)
+            {
+                Admit = size => AdmitAsync(entry, size),
+            };
             while (!_runner.HasFailed)
             {
                 if (changed.IsCancellationRequested)
@@ -327,6 +338,12 @@ internal sealed class StateSyncGrain(
                     // The target may be a newer state. Data fetched for the older one is reused, so keep the same runner.
                     await WantAsync(store, entry = current);
                     _runner.MoveTo(entry.Root);
+                }
+
+                if (_runner.Refusal is { } refusal)
+                {
+                    await RefuseAsync(entry, refusal);
+                    return;
                 }
 
                 _runner.Tick();
@@ -388,11 +405,41 @@ internal sealed class StateSyncGrain(
         Log.StateEnded(log, entry.Root, ChainId, entry.State, entry.Text);
     }
 
+    /// <summary>Counts bytes of a state toward the caller quota, if that applies.</summary>
+    /// <returns>Human-readable reason if the quota is used up; otherwise null.</returns>
+    private async Task<string?> AdmitAsync(StatesDocument.StateEntry entry, long bytes) =>
+        entry.IsUnderQuota && blocks.CallerQuotaOf(ChainId) is not null
+            ? await GrainFactory.GetChainStore(ChainId).AdmitState(bytes)
+            : null;
+
+    /// <summary>Ends a fetch at the caller quota. Its data stays, so that the same request can continue it later.</summary>
+    private async Task RefuseAsync(StatesDocument.StateEntry entry, string refusal)
+    {
+        if (entry is not { IsUnderQuota: true, State: StateSyncState.Running }) return;
+        _queue.End(entry, StateSyncState.Failed, refusal, _runner?.Status);
+        await WriteAsync();
+        Log.StateEnded(log, entry.Root, ChainId, entry.State, entry.Text);
+    }
+
+    /// <summary>States share their nodes, so they count toward the caller quota until no caller's state is left.</summary>
+    private async Task ReleaseQuotaAsync(ITrieStore store, CancellationToken cancellationToken)
+    {
+        if (!Document.UsesQuota) return;
+        StateRoot[] left =
+            [.. await store.GetRootsAsync(cancellationToken), .. await store.GetWantedRootsAsync(cancellationToken)];
+        bool isUsed = Document.States.Exists(
+            s => s.IsUnderQuota && (s.State == StateSyncState.Running || Array.Exists(left, r => r.Root == s.Root)));
+        if (isUsed) return;
+        if (blocks.CallerQuotaOf(ChainId) is not null) await GrainFactory.GetChainStore(ChainId).ReleaseStates();
+        Document.UsesQuota = _queue.Requested?.IsUnderQuota == true;   // posted during that call
+    }
+
     private async Task PruneAsync(ITrieStore store, CancellationToken changed)
     {
         try
         {
             long deleted = await PruneRootsAsync(store, changed);
+            await ReleaseQuotaAsync(store, changed);
             Document.IsPruning = Document.Forget.Count > 0;
             await WriteAsync();
             Log.StatesPruned(log, deleted, ChainId);

@@ -41,8 +41,13 @@ internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
         document.States.RemoveAll(s => s.Hash == entry.Hash
             || (s.IsFollowed && s.State is not (StateSyncState.Running or StateSyncState.Complete)));
         document.States.Add(entry);
-        if (document.States.Count > EntriesMax)
-            document.States.Remove(document.States.Find(static s => !s.IsFollowed) ?? document.States[0]);
+        if (document.States.Count <= EntriesMax) return;
+
+        // Only its entry shows that a stored state counts toward the caller quota, so such entries are evicted last.
+        List<StatesDocument.StateEntry> ended = document.States.FindAll(
+            static s => !s.IsFollowed && s.State != StateSyncState.Running);
+        document.States.Remove(
+            ended.MinBy(static s => s is { IsUnderQuota: true, State: StateSyncState.Complete }) ?? document.States[0]);
     }
 
     /// <summary>Records the outcome of a fetch and its final statistics.</summary>

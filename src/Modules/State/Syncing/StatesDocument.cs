@@ -20,6 +20,9 @@ internal sealed class StatesDocument : IDocument
     /// <summary>True while a deletion from the store is pending.</summary>
     public bool IsPruning { get; set; }
 
+    /// <summary>True if states may count toward the caller quota.</summary>
+    public bool UsesQuota { get; set; }
+
     public sealed class StateEntry
     {
         public ulong Number { get; set; }
@@ -38,6 +41,9 @@ internal sealed class StatesDocument : IDocument
 
         /// <summary>The callers that requested it and have not withdrawn; null if none were recorded.</summary>
         public List<string>? PostedBy { get; set; }
+
+        /// <summary>True if the caller quota applies, because no administrator has requested it.</summary>
+        public bool IsUnderQuota { get; set; }
 
         /// <summary>True if it failed because no data source has the state.</summary>
         public bool IsUnserved { get; set; }

@@ -97,6 +97,26 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Old_receipts_are_served_but_not_stored_beyond_their_part_of_the_caller_quota()
+    {
+        await StoreAsync(TestChain.Right, 1, 5);
+        IBlockStore store = StubProxy.Over<IBlockStore>(_directory.Blocks, static (call, _) =>
+            call.Name == nameof(IBlockStore.GetHeadAsync) ? new ValueTask<BlockId?>(new BlockId(1_000_000, default)) : null);
+        ReceiptProvider limited = Open(RetentionPolicy.Day, store, callerQuota: 10);
+
+        await ReadAsync(limited, 3);
+        await TestTime.UntilAsync(() => IsStoredAsync(3), static isStored => isStored);
+        Assert.Equal([ListOf(4)], (await ReadAsync(limited, 4)).Lists);
+
+        await ReadAsync(Open(RetentionPolicy.Day, store), 5);
+        await TestTime.UntilAsync(() => IsStoredAsync(5), static isStored => isStored);
+        Assert.False(await IsStoredAsync(4));
+
+        async Task<bool> IsStoredAsync(ulong number) =>
+            await _directory.Blocks.Receipts.ReadAsync([TestChain.Right.IdAt(number)], long.MaxValue, Token) is [not null];
+    }
+
+    [Fact]
     public async Task Prefetch_continues_past_blocks_with_unavailable_receipts_and_retries_only_those()
     {
         await StoreAsync(TestChain.Right, 200, 310);
@@ -236,9 +256,14 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         return Keccak256.Hash(payload.Transactions[payload.Transactions.Count - 1]);
     }
 
-    private ReceiptProvider Open(RetentionPolicy rule, IBlockStore? store = null) => new(
+    private ReceiptProvider Open(RetentionPolicy rule, IBlockStore? store = null, long? callerQuota = null) => new(
         new ChainRegistry(
-            [new ServedChain(TestChain.Right.Spec, store ?? _directory.Blocks) { Options = new() { Receipts = rule } }]),
+        [
+            new ServedChain(TestChain.Right.Spec, store ?? _directory.Blocks)
+            {
+                Options = new() { Receipts = rule, CallerQuota = callerQuota },
+            },
+        ]),
         new ReceiptCache(1 << 20), PatientTime.Instance, NullLogger<ReceiptProvider>.Instance);
 
     private Task<ReceiptsPage> ReadAsync(ReceiptProvider desk, params ulong[] numbers) =>

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
+using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.SiloKit;
 using OpSync.Sync.Storing;
@@ -115,6 +116,29 @@ public sealed class StateSyncGrainTests
     }
 
     [Fact]
+    public async Task State_sync_of_a_caller_fails_at_the_caller_quota_which_the_removal_of_its_data_frees()
+    {
+        await using SiloWorld world = await StartAsync(new WorldOptions { CallerQuota = 1 });
+        BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
+        _peers.Allow(int.MaxValue);
+
+        StateCallContext.IsUnderQuota = true;
+        await States(world).Post(block, "team");
+        StateReport ended = await UntilAsync(world, static r => r.State != StateSyncState.Running);
+        Assert.Equal(StateSyncState.Failed, ended.State);
+        Assert.Contains("chains[].keep", ended.Text, StringComparison.Ordinal);
+        Assert.Equal(ended.Text, (await States(world).Post(block, "team")).Refusal);
+
+        await States(world).Prune([_state.Root]);
+        await SiloWorld.UntilAsync(
+            async () => (await world.Grains.GetChain(TestChain.Id).GetReport()).QuotaRefusal is null, "The quota is not freed.");
+
+        StateCallContext.IsUnderQuota = false;
+        await States(world).Post(block, "operator");
+        await UntilAsync(world, static r => r.State == StateSyncState.Complete);
+    }
+
+    [Fact]
     public async Task State_request_is_rejected_without_a_stored_block_and_reports_if_no_peer_serves_state()
     {
         await using SiloWorld world = await StartAsync();
@@ -167,9 +191,9 @@ public sealed class StateSyncGrainTests
             Assert.Equal(part.Select(i => i.Value), await store.GetAsync([.. part.Select(i => i.Key.StoreKey)], Token));
     }
 
-    private async Task<SiloWorld> StartAsync()
+    private async Task<SiloWorld> StartAsync(WorldOptions? options = null)
     {
-        SiloWorld world = await SiloWorld.StartAsync();
+        SiloWorld world = await SiloWorld.StartAsync(options);
         world.ScriptedPeers.States = _peers;
         await world.AddAsync(ScriptedPeer.Honest("a"), ScriptedPeer.Honest("b"));
         return world;
