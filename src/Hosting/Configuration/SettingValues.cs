@@ -161,6 +161,7 @@ internal sealed partial class SettingValues
         void Refuse(string what, string text)
         {
             HasUnreadFile = true;
+            HasUnparsedFile = true;
             Problems.Add(new ConfigProblem(what, "", text));
         }
     }
@@ -303,6 +304,9 @@ internal sealed partial class SettingValues
     /// True if the file could not be read, or does not tell where data is stored. Settings are then not reported as missing.
     /// </summary>
     public bool HasUnreadFile { get; private set; }
+
+    /// <summary>True if the file could not be read as a JSON object, so that its settings are unknown.</summary>
+    public bool HasUnparsedFile { get; private set; }
 
     /// <summary>
     /// Parses ADDRESS:PORT. An IPv6 address needs brackets; otherwise .NET parses the port as part of the address. An

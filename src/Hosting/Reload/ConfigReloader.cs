@@ -25,7 +25,7 @@ namespace OpSync.Hosting.Reload;
 /// <code>
 /// files ──► read ──► parse ──► diff ──► apply each step, using the same calls as CLI commands
 ///                      ├── an invalid chain keeps its settings, and is reported as a problem
-///                      └── any other error changes nothing, and is reported as a problem
+///                      └── any other error is reported as a problem, and only revocations apply
 /// </code>
 /// </remarks>
 internal sealed class ConfigReloader(
@@ -293,7 +293,14 @@ internal sealed class ConfigReloader(
             _status = _status with { Error = errors };
         }
 
-        if (read is not { } wanted) return;
+        if (read is not null) Accept(read, errors);
+
+        // Not a step, because revocations apply to an invalid configuration too, and must not wait for a grain call.
+        if (Running.Gateway is { } gateway) PublishCredentials(gateway);
+    }
+
+    private void Accept(ServiceConfig wanted, string errors)
+    {
         foreach (string warning in wanted.Warnings.Except(Running.Warnings)) LogMessages.Warning(log, warning);
         ConfigDiff changes = QueueSteps(wanted);
         _status = _status with
@@ -367,8 +374,20 @@ internal sealed class ConfigReloader(
     private Task ApplyAccessAsync(GatewaySettings updated)
     {
         ReloadableOptions<GatewaySettings> gateway = services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
-        gateway.Publish(gateway.CurrentValue.WithReloaded(updated));
+        gateway.Publish(gateway.CurrentValue.WithReloaded(started.Source?.WithoutRevoked(updated) ?? updated));
         return Task.CompletedTask;
+    }
+
+    private void PublishCredentials(GatewaySettings valid)
+    {
+        ReloadableOptions<GatewaySettings> gateway = services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
+        GatewaySettings served = gateway.CurrentValue;
+        GatewaySettings accepted = Source.WithoutRevoked(valid);
+        List<string> names = [.. new TokenConfigDiff(served.Tokens, accepted.Tokens).ChangedNames.Distinct()];
+        if (served.JwtSecret is null != accepted.JwtSecret is null) names.Add(Settings.HttpJwtSecret.Path);
+        if (_status.Error is not null && names is not [])
+            LogMessages.Warning(log, $"Credentials changed although the configuration is invalid: {string.Join(", ", names)}.");
+        gateway.Publish(served.WithReloaded(served with { Tokens = accepted.Tokens, JwtSecret = accepted.JwtSecret }));
     }
 
     private async Task ApplyChainAsync(ConfigChange.Chain change)

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using OpSync.Gateway;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
 using OpSync.Storage;
@@ -17,6 +18,8 @@ internal sealed class ConfigSource
     private readonly Role _role;
     private readonly AsyncSignal _reload = new();
     private SettingValues _last;   // determines the files to watch
+    private SettingValues _lastParsed;   // the latest version that was a JSON object, whatever its other errors
+    private ListedCredentials? _listed;   // null while the configuration is valid
     private Dictionary<string, ReadOnlyMemory<byte>> _lastValidFiles = [];   // file contents of the running configuration
     private string[] _tls;   // certificate, key and CA files, which must change together
     private string[] _tokenFiles;   // of the running configuration
@@ -28,6 +31,7 @@ internal sealed class ConfigSource
     {
         _first = values;
         _last = values;
+        _lastParsed = values;
         _role = role;
         _reloadRequested = _reload.Next;
         _tls = TlsOf(values);
@@ -69,7 +73,7 @@ internal sealed class ConfigSource
 
     /// <summary>
     /// Reads the current configuration. If it is invalid, the previous one stays in effect, but updated secret and key files are
-    /// still applied, and deleting a token's file still revokes it.
+    /// still applied, and <see cref="WithoutRevoked"/> removes the credentials that it no longer lists.
     /// </summary>
     /// <param name="errors">The validation errors; empty if there are none.</param>
     /// <param name="running">The running chains. One whose entry is invalid keeps its settings.</param>
@@ -91,6 +95,7 @@ internal sealed class ConfigSource
             config = loader.Load(values);
             errors = config is null ? string.Join(' ', values.FormatErrors()) : "";
             if (!values.HasUnreadFile) _last = values;   // the set of referenced files may have changed
+            if (!values.HasUnparsedFile) _lastParsed = values;
             if (config is not null)
             {
                 _lastValidFiles = texts.IntersectBy(values.Files, static t => t.Key).ToDictionary();
@@ -103,8 +108,12 @@ internal sealed class ConfigSource
             break;
         }
 
+        _listed = config is null ? new ListedCredentials(_lastParsed) : null;
         return config ?? ReadRenewed(texts, loader);
     }
+
+    /// <summary>Returns the settings of the last valid configuration, without the credentials that were revoked since.</summary>
+    public GatewaySettings WithoutRevoked(GatewaySettings valid) => _listed?.Restrict(valid) ?? valid;
 
     /// <summary>
     /// Returns the previous configuration with the current content of each referenced file, except for invalid ones.

@@ -1,7 +1,9 @@
 using System.Reflection;
 using System.Threading.Channels;
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
+using OpSync.Gateway;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
 using OpSync.Libp2p.Identity;
@@ -25,6 +27,7 @@ public sealed class ConfigReloaderTests
         ServiceConfig config = new ServiceConfigParser(values, Role.Up).Parse()! with { Source = source };
         TaskCompletionSource called = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using ServiceProvider services = new ServiceCollection().AddLogging().AddSingleton<ConfigApplier>()
+            .AddSingleton(new ReloadableOptions<GatewaySettings>(config.Gateway!))
             .AddSingleton<TimeProvider>(new FakeTime())
             .AddSingleton((IGrainFactory)HungGrains.Make(typeof(IGrainFactory), called)).BuildServiceProvider();
         using ConfigReloader reloader = ActivatorUtilities.CreateInstance<ConfigReloader>(services, config);

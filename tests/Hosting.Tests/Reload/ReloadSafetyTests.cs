@@ -211,8 +211,10 @@ public sealed class ReloadSafetyTests : IDisposable
         Assert.Contains("blocks 1 to 1999", $"{store["pendingPruning"]}", StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task Revoked_token_loses_its_WebSocket_and_event_stream_and_other_tokens_keep_theirs()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(6)]
+    public async Task Revoked_token_loses_its_WebSocket_and_event_stream_and_other_tokens_keep_theirs(int error)
     {
         Files files = new([], [Operator, "x"]);
         await using RunningService service = await StartAsync(files);
@@ -220,7 +222,7 @@ public sealed class ReloadSafetyTests : IDisposable
         using HttpResponseMessage events = await service.SendAsync(HttpMethod.Get, "/v1/events", "x");
         Stream stream = await events.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(Token);
 
-        await SaveAsync(service, files with { Tokens = [Operator] });
+        await SaveAsync(service, files with { Tokens = [Operator], Error = error });
 
         Assert.Equal((false, true), (await RespondsAsync(revoked), await RespondsAsync(kept)));
         await Assert.ThrowsAnyAsync<IOException>(() => stream.CopyToAsync(Stream.Null, Token).WaitAsync(TestTime.Max, Token));
@@ -246,7 +248,7 @@ public sealed class ReloadSafetyTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Random_edits_apply_only_the_last_valid_configuration_file()
+    public async Task Random_edits_apply_only_revocations_and_the_last_valid_configuration_file()
     {
         const int Seed = 72;
         Random random = Seeds.Create(Seed);
@@ -254,12 +256,13 @@ public sealed class ReloadSafetyTests : IDisposable
         await using RunningService service = await StartAsync(valid);
         await FillAsync(service);
         string[] nodes = valid.Nodes;
+        string[] tokens = valid.Tokens;
         HashSet<string> paused = ["a", "b"];   // 'a' is in every valid file; 'b' must be paused again whenever it returns
         foreach (string node in paused) await PauseAsync(service, node);
         List<string> history = [Seeds.Describe(Seed)];
         for (int edit = 0; edit < Rounds.Of(30, 500); edit++)
         {
-            string holder = valid.Tokens[random.Next(valid.Tokens.Length)];
+            string holder = tokens[random.Next(tokens.Length)];
             using ClientWebSocket socket = await ConnectAsync(service, holder);
             Files next = new(
                 ["a", .. s_nodes[1..].Where(_ => random.Next(2) == 0)], [Operator, .. s_tokens.Where(_ => random.Next(2) == 0)])
@@ -272,11 +275,13 @@ public sealed class ReloadSafetyTests : IDisposable
             history.Add($"{next} nodes {string.Join(',', next.Nodes)} tokens {string.Join(',', next.Tokens)}");
             await SaveAsync(service, next);
             if (next.Error == 0) (valid, nodes) = (next, next.IsOtherChain ? nodes : next.Nodes);
+            bool isJson = next.Error is not (1 or 2 or 4);
+            if (isJson) tokens = [.. valid.Tokens.Intersect(next.Tokens)];
 
             if (valid is { Keep: "30", IsOtherChain: false }) await UntilDecidedAsync(service);
             string expected = Describe(
-                nodes.Select(n => paused.Contains(n) ? $"{n} paused" : n), s_tokens.Where(valid.Tokens.Contains), valid.OpenRead,
-                valid.Tokens.Contains(holder), Blocks);
+                nodes.Select(n => paused.Contains(n) ? $"{n} paused" : n), s_tokens.Where(tokens.Contains), valid.OpenRead,
+                tokens.Contains(holder), Blocks);
             List<string> accepted = [];
             foreach (string token in s_tokens)
             {

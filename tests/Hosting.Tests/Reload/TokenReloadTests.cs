@@ -10,6 +10,8 @@ namespace OpSync.Hosting.Tests.Reload;
 /// <summary>Which tokens a running gateway accepts after its files have changed. All tokens have the same name.</summary>
 public sealed class TokenReloadTests : IDisposable
 {
+    private const string Error = """ "unknown": 1, """;
+
     private static readonly string[] Files = ["a", "b", "c"];
 
     private readonly TempDirectory _temp = new();
@@ -17,6 +19,7 @@ public sealed class TokenReloadTests : IDisposable
     private ServiceConfig _running;
     private GatewaySettings _served;
     private IReadOnlyList<string> _warnings = [];
+    private string _otherSettings = "";   // of the section http
 
     public TokenReloadTests()
     {
@@ -74,6 +77,70 @@ public sealed class TokenReloadTests : IDisposable
         Assert.Equal("b:Stream c:Read", Reload());
     }
 
+    [Fact]
+    public void Removed_entry_stays_revoked_while_the_file_has_other_errors_and_an_added_one_waits()
+    {
+        _otherSettings = Error;
+        WriteConfig("b:stream", "c:read");
+        Assert.Equal("b:Stream", Reload());
+
+        // A changed token file is loaded with the last valid configuration, which has the removed entry.
+        File.WriteAllText(_temp["opsync.json"], "{");
+        File.WriteAllText(_temp["b"], TokenOf("b") + "\n");
+        Assert.Equal("b:Stream", Reload());
+
+        _otherSettings = "";
+        WriteConfig("a:read", "b:stream");
+        Assert.Equal("a:Read b:Stream", Reload());
+    }
+
+    [Theory]
+    [InlineData("a:stream b:read", "a:Read b:Read")]
+    [InlineData("a:admin b:stream,admin", "b:Stream")]
+    [InlineData("a: b:stream", "b:Stream")]
+    [InlineData("b:strem a:read", "a:Read b:Stream")]
+    public void Invalid_file_only_removes_scopes_and_a_mistyped_one_removes_none(string entries, string accepted)
+    {
+        _otherSettings = Error;
+        WriteConfig(entries.Split(' '));
+
+        Assert.Equal(accepted, Reload());
+    }
+
+    [Fact]
+    public void Last_token_is_revoked_if_the_API_listens_beyond_loopback()
+    {
+        _otherSettings = """ "listen": "0.0.0.0:8645", """;
+        WriteConfig();
+
+        Assert.Equal("", Reload());
+        Assert.True(_served.HasCredentials);
+    }
+
+    [Fact]
+    public void JWT_secret_is_revoked_without_its_key_or_its_file_but_not_while_the_file_is_unreadable()
+    {
+        const string key = """ "jwtSecret": "jwt", """;
+        string secret = new('1', 64);
+        File.WriteAllText(_temp["jwt"], secret);
+        Assert.Equal([true, false, true], new[] { key, Error, key + Error }.Select(HasSecretWith));
+
+        File.Delete(_temp["jwt"]);
+        File.CreateSymbolicLink(_temp["jwt"], _temp["jwt"]);
+        Assert.True(HasSecretWith(key));
+
+        File.Delete(_temp["jwt"]);
+        Assert.False(HasSecretWith(key));
+
+        bool HasSecretWith(string settings)
+        {
+            _otherSettings = settings;
+            WriteConfig("a:read");
+            Assert.Equal("a:Read", Reload());
+            return _served.JwtSecret is not null;
+        }
+    }
+
     private static string TokenOf(string file) => $"token-from-the-file-{file}";
 
     /// <param name="entries">Each as FILE:SCOPE.</param>
@@ -83,10 +150,13 @@ public sealed class TokenReloadTests : IDisposable
             .Select(static e => $$"""{ "name": "team", "tokenFile": "{{e[0]}}", "scopes": "{{e[1]}}" }""");
         File.WriteAllText(
             _temp["opsync.json"],
-            $$"""{ "chains": [ { "network": "op-mainnet" } ], "http": { "tokens": [ {{string.Join(", ", tokens)}} ] } }""");
+            $$"""
+            { "chains": [ { "network": "op-mainnet" } ],
+              "http": { {{_otherSettings}} "tokens": [ {{string.Join(", ", tokens)}} ] } }
+            """);
     }
 
-    /// <summary>Applies the steps of a reload, and returns the accepted tokens with their scopes.</summary>
+    /// <summary>Reloads the files, and returns the accepted tokens with their scopes.</summary>
     private string Reload()
     {
         Assert.True(_source.HasChanged());
@@ -95,10 +165,9 @@ public sealed class TokenReloadTests : IDisposable
             ConfigDiff diff = ConfigDiff.Find(_running, _running, wanted);
             _running = diff.Plan;
             _warnings = diff.Warnings;
-            foreach (ConfigChange.Access step in diff.Steps.OfType<ConfigChange.Access>())
-                _served = _served.WithReloaded(step.Current);
         }
 
+        _served = _served.WithReloaded(_source.WithoutRevoked(_running.Gateway!));
         TokenRegistry registry = new(_served.Tokens, null, TimeProvider.System);
         IEnumerable<string> accepted =
             from file in Files
