@@ -96,4 +96,7 @@ public sealed record GatewayToken(string Name, byte[] Hash, GatewayScopes Scopes
 
     /// <summary>True if <see cref="File"/> could not be read, although it may exist.</summary>
     public bool IsUnread { get; init; }
+
+    /// <summary>The time of a JWT's <c>exp</c> claim; null if the token does not expire.</summary>
+    public DateTimeOffset? Expires { get; init; }
 }

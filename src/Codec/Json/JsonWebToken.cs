@@ -22,8 +22,12 @@ public static class JsonWebToken
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
 
     /// <summary>Checks signature first, then header and time.</summary>
-    public static bool IsValid(string text, JwtSecret secret, DateTimeOffset now)
+    public static bool IsValid(string text, JwtSecret secret, DateTimeOffset now) => IsValid(text, secret, now, out _);
+
+    /// <summary>Checks a token, and returns the time of its <c>exp</c> claim, or null if it has none.</summary>
+    public static bool IsValid(string text, JwtSecret secret, DateTimeOffset now, out DateTimeOffset? expires)
     {
+        expires = null;
         int first = text.IndexOf('.', StringComparison.Ordinal);
         int second = text.LastIndexOf('.');
         if (first <= 0 || second <= first) return false;
@@ -33,8 +37,11 @@ public static class JsonWebToken
         if (!TryDecode(signature, given, out int length) || length != given.Length) return false;
         HMACSHA256.HashData(secret.Bytes, Encoding.ASCII.GetBytes(text, 0, second), expected);
         if (!CryptographicOperations.FixedTimeEquals(given, expected)) return false;
-        return IsValidHeader(text.AsSpan(0, first))
-            && HasValidTimes(text.AsSpan(first + 1, second - first - 1), (now - DateTimeOffset.UnixEpoch).TotalSeconds);
+        if (!IsValidHeader(text.AsSpan(0, first))) return false;
+        ReadOnlySpan<char> claims = text.AsSpan(first + 1, second - first - 1);
+        if (!HasValidTimes(claims, (now - DateTimeOffset.UnixEpoch).TotalSeconds, out double? exp)) return false;
+        if (exp < DateTimeOffset.MaxValue.ToUnixTimeSeconds()) expires = DateTimeOffset.UnixEpoch.AddSeconds(exp.Value);
+        return true;
     }
 
     /// <summary>A token issued now.</summary>
@@ -56,13 +63,14 @@ public static class JsonWebToken
             && !document.RootElement.TryGetProperty("crit", out _);
     }
 
-    private static bool HasValidTimes(ReadOnlySpan<char> part, double now)
+    private static bool HasValidTimes(ReadOnlySpan<char> part, double now, out double? expires)
     {
+        expires = null;
         using JsonDocument? document = Decode(part);
         return document is not null
             && TryReadTime(document.RootElement, "iat", out double? issued) && issued is { } iat
             && Math.Abs(now - iat) <= AgeMax.TotalSeconds
-            && TryReadTime(document.RootElement, "exp", out double? expires) && (expires is not { } exp || now < exp)
+            && TryReadTime(document.RootElement, "exp", out expires) && (expires is not { } exp || now < exp)
             && TryReadTime(document.RootElement, "nbf", out double? begins)
             && (begins is not { } nbf || now >= nbf - SkewMax.TotalSeconds);
     }

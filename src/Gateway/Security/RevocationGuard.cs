@@ -4,11 +4,14 @@ using Microsoft.Extensions.Options;
 namespace OpSync.Gateway.Security;
 
 /// <summary>
-/// Closes a request's connection when a reload takes away a scope that the request was granted. WebSockets and streams are
-/// authenticated only once, and would otherwise keep their permissions indefinitely.
+/// Closes a request's connection when its token expires, or a reload takes away a scope that the request was granted. WebSockets
+/// and streams are authenticated only once, and would otherwise keep their permissions indefinitely.
 /// </summary>
-internal sealed class RevocationGuard(RequestDelegate next, IOptionsMonitor<GatewaySettings> settings)
+internal sealed class RevocationGuard(RequestDelegate next, IOptionsMonitor<GatewaySettings> settings, TimeProvider time)
 {
+    /// <summary>An expiry is a wall-clock time, which a single timer would miss if the clock jumps.</summary>
+    private static readonly TimeSpan ExpiryCheckPeriod = TimeSpan.FromSeconds(1);
+
     public async Task InvokeAsync(HttpContext context)
     {
         if (context.Features.Get<AccessGrant>() is not { } grant)
@@ -21,6 +24,9 @@ internal sealed class RevocationGuard(RequestDelegate next, IOptionsMonitor<Gate
         Lock gate = new();
         bool hasEnded = false;
         using IDisposable? subscription = settings.OnChange((current, _) => Check(current));
+        using ITimer? expiry = grant.Token?.Expires is null
+            ? null
+            : time.CreateTimer(_ => Check(settings.CurrentValue), null, ExpiryCheckPeriod, ExpiryCheckPeriod);
         try
         {
             // A reload may have happened since authentication.
@@ -33,7 +39,8 @@ internal sealed class RevocationGuard(RequestDelegate next, IOptionsMonitor<Gate
 
         bool Check(GatewaySettings current)
         {
-            if (grant.IsValidIn(current)) return true;
+            bool hasExpired = time.GetUtcNow() >= grant.Token?.Expires;
+            if (!hasExpired && grant.IsValidIn(current)) return true;
             lock (gate)
             {
                 if (!hasEnded) context.Abort();

@@ -49,6 +49,7 @@ internal sealed class TokenRegistry(IReadOnlyList<GatewayToken> tokens, JwtSecre
         }
 
         if (found is not null || jwtSecret is not { } secret) return found;
-        return JsonWebToken.IsValid(text, secret, time.GetUtcNow()) ? JwtHolder : null;
+        bool isValid = JsonWebToken.IsValid(text, secret, time.GetUtcNow(), out DateTimeOffset? expires);
+        return isValid ? JwtHolder with { Expires = expires } : null;
     }
 }

@@ -1,9 +1,11 @@
 using System.Buffers.Text;
+using System.Net.WebSockets;
 using System.Security.Cryptography;
 using System.Text;
 using OpSync.Codec.Json;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -129,6 +131,35 @@ public sealed class JsonWebTokenTests
         registry = new TokenRegistry([], next, time);
         Assert.NotNull(registry.Find(JsonWebToken.Create(next, time.GetUtcNow())));
         Assert.Null(registry.Find(JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow())));
+    }
+
+    [Fact]
+    public async Task Expired_JWT_loses_its_stream_events_and_WebSocket_after_a_clock_jump_and_other_JWTs_keep_theirs()
+    {
+        const string call = """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""";
+        CancellationToken token = TestContext.Current.CancellationToken;
+        ShiftedTime time = new(PatientTime.ForAllWaits);
+        FakeChainTip tip = new();
+        tip.Grow(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over, time: time);
+        long hour = time.GetUtcNow().AddHours(1).ToUnixTimeSeconds();
+        using SocketClient withoutExpiry = await SocketClient.OpenAsync(gateway, token: Issue(""));
+        using SocketClient distant = await SocketClient.OpenAsync(gateway, token: Issue(",\"exp\":1e300"));
+        using SocketClient expiring = await SocketClient.OpenAsync(gateway, token: Issue($",\"exp\":{hour}"));
+        using HttpClient client = gateway.NewClient((Issue($",\"exp\":{hour}"), []));
+        await using Stream blocks = await client.GetStreamAsync("/v1/chains/samples/stream?from=1", token);
+        await using Stream events = await client.GetStreamAsync("/v1/events", token);
+        Assert.NotNull((await expiring.CallAsync(call))["result"]);
+
+        time.SkipWall(TimeSpan.FromHours(1));
+
+        foreach (Stream body in (Stream[])[blocks, events])
+            await Assert.ThrowsAnyAsync<IOException>(() => body.CopyToAsync(Stream.Null, token).WaitAsync(TestTime.Max, token));
+        await Assert.ThrowsAsync<WebSocketException>(() => expiring.ReadAsync().WaitAsync(TestTime.Max, token));
+        Assert.NotNull((await withoutExpiry.CallAsync(call))["result"]);
+        Assert.NotNull((await distant.CallAsync(call))["result"]);
+
+        string Issue(string claims) => Sign(Header, $$"""{"iat":{{time.GetUtcNow().ToUnixTimeSeconds()}}{{claims}} }""");
     }
 
     private static bool IsValid(string text) => JsonWebToken.IsValid(text, TestGateway.JwtSecret, Now);
