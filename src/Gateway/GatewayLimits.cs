@@ -38,6 +38,9 @@ public sealed record GatewayLimits
     /// <summary>Timeout for receiving a request's headers.</summary>
     public TimeSpan HeaderTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>Time after which a connection is closed if the caller's machine acknowledges nothing.</summary>
+    public TimeSpan AcknowledgmentTimeout { get; init; } = TimeSpan.FromMinutes(1);
+
     /// <summary>Timeout for a non-streaming request, including its body.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 

@@ -265,6 +265,7 @@ public static class GatewayHosting
             {
                 o.Protocols = HttpProtocols.Http1;
                 o.Use(gate.Before);
+                o.Use(new LostCallerGuard(limits.AcknowledgmentTimeout).Before);
             });
         }
     }
