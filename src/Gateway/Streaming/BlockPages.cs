@@ -51,11 +51,11 @@ internal sealed class BlockPages(
         return (hasBlocks, next);
     }
 
-    /// <exception cref="OperationCanceledException">The caller has disconnected.</exception>
+    /// <exception cref="OperationCanceledException">The caller has disconnected. The token may be canceled later.</exception>
     public static async ValueTask FlushAsync(PipeWriter target, CancellationToken cancellationToken)
     {
         FlushResult flushed = await target.FlushAsync(cancellationToken);
-        if (flushed.IsCompleted || flushed.IsCanceled) throw new OperationCanceledException(cancellationToken);
+        if (flushed.IsCompleted || flushed.IsCanceled) throw new ConnectionAbortedException("The caller has disconnected.");
     }
 
     /// <summary>Holds the page and its reservation, and returns without them if the caller has stalled.</summary>

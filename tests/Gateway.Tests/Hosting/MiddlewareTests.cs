@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -8,6 +9,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Testing;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Telemetry;
 using OpSync.SiloKit;
 using Xunit;
@@ -53,6 +55,22 @@ public sealed class MiddlewareTests
 
         Assert.Empty(log.Collector.GetSnapshot());
         Assert.True(connection.IsCut);
+    }
+
+    [Fact]
+    public async Task Disconnect_that_a_flush_finds_before_the_request_is_canceled_is_not_logged_as_an_error()
+    {
+        Pipe body = new();
+        await body.Reader.CompleteAsync();
+        using CallerMetrics metrics = new();
+        FakeLogger<ProblemMiddleware> log = new();
+        ProblemMiddleware middleware = new(
+            context => BlockPages.FlushAsync(body.Writer, context.RequestAborted).AsTask(), metrics,
+            new Outages(TimeProvider.System), log);
+
+        await middleware.InvokeAsync(new DefaultHttpContext());
+
+        Assert.Empty(log.Collector.GetSnapshot());
     }
 
     [Theory]
