@@ -11,8 +11,8 @@ namespace OpSync.Contracts.StateSync;
 public interface IStateSyncGrain : IGrainWithIntegerKey
 {
     /// <summary>
-    /// Fetches the state after a block. Supersedes a running fetch of an older state and reuses everything it stored. Persisted
-    /// before it returns.
+    /// Fetches the state after a block. Supersedes a running fetch of an older state if the caller is its only owner, and
+    /// reuses everything it stored. Persisted before it returns.
     /// </summary>
     /// <param name="block">A stored block; null for the latest safe block.</param>
     /// <param name="caller">

@@ -20,8 +20,10 @@ internal static class StateEndpoints
         RouteGroupBuilder group = routes.MapGroup("/chains/{chain}/states").WithTags("states");
         group.MapPost("", PostAsync).RequireAuthorization(Policies.Sync).AddEndpointFilter<IdempotencyFilter>()
             .Produces<StateReport>(StatusCodes.Status202Accepted).WithProblems(400, 404, 422, 503)
-            .WithName("postState").WithSummary(
-                "Fetches the world state (accounts, storage, code) after a block. Replaces a running fetch of an older state.");
+            .WithName("postState").WithSummary("Fetches the world state (accounts, storage, code) after a block.")
+            .WithDescription(
+                "It replaces a running fetch of an older state if the caller is its only owner. Any other running request must "
+                    + "end first.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<StateReport>>().WithProblems(404)
             .WithName("listStates").WithSummary("Lists stored, running and abandoned states, highest first.");
         group.MapGet("/{state}", ShowAsync).RequireAuthorization(Policies.Read).Produces<StateReport>().WithProblems(404)

@@ -54,7 +54,7 @@ public sealed class StateTests
     }
 
     [Fact]
-    public async Task State_sync_names_its_owners_and_continues_until_the_last_one_withdraws()
+    public async Task State_sync_names_its_owners_and_only_its_last_one_supersedes_or_cancels_it()
     {
         CancellationToken token = TestContext.Current.CancellationToken;
         await using TestGateway gateway = await TestGateway.OpenAsync();
@@ -62,19 +62,27 @@ public sealed class StateTests
         using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
 
         await PostAsync(gateway.Client, 2);
+        JsonNode refusal = await PostAsync(syncer, 3, HttpStatusCode.ServiceUnavailable);
+        Assert.Equal(("state-refused", true), ((string?)refusal["code"], (bool)refusal["retry"]!));
         Assert.Equal("running [\"admin\"]", await DeleteAsync(2, HttpStatusCode.Forbidden));
         Assert.Equal("[\"admin\",\"syncer\"]", (await PostAsync(syncer, 2))["postedBy"]?.ToJsonString());
+        await PostAsync(syncer, 3, HttpStatusCode.ServiceUnavailable);
+        await PostAsync(gateway.Client, 3, HttpStatusCode.ServiceUnavailable);
         Assert.Equal("running [\"admin\"]", await DeleteAsync(2, HttpStatusCode.NoContent));
+
+        await PostAsync(gateway.Client, 3);
+        Assert.Equal("superseded", (string?)(await gateway.GetAsync($"{Path}/{TestChain.Right.HashAt(2)}"))["state"]);
+        await gateway.SendAsync(HttpMethod.Delete, $"{Path}/{TestChain.Right.HashAt(3)}", null, HttpStatusCode.NoContent);
 
         await PostAsync(syncer, 3);
         Assert.Equal("cancelled [\"syncer\"]", await DeleteAsync(3, HttpStatusCode.NoContent));
         Assert.Equal("cancelled [\"syncer\"]", await DeleteAsync(3, HttpStatusCode.NoContent));
 
-        async Task<JsonNode> PostAsync(HttpClient client, ulong number)
+        async Task<JsonNode> PostAsync(HttpClient client, ulong number, HttpStatusCode expected = HttpStatusCode.Accepted)
         {
             using StringContent body = new(
                 $"{{\"block\":\"{number}:{TestChain.Right.HashAt(number)}\"}}", Encoding.UTF8, "application/json");
-            return await TestGateway.ReadAsync(await client.PostAsync(Path, body, token), HttpStatusCode.Accepted);
+            return await TestGateway.ReadAsync(await client.PostAsync(Path, body, token), expected);
         }
 
         async Task<string> DeleteAsync(ulong number, HttpStatusCode expected)

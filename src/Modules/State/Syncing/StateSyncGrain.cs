@@ -134,6 +134,13 @@ internal sealed class StateSyncGrain(
             return new StateSyncPostResult(ReportOf(entry));
         }
 
+        if (_queue.FindRequestOfOthers(caller) is { } other)
+        {
+            string refusal = $"The state of block {other.Number} is being fetched for another caller. Wait for it, or have its "
+                + $"owners or an administrator cancel it with DELETE /v1/chains/{ChainId}/states/{other.Hash}.";
+            return new StateSyncPostResult(null, refusal) { IsTemporary = true };
+        }
+
         if (caller is not null) entry.PostedBy = [caller];
         if (await AdmitAsync(entry, bytes: 0) is { } overQuota) return new StateSyncPostResult(null, overQuota);
         Document.UsesQuota |= entry.IsUnderQuota;

@@ -32,6 +32,15 @@ internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
     public StatesDocument.StateEntry? FindRunning(Hash32 root) =>
         document.States.Find(s => s.State == StateSyncState.Running && s.Root == root);
 
+    /// <summary>Returns the running request that a caller may not supersede, because it is not the only owner; or null.</summary>
+    /// <param name="caller">Null for a command that records no owner.</param>
+    public StatesDocument.StateEntry? FindRequestOfOthers(string? caller)
+    {
+        if (Requested is not { } running) return null;
+        bool isOnlyOwner = running.PostedBy is { } owners ? owners.TrueForAll(owner => owner == caller) : caller is null;
+        return isOnlyOwner ? null : running;
+    }
+
     /// <summary>Queues a state. It supersedes the previous running state of the same kind (requested or followed).</summary>
     /// <param name="status">Status of the running fetch, or null.</param>
     public void Begin(StatesDocument.StateEntry entry, StateFetchStatus? status)
