@@ -274,7 +274,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
                 catch (NpgsqlException e)
                 {
                     if (PostgresFaults.FindPasswordFailure(e) is not null) Password.IsRejected = true;
-                    throw PostgresFaults.Translate(e, Server);
+                    throw PostgresFaults.Translate(e, Server, Password.LikelyCause);
                 }
             }
         }

@@ -57,7 +57,8 @@ internal static class PostgresFaults
 
     /// <summary>Converts a driver error to the exception that a store's caller sees.</summary>
     /// <param name="server">Human-readable server address.</param>
-    public static IOException Translate(NpgsqlException e, string server)
+    /// <param name="passwordCause">See <see cref="PostgresPasswordProbe.LikelyCause"/>.</param>
+    public static IOException Translate(NpgsqlException e, string server, string? passwordCause = null)
     {
         if (IsFull(e))
         {
@@ -93,7 +94,8 @@ internal static class PostgresFaults
 
         if (FindPasswordFailure(e) is { } password)
         {
-            string text = $"{server} rejected the password: {Text(password)}. {PasswordAdvice}";
+            string advice = $"{passwordCause} {PasswordAdvice}".TrimStart();
+            string text = $"{server} rejected the password: {Text(password)}. {advice}";
             return IsTransient(e) ? new StoreUnavailableException(text, e) : new IOException(text, e);
         }
 

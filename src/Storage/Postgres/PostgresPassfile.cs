@@ -28,6 +28,24 @@ internal static partial class PostgresPassfile
     public static bool HasPassword(NpgsqlConnectionStringBuilder settings) =>
         (PathOf(settings) ?? FixedPasswordOf(settings)) is not null;
 
+    /// <summary>Returns a sentence about whitespace around a password in the file, or null if there is none.</summary>
+    /// <remarks>It is not trimmed, because a password may contain it. The driver trims the lines of a <c>.pgpass</c>.</remarks>
+    public static string? DescribeWhitespace(NpgsqlConnectionStringBuilder settings)
+    {
+        if (PathOf(settings) is not { } path || HasPgpassFormat(path)) return null;
+        try
+        {
+            string password = Read(path, fallback: null);
+            return password != password.Trim()
+                ? $"The password in {path} begins or ends with whitespace, which counts as part of it."
+                : null;
+        }
+        catch (PassfileException)
+        {
+            return null;   // the connection's own error names that cause
+        }
+    }
+
     private static string? PathOf(NpgsqlConnectionStringBuilder settings) => settings.Passfile ?? FindVariable("PGPASSFILE");
 
     private static string? FixedPasswordOf(NpgsqlConnectionStringBuilder settings) =>

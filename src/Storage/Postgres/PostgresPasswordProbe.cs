@@ -8,6 +8,7 @@ public sealed class PostgresPasswordProbe
 {
     private readonly string? _connectionString;   // null without a password
     private volatile bool _isRejected;
+    private volatile string? _likelyCause;
 
     internal PostgresPasswordProbe(NpgsqlConnectionStringBuilder settings)
     {
@@ -19,8 +20,15 @@ public sealed class PostgresPasswordProbe
     public bool IsRejected
     {
         get => _isRejected;
-        internal set => _isRejected = value;
+        internal set
+        {
+            _likelyCause = value ? PostgresPassfile.DescribeWhitespace(new(_connectionString)) : null;
+            _isRejected = value;
+        }
     }
+
+    /// <summary>A sentence about a flaw in the password's file, while the password is rejected; otherwise null.</summary>
+    public string? LikelyCause => _likelyCause;
 
     /// <summary>Updates <see cref="IsRejected"/> with a new connection. Opens none if no password is configured.</summary>
     public async Task CheckAsync(CancellationToken cancellationToken)

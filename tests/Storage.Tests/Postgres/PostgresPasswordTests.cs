@@ -29,6 +29,9 @@ public sealed class PostgresPasswordTests
         await RotateAsync(server, $"Host={address};{plain};Password=second", temp["plain"], @"th:ir\d", "th:ir\\d\n");
         await RotateAsync(server, $"Host={address},localhost:{server.Port};{plain}", temp["plain"], "fourth", "fourth");
 
+        await File.WriteAllTextAsync(temp["plain"], "fourth  \n", Token);
+        Assert.Matches("plain begins or ends with whitespace", await FailAsync($"Host={address};{plain}"));
+
         File.Delete(temp["plain"]);
         Assert.Matches("rejected the password: the Passfile .*plain does not exist", await FailAsync($"Host={address};{plain}"));
         Assert.Matches("rejected the password: No password", await FailAsync($"Host={address};{user}"));
@@ -52,6 +55,7 @@ public sealed class PostgresPasswordTests
         IOException rejected = await Assert.ThrowsAnyAsync<IOException>(() => database.ProbeAsync(Token));
         Assert.Matches("rejected the password: .*28P01.*Passfile", rejected.Message);
         Assert.True(isFoundByProbe);
+        Assert.Null(database.Password.LikelyCause);
 
         await File.WriteAllTextAsync(file, content, Token);
         await database.ProbeAsync(Token);

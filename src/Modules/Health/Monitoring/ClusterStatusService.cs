@@ -35,6 +35,7 @@ internal sealed class ClusterStatusService(
                 [.. monitor.DatabaseOutages.Select(PastOutage.OfDatabase), .. SiloListBuilder.FindOutages(_entries ?? [])],
             Pooler = _pooler,
             IsPasswordRejected = settings.Database is { Password.IsRejected: true },
+            PasswordCause = settings.Database?.Password.LikelyCause,
         };
 
         SiloActivity? ActivityOf(SiloAddress silo) =>

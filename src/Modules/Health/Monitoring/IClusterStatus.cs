@@ -21,6 +21,9 @@ internal sealed record ClusterSnapshot(bool IsDatabaseDown = false, SiloReport[]
     /// <summary>True if the database rejects this silo's password. Connections that are already open may still work.</summary>
     public bool IsPasswordRejected { get; init; }
 
+    /// <summary>A sentence about a flaw in the rejected password's file, or null.</summary>
+    public string? PasswordCause { get; init; }
+
     /// <summary>The ended outages of the database and of all silos, according to the probes and the membership table.</summary>
     public IReadOnlyList<PastOutage> PastOutages { get; init; } = [];
 

@@ -63,8 +63,8 @@ internal static class ClusterHealthRules
     /// <summary>While open connections still work, the grace period covers the time between the steps of a rotation.</summary>
     private static HealthFinding DescribeRejectedPassword(ClusterSnapshot cluster)
     {
-        HealthFinding finding = new(
-            Conditions.DatabaseUnavailable, "The database rejects OpSync's password, so every new connection to it fails.")
+        string text = $"The database rejects OpSync's password, so every new connection to it fails. {cluster.PasswordCause}";
+        HealthFinding finding = new(Conditions.DatabaseUnavailable, text.TrimEnd())
         {
             Advice = "Put the current password in the file that Passfile names; with the Helm chart, in the Secret's key "
                 + "cluster.postgres.passwordKey. That needs no restart. Without such a file, correct the connection string "

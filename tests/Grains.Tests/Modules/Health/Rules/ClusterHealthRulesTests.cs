@@ -50,12 +50,13 @@ public sealed class ClusterHealthRulesTests
     [InlineData(true, Severity.Critical)]
     public void Rejected_password_is_named_with_its_fix_also_while_open_connections_work(bool isDown, Severity level)
     {
-        ClusterSnapshot cluster = new(isDown) { IsPasswordRejected = true };
+        ClusterSnapshot cluster = new(isDown) { IsPasswordRejected = true, PasswordCause = "A cause." };
 
         HealthFinding finding = Assert.Single(ClusterHealthRules.Evaluate(cluster));
 
         Assert.Equal(level, finding.Level);
         Assert.Contains("rejects OpSync's password", finding.Text, StringComparison.Ordinal);
+        Assert.EndsWith("fails. A cause.", finding.Text, StringComparison.Ordinal);
         Assert.Contains("Passfile", finding.Advice, StringComparison.Ordinal);
     }
 
