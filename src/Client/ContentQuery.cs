@@ -21,7 +21,7 @@ internal static class ContentQuery
             throw new ArgumentException("A filter by address or topic requires Include = BlockParts.Logs.", nameof(options));
 
         string format = options.HeadersOnly ? "header" : "json";
-        return $"head={(StreamBound)options.Head}&format={format}{FormatList("include", includes)}{filter}";
+        return $"format={format}{FormatList("include", includes)}{filter}";
     }
 
     private static string FormatList(string name, IEnumerable<string> values) =>

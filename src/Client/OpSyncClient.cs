@@ -108,7 +108,7 @@ public sealed class OpSyncClient : IDisposable
             }
 
             TimeSpan delay = retries.NextDelay(error) ?? throw error;
-            options.OnStatus?.Invoke(new StreamStatus(position.Next, position.To, WaitsFor: null, error));
+            options.OnStatus?.Invoke(position.ToStatus(waitsFor: null, error));
             await Task.Delay(delay, Time, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -151,7 +151,7 @@ public sealed class OpSyncClient : IDisposable
     private static StreamEvent[] ApplyProgress(WireRecord.Progress progress, StreamPosition position, StreamOptions options)
     {
         position.Resolve(progress);
-        options.OnStatus?.Invoke(new StreamStatus(position.Next, position.To, progress.WaitsFor, Error: null));
+        options.OnStatus?.Invoke(position.ToStatus(progress.WaitsFor, error: null));
         return [];
     }
 

@@ -19,6 +19,9 @@ public readonly record struct StreamBound
     /// <summary>The height, or null for a head or a time.</summary>
     internal ulong? Number => _unresolved is null ? _number : null;
 
+    /// <summary>True for a time, and false for a height or a head.</summary>
+    internal bool IsTime { get; private init; }
+
     /// <summary>The block at a height.</summary>
     public static implicit operator StreamBound(ulong number) => new(number, null);
 
@@ -27,7 +30,7 @@ public readonly record struct StreamBound
 
     /// <summary>The first block at or after a time, or as the end of a stream, the last block before it.</summary>
     public static implicit operator StreamBound(DateTimeOffset time) =>
-        new(0, time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture));
+        new(0, time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture)) { IsTime = true };
 
     /// <summary>The time at which a day begins in UTC.</summary>
     public static implicit operator StreamBound(DateOnly day) => new DateTimeOffset(day, TimeOnly.MinValue, TimeSpan.Zero);

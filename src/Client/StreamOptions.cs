@@ -14,8 +14,11 @@ public sealed record StreamOptions
     /// <summary>The hash of the caller's block below <see cref="From"/>. Set it to detect reorgs since an earlier run.</summary>
     public string? Parent { get; init; }
 
-    /// <summary>No block above this head is sent. The default is <see cref="ChainHead.Unsafe"/>.</summary>
-    public ChainHead Head { get; init; }
+    /// <summary>
+    /// No block above this head is sent. The default is <see cref="ChainHead.Finalized"/> if <see cref="To"/> is a time that has
+    /// passed and OpSync follows the chain with a trusted source. Otherwise it is <see cref="ChainHead.Unsafe"/>.
+    /// </summary>
+    public ChainHead? Head { get; init; }
 
     /// <summary>True for the format <c>header</c>. The default is <c>json</c>, the execution payload with transactions.</summary>
     public bool HeadersOnly { get; init; }

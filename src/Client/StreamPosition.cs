@@ -6,8 +6,6 @@ internal sealed class StreamPosition
     /// <summary>Maximum depth of stepping back. Interop has replaced a block 1,500 blocks later.</summary>
     public const int HashesMax = 8_192;
 
-    private readonly StreamOptions _options;
-
     /// <summary>The hashes of consecutive blocks, ending at the one below <see cref="Next"/>.</summary>
     private readonly LinkedList<string> _hashes = [];
 
@@ -21,9 +19,9 @@ internal sealed class StreamPosition
     /// <exception cref="ArgumentException">The parent is not a hash, or does not belong to a height.</exception>
     public StreamPosition(StreamOptions options)
     {
-        _options = options;
         _from = options.From;
         _to = options.To;
+        Head = options.Head ?? (_to is { IsTime: true } ? null : ChainHead.Unsafe);
         if (options.Parent is null) return;
         if (Next is null or 0) throw new ArgumentException("Parent requires that From is a height above 0.", nameof(options));
         _hashes.AddLast(HexText.NormalizeHash(options.Parent)
@@ -35,6 +33,9 @@ internal sealed class StreamPosition
 
     public ulong? To => _to?.Number;
 
+    /// <summary>Null while the gateway has yet to select the default for a stream that ends at a time.</summary>
+    public ChainHead? Head { get; private set; }
+
     private string? Parent => _hashes.Last?.Value;
 
     /// <summary>Returns the part of the query string that selects the remaining blocks.</summary>
@@ -42,15 +43,19 @@ internal sealed class StreamPosition
     {
         string to = _to is { } last ? $"&to={Uri.EscapeDataString(last.ToString())}" : "";
         string parent = Parent is null ? "" : $"&parent={Parent}";
-        return $"from={Uri.EscapeDataString(_from.ToString())}{to}{parent}";
+        string head = Head is { } selected ? $"&head={(StreamBound)selected}" : "";
+        return $"from={Uri.EscapeDataString(_from.ToString())}{to}{parent}{head}";
     }
 
-    /// <summary>Replaces heads and times by their heights, so that a reconnect continues the same range.</summary>
+    /// <summary>Replaces heads and times by their heights, and keeps the selected head for a reconnect.</summary>
     public void Resolve(WireRecord.Progress progress)
     {
+        Head ??= progress.Head ?? ChainHead.Unsafe;
         if (Next is null && progress.Next is { } next) _from = next;
         if (_to is { Number: null } && progress.To is { } to) _to = to;
     }
+
+    public StreamStatus ToStatus(string? waitsFor, OpSyncException? error) => new(Next, To, waitsFor, error) { Head = Head };
 
     /// <returns>The events for the caller, which end with the block.</returns>
     public ChainEvent[] Add(BlockEvent block)
@@ -77,7 +82,7 @@ internal sealed class StreamPosition
 
     public void Rewind(ReorgEvent reorg)
     {
-        if (_options.Head == ChainHead.Finalized) throw OpSyncException.InvalidResponse("a finalized block was reorged out");
+        if (Head == ChainHead.Finalized) throw OpSyncException.InvalidResponse("a finalized block was reorged out");
         if (Next is not { } next || reorg.Number >= next)
             throw OpSyncException.InvalidResponse($"a reorg keeps block {reorg.Number}, which was not received");
 
@@ -105,7 +110,7 @@ internal sealed class StreamPosition
     public bool TryStepBack(out ReorgEvent? reorg)
     {
         reorg = null;
-        if (_options.Head == ChainHead.Finalized || _hashes.Count == 0) return false;
+        if (Head == ChainHead.Finalized || _hashes.Count == 0) return false;
         if (_hashes.Count == 1 && _callerHasOldest) return false;
 
         _hashes.RemoveLast();

@@ -24,7 +24,8 @@ internal closed record WireRecord
                     ReadHead(json, "safe"), ReadHead(json, "finalized"), json.GetProperty("caughtUp").GetBoolean())),
                 "reorg" => new Reorg(new ReorgEvent(json.GetProperty("number").GetUInt64(), ReadHash(json, "hash"))),
                 "progress" => new Progress(
-                    Find(json, "next")?.GetUInt64(), Find(json, "to")?.GetUInt64(), Find(json, "waitsFor")?.ToString()),
+                    Find(json, "next")?.GetUInt64(), Find(json, "to")?.GetUInt64(), ReadTag(json, "head"),
+                    Find(json, "waitsFor")?.ToString()),
                 "end" => new End(json.GetProperty("number").GetUInt64(), Find(json, "hash")?.GetString()),
                 "error" => new Failure(ReadProblem(json.GetProperty("problem"))),
                 _ => new Unknown(),
@@ -79,6 +80,15 @@ internal closed record WireRecord
     private static BlockReference? ReadHead(JsonElement heads, string name) =>
         Find(heads, name) is { } head ? new BlockReference(head.GetProperty("number").GetUInt64(), ReadHash(head, "hash")) : null;
 
+    private static ChainHead? ReadTag(JsonElement json, string name) => Find(json, name)?.GetString() switch
+    {
+        null => null,
+        "unsafe" => ChainHead.Unsafe,
+        "safe" => ChainHead.Safe,
+        "finalized" => ChainHead.Finalized,
+        _ => throw new FormatException($"{name} is not a head."),
+    };
+
     private static ulong ReadQuantity(JsonElement json, string name) =>
         ulong.Parse(ReadDigits(json, name), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
 
@@ -104,7 +114,7 @@ internal closed record WireRecord
 
     public sealed record Heads(HeadsEvent Event) : WireRecord;
 
-    public sealed record Progress(ulong? Next, ulong? To, string? WaitsFor) : WireRecord;
+    public sealed record Progress(ulong? Next, ulong? To, ChainHead? Head, string? WaitsFor) : WireRecord;
 
     public sealed record End(ulong Number, string? Hash) : WireRecord;
 

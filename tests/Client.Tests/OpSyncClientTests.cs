@@ -9,7 +9,9 @@ namespace OpSync.Client.Tests;
 public sealed class OpSyncClientTests
 {
     private const int LineBytesMax = 4 << 20;
+    private const string PastQuery = "from=5&to=2024-01-01T00:00:00Z";
 
+    private static readonly StreamOptions PastPeriod = new() { From = 5, To = new DateOnly(2024, 1, 1) };
     private static readonly string UnknownParent = Refusal(409, "unknown-parent", retry: false);
 
     private readonly SkippingTime _time = new();
@@ -72,7 +74,7 @@ public sealed class OpSyncClientTests
         await ReadAsync(gateway, new() { From = 5, To = 6 });
 
         Assert.Equal(["5a", "reorg 3a", "4b", "5b", "6b"], _events);
-        Assert.Equal([new StreamStatus(5, 6, "peers", null)], _statuses);
+        Assert.Equal([new StreamStatus(5, 6, "peers", null) { Head = ChainHead.Unsafe }], _statuses);
     }
 
     [Fact]
@@ -109,10 +111,34 @@ public sealed class OpSyncClientTests
 
         await ReadAsync(gateway, new() { From = new DateOnly(2026, 1, 31), To = to });
 
-        const string times = "from=2026-01-31T00:00:00Z&to=2026-02-01T00:30:00.5Z";
+        const string times = "from=2026-01-31T00:00:00Z&to=2026-02-01T00:30:00.5Z&format=json";
         Assert.Equal(
             [times, times, "from=5&to=6", $"from=6&to=6&parent={Hash(5)}"],
             gateway.Queries.Select(static q => Uri.UnescapeDataString(q)));
+    }
+
+    [Fact]
+    public async Task Head_that_the_gateway_selects_for_a_past_period_is_kept_in_each_resume()
+    {
+        await using ScriptedGateway gateway = new(
+            Ok(Progress(5, 6, head: "finalized"), Block(5)), Ok(Progress(6, 6, head: null)), Ok(Reorg(4)));
+
+        OpSyncException error = await Assert.ThrowsAsync<OpSyncException>(() => ReadAsync(gateway, PastPeriod));
+
+        string resumed = $"from=6&to=6&parent={Hash(5)}&head=finalized&format=json";
+        Assert.Equal([$"{PastQuery}&format=json", resumed, resumed], gateway.Queries.Select(Uri.UnescapeDataString));
+        Assert.Contains("a finalized block was reorged out", error.Message, StringComparison.Ordinal);
+        Assert.All(_statuses, static s => Assert.Equal(ChainHead.Finalized, s.Head));
+    }
+
+    [Fact]
+    public async Task Stream_of_a_gateway_that_names_no_head_is_resumed_as_unsafe()
+    {
+        await using ScriptedGateway gateway = new(Ok(Progress(5, 6, head: null), Block(5)), Ok(Block(6), End(6)));
+
+        await ReadAsync(gateway, PastPeriod);
+
+        Assert.Equal($"from=6&to=6&parent={Hash(5)}", gateway.Queries[1]);
     }
 
     [Theory]

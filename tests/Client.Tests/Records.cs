@@ -36,8 +36,10 @@ internal static class Records
 
     public static string End(int number, char branch = 'a') => Line(new { type = "end", number, hash = Hash(number, branch) });
 
-    public static string Progress(int? next, int? to, string? waitsFor = null) =>
-        Line(new { type = "progress", next, to, waitsFor });
+    /// <param name="head">Null for a gateway of 0.8.0.</param>
+    public static string Progress(int? next, int? to, string? waitsFor = null, string? head = "unsafe") => head is null
+        ? Line(new { type = "progress", next, to, waitsFor })
+        : Line(new { type = "progress", next, to, head, waitsFor });
 
     public static string Error(string code, bool retry) => Line(new { type = "error", problem = Problem(503, code, retry) });
 

@@ -22,8 +22,10 @@ internal sealed class StreamArguments
     private readonly Option<string?> _parent =
         Flag.Of<string?>("--parent", "HASH", "Hash of your block below --from, to detect a reorg since an earlier run");
 
-    private readonly Option<string> _head =
-        new("--head") { Description = "Print no block above this head", DefaultValueFactory = _ => "unsafe" };
+    private readonly Option<string?> _head = new("--head")
+    {
+        Description = "Print no block above this head (default: unsafe; with a trusted source, finalized if --to is a past time)",
+    };
 
     private readonly Option<string> _format =
         new("--format") { Description = "Format of each block", DefaultValueFactory = _ => "json" };
@@ -63,7 +65,7 @@ internal sealed class StreamArguments
             From = ParseBound(_from.Name, parsed.GetRequiredValue(_from)),
             To = parsed.GetValue(_to) is { } last ? ParseBound(_to.Name, last) : null,
             Parent = CheckParent(parsed.GetValue(_parent), parsed.GetRequiredValue(_from)),
-            Head = ToHead(HeightParser.ParseTag(parsed.GetRequiredValue(_head))!.Value),
+            Head = HeightParser.ParseTag(parsed.GetValue(_head)) is { } head ? ToHead(head) : null,
             HeadersOnly = parsed.GetValue(_format) == "header",
             Include = parts,
             Addresses = Array.ConvertAll(ReadList(parsed, _addresses), ParseAddress),

@@ -19,6 +19,7 @@ internal sealed class StreamPrinter(Stream output) : IDisposable
     private readonly WaitReasons _errors = new();
     private ChainEvent? _last;
     private ulong? _to;
+    private ChainHead? _head;
     private long _blocks;
     private long _drawnAt;
 
@@ -49,6 +50,7 @@ internal sealed class StreamPrinter(Stream output) : IDisposable
     public void Show(StreamStatus status)
     {
         _to = status.To;
+        _head = status.Head;
         if (status.Error is not { Message: var error })
         {
             if (status.WaitsFor is { } reason) _line.NoteOnce(reason);
@@ -61,9 +63,10 @@ internal sealed class StreamPrinter(Stream output) : IDisposable
 
     public void ShowHowToResume()
     {
-        // A tag in --to would resolve to another block in the next run.
+        // A tag in --to would resolve to another block in the next run. A height in its place changes the default of --head.
         string to = _to is null ? "" : $" --to {_to}";
-        if (_last is not null) _line.Note($"To resume, use --from {_last.Number + 1} --parent {_last.Hash}{to}");
+        string head = _head is { } selected and not ChainHead.Unsafe ? $" --head {(StreamBound)selected}" : "";
+        if (_last is not null) _line.Note($"To resume, use --from {_last.Number + 1} --parent {_last.Hash}{to}{head}");
     }
 
     public void Dispose() => _line.Dispose();

@@ -27,9 +27,12 @@ internal static class StreamEndpoints
             .WithSummary("Streams every block from a height in order, fetches missing ones, and then follows the chain.")
             .WithDescription(
                 StreamRange.Description + "'parent' is the hash of your block below 'from'. "
-                    + "Nothing above 'head' is sent. Each record has a 'type': block, reorg, heads, progress, end or error. "
+                    + "Nothing above 'head' is sent. Its default is finalized if 'to' is a time that has passed and the chain is "
+                    + "followed with a trusted source, and otherwise unsafe. "
+                    + "Each record has a 'type': block, reorg, heads, progress, end or error. "
                     + "After a reorg record, drop every block above its number. Only an end record means success. "
-                    + "If the connection closes without end or error, resume with 'from' and 'parent'. "
+                    + "If the connection closes without end or error, resume with 'from' and 'parent'. If you replace a time in "
+                    + "'to' by its height, also pass the 'head' of the progress record. "
                     + "409 unknown-parent: drop your last block, and request the stream again. "
                     + "A block comes with all of the receipts or logs that 'include' requests, or it does not come. "
                     + "Fetching missing blocks needs the scope stream, or sync.");
@@ -39,13 +42,13 @@ internal static class StreamEndpoints
         [AllowedValues("json", "header", "ssz")] string? format, [FromQuery] string[]? include,
         [FromQuery] string[]? address, [FromQuery] string[]? topic0, [FromQuery] string[]? topic1, [FromQuery] string[]? topic2,
         [FromQuery] string[]? topic3, HttpContext context, GatewayChains chains, IGrainFactory grains, ChainStream stream,
-        OnDemandBlocks onDemand)
+        OnDemandBlocks onDemand, TimeProvider time)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format ?? "json", stream: true) is not { } blockFormat || format == "wire")
             return Problem.Bad("bad-format", "format must be json, header or ssz.");
-        if (HeightParser.ParseTag(head ?? "unsafe") is not { } limit)
-            return Problem.Bad("bad-head", "head must be unsafe, safe or finalized.");
+        HeadTag? givenHead = HeightParser.ParseTag(head);
+        if (head is not null && givenHead is null) return Problem.Bad("bad-head", "head must be unsafe, safe or finalized.");
         Hash32 parentHash = default;
         if (parent is not null && !Hash32.TryParse(parent, out parentHash))
             return Problem.Bad("bad-hash", "parent must be 0x and 64 hex digits.");
@@ -57,6 +60,7 @@ internal static class StreamEndpoints
         (StreamRange? range, IResult? fault) = await StreamRange.ResolveAsync(from, to, parent is not null, found, grains);
         if (range is null) return fault!;
 
+        HeadTag limit = givenHead ?? await DefaultHead.FindAsync(to, range, found, grains, time);
         Hash32? ownHash = parent is null ? null : parentHash;
         ChainStreamQuery query = new(found.ChainId, found.Spec.Genesis, range.From, range.To, ownHash, limit)
         {

@@ -82,6 +82,12 @@ internal static class RecordOpenApi
         {
             ["next"] = Integer("The height of the next block."),
             ["to"] = Integer("The height of the last block; null if the stream never ends.").OrNull(),
+            ["head"] = new OpenApiSchema
+            {
+                Type = JsonSchemaType.String,
+                Enum = [JsonValue.Create("unsafe"), JsonValue.Create("safe"), JsonValue.Create("finalized")],
+                Description = "The head above which nothing is sent.",
+            },
             ["waitsFor"] = new OpenApiSchema { Type = JsonSchemaType.String, Description = "Human-readable." }.OrNull(),
         });
         Add("end", "EndRecord", "The stream has reached 'to'. Only this record means success.", BlockId());
@@ -131,6 +137,7 @@ internal static class RecordOpenApi
             {
                 ["next"] = number,
                 ["to"] = null,
+                ["head"] = "safe",
                 ["waitsFor"] = $"The safe head has not reached block {number}.",
             })),
             ("end", Example("end", new() { ["number"] = number, ["hash"] = (string?)header["hash"] })),

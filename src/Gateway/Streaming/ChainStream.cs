@@ -51,7 +51,7 @@ internal sealed class ChainStream(
         KeepLeaseAsync(fetcher, stop.Token).Ignore();
         try
         {
-            if (hasTags) await records.SendProgressAsync(query.From, query.To, waitsFor: null);
+            if (hasTags) await records.SendProgressAsync(query.From, query.To, query.Head, waitsFor: null);
             await new Session(context, stream, pages, cursor, records, query, resources.Threads, time, stop.Token).RunAsync();
         }
         catch (Exception e) when (stream.IsEnded && !context.RequestAborted.IsCancellationRequested && IsInterruption(e))
@@ -228,6 +228,6 @@ internal sealed class ChainStream(
         }
 
         private ValueTask SendProgressAsync(string? reason) =>
-            records.SendProgressAsync(_next, query.To, reason ?? (_step as StreamStep.Wait)?.Reason);
+            records.SendProgressAsync(_next, query.To, query.Head, reason ?? (_step as StreamStep.Wait)?.Reason);
     }
 }

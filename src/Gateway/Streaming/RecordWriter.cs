@@ -6,6 +6,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Transactions;
+using OpSync.Contracts;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
@@ -97,11 +98,12 @@ internal sealed class RecordWriter(
     public ValueTask SendEndAsync(BlockId last) => SendAsync("end", json => WriteId(json, last));
 
     /// <param name="waitsFor">Human-readable reason why no block is being sent, or null.</param>
-    public ValueTask SendProgressAsync(ulong next, ulong? to, string? waitsFor) => SendAsync("progress", json =>
+    public ValueTask SendProgressAsync(ulong next, ulong? to, HeadTag head, string? waitsFor) => SendAsync("progress", json =>
     {
         json.WriteNumber("next", next);
         if (to is { } last) json.WriteNumber("to", last);
         else json.WriteNull("to");
+        json.WriteString("head", EnumText<HeadTag>.Of(head));
         json.WriteString("waitsFor", waitsFor is null ? null : Redactor.Redact(waitsFor));
     });
 

@@ -53,6 +53,7 @@ public sealed class StreamCommandTests
     [Theory]
     [InlineData($"from=1200&to=1200&parent={Hash}&head=unsafe&format=json", $"--from 0x4b0 --to 1,200 --parent {Hash}")]
     [InlineData("from=2026-01-31T00:00:00Z&to=unsafe&head=unsafe&format=json", "--from 2026-01-31 --to latest --head latest")]
+    [InlineData("from=1&to=2026-02-01T00:00:00Z&format=json", "--from 1 --to 2026-02-01")]
     [InlineData(
         $"from=1&head=unsafe&format=json&include=transactions,receipts,logs,heads&address={Contract}&topic3={Hash},{Hash}",
         $"--from 1 --include heads,logs --include receipts,transactions --address {Contract} --topic3 {Hash} --topic3 {Hash}")]
@@ -73,7 +74,7 @@ public sealed class StreamCommandTests
         using StreamPrinter printer = new(output);
         BlockLog log = new(Contract, [], default, Hash, 0, 0, JsonElement.Parse("""{"data":"0x"}"""));
 
-        printer.Show(new StreamStatus(5, 9, null, null));
+        printer.Show(new StreamStatus(5, 9, null, null) { Head = ChainHead.Finalized });
         printer.TryPrint(new BlockEvent(5, "0x5", "0x4", JsonElement.Parse("{}"))
         {
             Transactions = JsonElement.Parse("[1]"),
@@ -90,7 +91,7 @@ public sealed class StreamCommandTests
 
             """,
             Encoding.UTF8.GetString(output.ToArray()));
-        Assert.Equal("To resume, use --from 6 --parent 0x5 --to 9", console.Error.Trim());
+        Assert.Equal("To resume, use --from 6 --parent 0x5 --to 9 --head finalized", console.Error.Trim());
     }
 
     [Fact]

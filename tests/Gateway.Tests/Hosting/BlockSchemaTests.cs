@@ -81,8 +81,8 @@ public sealed class BlockSchemaTests
             records.WriteBlock(new ServedBlock(block.Id, block.ParentHash, block.Timestamp, TestChain.Right.WireAt(1), null));
             await records.SendReorgAsync(block.Id);
             await records.SendHeadsAsync(new StreamHeads(block.Id, null, HasCaughtUp: true));
-            await records.SendProgressAsync(1, to: null, waitsFor: null);
-            await records.SendProgressAsync(1, to: 2, "A reason.");
+            await records.SendProgressAsync(1, to: null, HeadTag.Unsafe, waitsFor: null);
+            await records.SendProgressAsync(1, to: 2, HeadTag.Finalized, "A reason.");
             await records.SendEndAsync(block.Id);
             await records.SendErrorAsync(StreamProblems.Stopping);
         }

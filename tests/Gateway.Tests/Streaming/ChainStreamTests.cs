@@ -45,7 +45,7 @@ public sealed class ChainStreamTests
         Assert.Equal("end", TypeOf(JsonNode.Parse(end.AsSpan(5))!));
 
         JsonNode[] tagged = await ReadAllAsync(gateway.Client, "from=unsafe&to=unsafe");
-        Assert.Equal("""{"type":"progress","next":10,"to":10,"waitsFor":null}""", tagged[0].ToJsonString());
+        Assert.Equal("""{"type":"progress","next":10,"to":10,"head":"unsafe","waitsFor":null}""", tagged[0].ToJsonString());
         Assert.Equal(["end"], (await ReadAllAsync(gateway.Client, "from=11&to=10")).Select(TypeOf));
         JsonNode problem = await gateway.GetAsync($"{Route}?from=6&parent=0x{new string('1', 64)}", HttpStatusCode.Conflict);
         Assert.Equal("unknown-parent", (string?)problem["code"]);
