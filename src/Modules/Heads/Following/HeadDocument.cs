@@ -48,8 +48,11 @@ internal sealed partial class HeadDocument : IDocument
     /// <summary>Written up to 3a1ee15b: the rejected blocks.</summary>
     public RefusedEntry? Refused { get; set; }
 
-    /// <summary>The signer last read from L1, in hex.</summary>
+    /// <summary>The current signer, in hex.</summary>
     public string? Signer { get; set; }
+
+    /// <summary>True if L1 supplied or confirmed <see cref="Signer"/>. Null up to 0.8.0.</summary>
+    public bool? IsSignerFromL1 { get; set; }
 
     /// <summary>The signer setting at the time of writing: empty if it was not set, and null up to 0.3.0.</summary>
     public string? ConfiguredSigner { get; set; }

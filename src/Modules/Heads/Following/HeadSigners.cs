@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Modules.Heads.Following.Legacy;
 using OpSync.Modules.Heads.GossipRules;
 using OpSync.Sync.Chains;
 
@@ -16,6 +17,7 @@ internal sealed class HeadSigners
     private readonly SteadyTime _steady;
     private readonly SignerRotation _rotation;
     private BuiltInSignerMonitor _monitor;
+    private bool _isFromL1;
 
     public HeadSigners(FollowOptions options, HeadDocument document, TimeProvider time)
     {
@@ -27,11 +29,17 @@ internal sealed class HeadSigners
             Parse(document.Signer), Parse(document.PreviousSigner), document.SignerChangedAt, Parse(document.RetiredSigner));
         IsAwaited = options.L1 is not null && Configured is null;
 
-        // The stored signer may come from L1. Applying an unchanged setting again would make a retired key valid.
+        // A signer from L1 stays, because applying an unchanged setting again would make a retired key valid.
+        bool wasFromL1 = document.IsSignerFromL1 ?? SignerOrigin.IsFromL1(document, options.Signer);
         bool hasChanged = Configured is not null && document.ConfiguredSigner is { } previous && Parse(previous) != Configured;
-        bool keepsStored = options.L1 is not null && document.Signer is not null && !hasChanged && !IsSuspended;
+        _isFromL1 = wasFromL1 && (options.L1 is not null || options.Signer is null) && !hasChanged && !IsSuspended;
         bool staysSuspended = IsSuspended && options.IsNetworkSigner && options.Signer == Parse(document.Signer);
-        if (options.Signer is { } signer && !keepsStored && !staysSuspended) SetSigner(signer, time.GetUtcNow());
+        if (_isFromL1 || staysSuspended) return;
+
+        // A removed setting, or the built-in signer of an earlier release, is no rotation, so that key gets no grace period.
+        if (!wasFromL1 && Configured is null && !IsSuspended && Parse(document.Signer) != options.Signer)
+            _rotation = new SignerRotation(current: null, previous: null, changedAt: default);
+        if (options.Signer is { } signer) SetSigner(signer, time.GetUtcNow());
     }
 
     /// <summary>The configured options for following the chain.</summary>
@@ -67,7 +75,7 @@ internal sealed class HeadSigners
         get
         {
             if (!HasSigner) return null;
-            if (ReadAt is not null || (Signers.Current != Options.Signer && Options.L1 is not null)) return "L1";
+            if (_isFromL1) return "L1";
             return Options.IsNetworkSigner ? "network" : "configuration";
         }
     }
@@ -97,6 +105,7 @@ internal sealed class HeadSigners
         DateTimeOffset now = _time.GetUtcNow();
         if (Parse(update.Signer) is not { } signer || _rotation.IsOutdated(signer, update.L1Time, now)) return null;
         ReadAt = now;
+        _isFromL1 = true;
         return SetSigner(signer, now) ? update.Signer : null;
     }
 
@@ -139,6 +148,7 @@ internal sealed class HeadSigners
     {
         BlockSigners signers = Stored;
         document.Signer = signers.Current?.ToString();
+        document.IsSignerFromL1 = _isFromL1;
         document.IsSignerSuspended = IsSuspended;
         document.ConfiguredSigner = Configured?.ToString() ?? "";
         document.PreviousSigner = signers.Previous?.ToString();

@@ -36,6 +36,43 @@ public sealed class HeadSignersTests
     public void Retired_signer_stays_invalid_with_a_document_of_an_earlier_release() =>
         Assert.Equal(new SignerSet($"{OnL1}"), new HeadSigners(_options, new HeadDocument { Signer = $"{OnL1}" }, _time).Set);
 
+    /// <param name="configured">Null up to 0.3.0.</param>
+    [Theory]
+    [InlineData("0x57cacbb0d30b01eb2462e5dc940c161aff3230d3", null)]   // OP Sepolia's built-in signer up to 0.7.0
+    [InlineData("0x57cacbb0d30b01eb2462e5dc940c161aff3230d3", "")]
+    [InlineData("0x0303030303030303030303030303030303030303", "0x0303030303030303030303030303030303030303")]
+    public void Signer_that_an_earlier_release_did_not_read_from_L1_is_dropped(string stored, string? configured)
+    {
+        HeadSigners signers = new(BuiltIn, new HeadDocument { Signer = stored, ConfiguredSigner = configured }, _time);
+        signers.Apply(new SignerUpdate(null, "401"));
+
+        Assert.Equal((new SignerSet($"{Retired}") { BuiltIn = $"{Retired}" }, "network"), (signers.Set, signers.From));
+        Assert.Equal(stored, signers.Apply(new SignerUpdate(stored, L1Time: _time.GetUtcNow().AddSeconds(-12))));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("0x0303030303030303030303030303030303030303")]
+    public void Signer_that_an_earlier_release_read_from_L1_is_kept(string configured)
+    {
+        HeadSigners signers = new(BuiltIn, new HeadDocument { Signer = $"{OnL1}", ConfiguredSigner = configured }, _time);
+
+        Assert.Equal((new SignerSet($"{OnL1}"), "L1"), (signers.Set, signers.From));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Removed_setting_stays_trusted_only_if_L1_confirmed_it(bool isConfirmed)
+    {
+        HeadDocument document = new();
+        HeadSigners signers = new(_options, document, _time);
+        if (isConfirmed) signers.Apply(new SignerUpdate($"{Retired}"));
+        signers.Save(document);
+
+        Assert.Equal(isConfirmed, new HeadSigners(_options with { Signer = null }, document, _time).HasSigner);
+    }
+
     [Fact]
     public void Changed_setting_applies_without_an_L1_response() =>
         Assert.Equal($"{AddressOf(3)}", new HeadSigners(_options with { Signer = AddressOf(3) }, _document, _time).Set.Current);
