@@ -52,6 +52,10 @@ x-sidecar: &sidecar
     OPSYNC_GATEWAY: http://opsync:8645
     # A read token is enough. To use one, add it to config/opsync.json, and to .env as SIDECAR_TOKEN.
     OPSYNC_TOKEN: ${SIDECAR_TOKEN:-${OPSYNC_TOKEN:-}}
+    STATE_DIRECTORY: /var/lib/opsync
+  # Keeps a drain if a sidecar restarts while OpSync is down. Each sidecar has its own file.
+  volumes:
+    - { type: volume, source: sidecars, target: /var/lib/opsync }
 
 services:
   opsync:
@@ -136,3 +140,4 @@ volumes:
   source-reth:
   replica-1:
   replica-2:
+  sidecars:

@@ -22,9 +22,13 @@
         valueFrom: { configMapKeyRef: { name: opsync-sidecar, key: group } }
       - name: OPSYNC_GATEWAY
         valueFrom: { configMapKeyRef: { name: opsync-sidecar, key: gateways } }
-    # A file, because a running pod sees a rotated Secret only in a volume.
+      - name: STATE_DIRECTORY
+        value: /var/lib/opsync
     volumeMounts:
+      # A file, because a running pod sees a rotated Secret only in a volume.
       - { name: opsync-token, mountPath: /etc/opsync-token, readOnly: true }
+      # Keeps a drain if the container restarts while OpSync is down.
+      - { name: opsync-state, mountPath: /var/lib/opsync }
     ports:
       - { name: sidecar, containerPort: 8647 }
       - { name: op-node-rpc, containerPort: 9545 }

@@ -8,3 +8,4 @@ spec:
     spec:
       volumes:
         - { name: opsync-token, secret: { secretName: opsync-sidecar } }
+        - { name: opsync-state, emptyDir: {} }

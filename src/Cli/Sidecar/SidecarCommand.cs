@@ -5,6 +5,7 @@ using OpSync.Cli.Remote;
 using OpSync.Cli.Server;
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting;
+using OpSync.Hosting.AdminTokens;
 using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Sidecar;
@@ -26,6 +27,9 @@ internal sealed class SidecarCommand
     private readonly Option<string?> _token =
         Flag.Of<string?>("--token-file", "FILE", "File with a read token (default: the token in OPSYNC_TOKEN)");
 
+    private readonly Option<string?> _stateDir = Flag.Of<string?>(
+        "--state-dir", "DIR", "Directory that keeps a drain across restarts (default: STATE_DIRECTORY, or in ~/.local/state)");
+
     private readonly Option<TimeSpan?> _maxLag =
         Durations.Option("--max-lag", "Maximum age of the client's head (default: 30s behind the node's configured head)");
 
@@ -44,7 +48,7 @@ internal sealed class SidecarCommand
     {
         Command command = new("sidecar", "Serve probes, and op-node's status and metrics, beside a client.")
         {
-            _rpc, _gateways, _nodes, _token, _maxLag, _listen, _opNodeListen, _metricsListen,
+            _rpc, _gateways, _nodes, _token, _stateDir, _maxLag, _listen, _opNodeListen, _metricsListen,
         };
         command.SetServerAction((parsed, stop) => SidecarHost.RunAsync(Read(parsed), TimeProvider.System, stop));
         return command;
@@ -66,6 +70,7 @@ internal sealed class SidecarCommand
             Nodes = [.. (parsed.GetValue(_nodes) ?? []).DefaultIfEmpty(Environment.MachineName).Select(ReadName)],
             Token = RemoteOptions.FindToken(parsed.GetValue(_token)),
             TokenFile = parsed.GetValue(_token),
+            StateDir = FindStateDir(parsed.GetValue(_stateDir)),
             MaxLagSeconds = maxLag?.TotalSeconds,
             Listen = ReadEndPoint(parsed, _listen) ?? new IPEndPoint(IPAddress.Any, DefaultPort),
             OpNodeListen = ReadEndPoint(parsed, _opNodeListen),
@@ -73,6 +78,13 @@ internal sealed class SidecarCommand
         };
         RejectSharedAddress(settings.Listen, settings.OpNodeListen, settings.MetricsListen);
         return settings;
+    }
+
+    /// <summary>systemd sets the variable for a unit with <c>StateDirectory=</c>, and separates several by colons.</summary>
+    private static string? FindStateDir(string? flag)
+    {
+        string? given = flag ?? Variables.Get("STATE_DIRECTORY")?.Split(Path.PathSeparator)[0];
+        return string.IsNullOrEmpty(given) ? AdminTokenStore.FindUserDirectory() : Path.GetFullPath(given);
     }
 
     private static void RejectSharedAddress(params IPEndPoint?[] all)

@@ -44,7 +44,7 @@ internal sealed class SidecarGateways
     {
         GatewayObservation?[] all = await ReadAllAsync();
 
-        // A sidecar without a valid token ignores a drain, so a rotation must not cost it even one poll.
+        // A sidecar without a valid token misses a drain, so a rotation must not cost it even one poll.
         if (all.Any(static o => o is { IsDenied: true }) && RereadToken()) all = await ReadAllAsync();
         return GatewayObservation.Best(all);
 
@@ -125,18 +125,29 @@ internal sealed class SidecarGateways
             bool isOutdated = json.Member("staleFor").ValueKind == JsonValueKind.Number
                 && status is not (ServingStatus.Drained or ServingStatus.Restarting);
             bool isKeptBehind = json.Member("keptAt").Text() is not null;
-            return isOutdated
+            GatewayObservation health = isOutdated
                 ? GatewayObservation.Outdated(status, isKeptBehind)
                 : new GatewayObservation(status, isKeptBehind, BestHead: ParseBestHead(json))
                 {
                     ReadyHeadAt = ParseTime(json.Member("readyLag")),
                 };
+            return health with { IsDrained = ParseDrain(json.Member("drained"), health.Status) };
         }
         catch (JsonException)
         {
             return null;
         }
     }
+
+    /// <summary>A gateway of 0.8.0 has no such member, so its status decides. A rolling restart hides a drain there.</summary>
+    private static bool? ParseDrain(JsonElement drained, ServingStatus status) => drained.ValueKind switch
+    {
+        JsonValueKind.True => true,
+        JsonValueKind.False => false,
+        JsonValueKind.Undefined when status is not (ServingStatus.Unknown or ServingStatus.Restarting) =>
+            status == ServingStatus.Drained,
+        _ => null,
+    };
 
     private TimedHead? ParseBestHead(JsonElement json) =>
         json.Member("bestHead") is { ValueKind: JsonValueKind.Number } head && head.TryGetUInt64(out ulong number)

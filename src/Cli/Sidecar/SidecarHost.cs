@@ -27,7 +27,7 @@ internal static class SidecarHost
         SidecarLog log = new(time);
         LocalClient client = new(rpc, settings.Rpc);
         SidecarGateways gateways = new(settings, rpc, http, log, time);
-        SidecarProbes probes = new(settings, client, gateways, log, time);
+        SidecarProbes probes = new(settings, client, gateways, new SidecarStateFile(settings, log), log, time);
         OpNodeView view = new(client, gateways);
 
         await using WebApplication? own = await ListenAsync("--listen", settings.Listen, probes.HandleAsync);

@@ -10,10 +10,11 @@ namespace OpSync.Cli.Sidecar;
 
 /// <summary>Polls the inputs of <c>/readyz</c> and <c>/livez</c>, and serves both.</summary>
 internal sealed class SidecarProbes(
-    SidecarSettings settings, LocalClient client, SidecarGateways gateways, SidecarLog log, TimeProvider time)
+    SidecarSettings settings, LocalClient client, SidecarGateways gateways, SidecarStateFile file, SidecarLog log,
+    TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private readonly SidecarReadiness _readiness = new(settings.MaxLagSeconds);
+    private readonly SidecarReadiness _readiness = new(settings.MaxLagSeconds, file.Load());
     private readonly TaskCompletionSource _firstGatewayPoll = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ServingVerdict _verdict = ServingPolicy.Verdict(ServingStatus.NoHead);
     private volatile bool _hasLivenessProbe;
@@ -60,8 +61,15 @@ internal sealed class SidecarProbes(
         GatewayObservation? health = await gateways.ReadHealthAsync(readyHead, cancellationToken);
         if (health is not null && _readiness.NeedsChainHead)
             health = health with { ChainHead = await ReadChainHeadAsync(cancellationToken) };
-        lock (_lock) _readiness.OnGateway(health, time.GetElapsedTime(0));
+        SidecarState state;
+        lock (_lock)
+        {
+            _readiness.OnGateway(health, time.GetElapsedTime(0));
+            state = _readiness.State;
+        }
+
         _firstGatewayPoll.TrySetResult();
+        file.Save(state);
 
         // OpSync grants one restart at a time, so a sidecar without a liveness probe must not request it.
         _mustRestart = health is not null && _hasLivenessProbe && await gateways.MustRestartAsync(cancellationToken);

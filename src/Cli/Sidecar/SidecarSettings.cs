@@ -18,6 +18,9 @@ internal sealed class SidecarSettings
     /// <summary>The file from which the token was read, or null.</summary>
     public string? TokenFile { get; init; }
 
+    /// <summary>Absolute path of the directory for the sidecar's state; null if the user has no home directory.</summary>
+    public string? StateDir { get; init; }
+
     public double? MaxLagSeconds { get; init; }
 
     public required IPEndPoint Listen { get; init; }

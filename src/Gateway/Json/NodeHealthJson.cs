@@ -20,6 +20,9 @@ internal sealed record NodeHealthJson
     /// <summary>The reason, in one human-readable line.</summary>
     public required string Reason { get; init; }
 
+    /// <summary>True if an operator has drained the node, whatever its status; null while the drains cannot be read.</summary>
+    public bool? Drained { get; init; }
+
     /// <summary>The lagging head at which the node is held; null for the tip.</summary>
     public string? KeptAt { get; init; }
 

@@ -18,14 +18,14 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
     /// <param name="readyHead">The height with which the node's sidecar is ready; null for any other caller.</param>
     public async Task<NodeHealthJson?> CheckAsync(string name, ServingLimits limits, bool failsOpen, ulong? readyHead = null)
     {
-        Task<RollingRestartReport?> readingFleet = cache.FindFleetAsync();
+        Task<Reading<RollingRestartReport?>> readingFleet = cache.ReadFleetAsync();
         Task<string[]> names = cache.ListNamesAsync();
         names.Ignore();
         Observed? observed = await ObserveAsync(name, limits);
         if (observed is { Report: null }) return null;
         if (readyHead is { } head && observed?.Report is { IsSilent: true, RpcHead: null }) cache.ReportSidecarHead(name, head);
 
-        RollingRestartReport? fleet = await readingFleet;
+        (RollingRestartReport? fleet, TimeSpan? fleetStaleFor) = await readingFleet;
         NodeReport[] others = [];
         ReplicaHead? best = null;
         if (observed?.Report is { } node && ServingPolicy.DependsOnOthers(node.ToObservation(fleet), limits, failsOpen))
@@ -43,6 +43,7 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
             Passes = verdict.Passes,
             Status = verdict.Status,
             Reason = Describe(verdict, observed),
+            Drained = fleetStaleFor is null ? fleet?.IsDrained(name) : null,
             KeptAt = observed?.Report?.KeptAt,
             StaleFor = observed?.StaleFor is { } age ? Math.Round(age.TotalSeconds, 1) : null,
             BestHead = best?.Number,

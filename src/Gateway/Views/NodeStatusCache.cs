@@ -39,16 +39,20 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
     private long _reads;
 
     /// <summary>Returns the rolling restart and the drains; null if they are unavailable.</summary>
-    public async Task<RollingRestartReport?> FindFleetAsync()
+    public async Task<RollingRestartReport?> FindFleetAsync() => (await ReadFleetAsync()).Value;
+
+    /// <inheritdoc cref="FindFleetAsync"/>
+    public async Task<Reading<RollingRestartReport?>> ReadFleetAsync()
     {
         try
         {
             (RollingRestartReport fleet, TimeSpan? staleFor) = await _fleet.GetAsync(() => grains.GetFleet().GetReport());
-            return staleFor > RollingRestartAgeMax ? new RollingRestartReport { Drained = fleet.Drained } : fleet;
+            if (staleFor > RollingRestartAgeMax) fleet = new RollingRestartReport { Drained = fleet.Drained };
+            return new Reading<RollingRestartReport?>(fleet, staleFor);
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            return null;
+            return new Reading<RollingRestartReport?>(null);
         }
     }
 

@@ -73,7 +73,8 @@ internal sealed class AdminTokenStore(string? userDirectory, string unitDirector
             : [new IPEndPoint(IPAddress.Loopback, url.Port), new IPEndPoint(IPAddress.IPv6Loopback, url.Port)];
     }
 
-    private static string? FindUserDirectory()
+    /// <summary>Returns this user's state directory for this machine; null without a home directory.</summary>
+    public static string? FindUserDirectory()
     {
         string? state = Environment.GetEnvironmentVariable("XDG_STATE_HOME");
         if (state is null || !Path.IsPathFullyQualified(state))

@@ -13,7 +13,7 @@ public sealed class NodeHealthCheckerTests
     private readonly Dictionary<string, NodeReport> _reports = [];
     private readonly NodeHealthChecker _checker;
     private NodeReport? _polled;
-    private string[] _drained = [];
+    private string[]? _drained = [];   // null while the fleet grain does not respond
 
     public NodeHealthCheckerTests()
     {
@@ -23,7 +23,9 @@ public sealed class NodeHealthCheckerTests
                 ? Task.FromResult(report) : Task.FromException<NodeReport>(new TimeoutException())),
             nameof(INodeReaderGrain) => StubProxy.Of<INodeReaderGrain>((_, _) => Task.FromResult(_polled)),
             nameof(IFleetGrain) =>
-                StubProxy.Of<IFleetGrain>((_, _) => Task.FromResult(new RollingRestartReport { Drained = _drained })),
+                StubProxy.Of<IFleetGrain>((_, _) => _drained is null
+                    ? Task.FromException<RollingRestartReport>(new TimeoutException())
+                    : Task.FromResult(new RollingRestartReport { Drained = _drained })),
             _ => StubProxy.Of<INodeRegistryGrain>(static (_, _) => Task.FromResult<string[]>(["a", "b", "c"])),
         });
         _checker = new NodeHealthChecker(new NodeStatusCache(grains, _time), _time);
@@ -43,6 +45,19 @@ public sealed class NodeHealthCheckerTests
         _polled = null;
         _drained = ["a"];
         Assert.Equal(ServingStatus.Drained, await CheckAsync("a"));
+    }
+
+    [Fact]
+    public async Task Drain_is_reported_as_unknown_unless_the_fleet_grain_responds()
+    {
+        _reports["a"] = Node("a", lag: 1);
+        (string[]? Drained, bool? Expected)[] steps = [(null, null), ([], false), (null, null), (["a"], true), (null, null)];
+        foreach ((string[]? drained, bool? expected) in steps)
+        {
+            _drained = drained;
+            _time.Advance(TimeSpan.FromSeconds(1));
+            Assert.Equal(expected, (await _checker.CheckAsync("a", default, failsOpen: true))!.Drained);
+        }
     }
 
     [Theory]

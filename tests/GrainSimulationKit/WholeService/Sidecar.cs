@@ -8,6 +8,9 @@ namespace OpSync.GrainSimulationKit.WholeService;
 /// <summary>A replica's sidecar: the production <see cref="SidecarReadiness"/>, without HTTP.</summary>
 internal sealed class Sidecar(ServiceWorld world, Replica replica)
 {
+    /// <summary>A sidecar that holds a drain or an exclusion restarts this often, and keeps only its stored state.</summary>
+    private const int RestartSeconds = 20;
+
     private SidecarReadiness _readiness = new(maxLag: null);
 
     public ServingStatus Status { get; private set; } = ServingStatus.NoHead;
@@ -21,6 +24,8 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
     public void Poll()
     {
         if (replica is { Plan.Origin: ReplicaOrigin.Dns, Address: null }) _readiness = new SidecarReadiness(maxLag: null);
+        if (Status is ServingStatus.Drained or ServingStatus.ExcludedBranch && world.Now % RestartSeconds == 0)
+            _readiness = new SidecarReadiness(maxLag: null, _readiness.State);
 
         GatewayObservation? gateway = GatewayObservation.Best(world.Instances.Select(ReadHealth));
         if (gateway is { IsDenied: false } && _readiness.NeedsChainHead) gateway = gateway with { ChainHead = ReadChainHead() };
@@ -44,12 +49,13 @@ internal sealed class Sidecar(ServiceWorld world, Replica replica)
         if (view.FailOpenCheck is not { } health) return new GatewayObservation(ServingStatus.Unknown);
 
         bool isOutdated = health is { StaleFor: not null, Status: not (ServingStatus.Drained or ServingStatus.Restarting) };
-        return isOutdated
+        GatewayObservation observation = isOutdated
             ? GatewayObservation.Outdated(health.Status)
             : new GatewayObservation(health.Status, BestHead: BestHeadOf(health))
             {
                 ReadyHeadAt = health.ReadyLag is { } lag ? world.Scheduler.Wall.AddSeconds(-lag) : null,
             };
+        return observation with { IsDrained = health.Drained };
     }
 
     /// <summary>A wrong token is the sidecar's usual one, which the gateway no longer accepts.</summary>

@@ -26,6 +26,19 @@ public sealed class SidecarComponentTests
     }
 
     [Fact]
+    public void State_directory_is_a_writable_volume()
+    {
+        Manifest workload = Kustomization.Render(Kustomization.Replicas).Single(static o => o.Containers.Any());
+        JsonObject sidecar = workload.Containers.Last();
+
+        string directory = $"{Manifest.Items(sidecar["env"]).Single(static v => $"{v["name"]}" == "STATE_DIRECTORY")["value"]}";
+        JsonObject mount = Manifest.Items(sidecar["volumeMounts"]).Single(m => $"{m["mountPath"]}" == directory);
+
+        Assert.Null(mount["readOnly"]);
+        Assert.NotNull(workload.Volumes.Single(v => $"{v["name"]}" == $"{mount["name"]}")["emptyDir"]);
+    }
+
+    [Fact]
     public void Workload_without_both_labels_gets_an_annotation_that_names_them()
     {
         IReadOnlyList<Manifest> skipped = Kustomization.Render("tests/K8s/Manifests/unlabeled");

@@ -158,6 +158,14 @@ public sealed class CombinedFaultTests
         Assert.Equal(ServingStatus.ExcludedBranch, duringOutage);
     }
 
+    [Fact]
+    public void Sidecar_keeps_a_replica_with_its_own_op_node_drained_while_OpSync_is_down()
+    {
+        ServiceEvent[] events = [new(20, Drain, 70, Replica: 1), new(30, Kill, 40)];
+
+        Run(new ServicePlan([Driven, new ReplicaPlan(Driver: null)], events) { HasSidecars = true, Seconds = 130 });
+    }
+
     private static ServicePlan Pair(ReplicaPlan client, ServiceEvent[] events) => new([client], events)
     {
         Deployment = Deployment.Pair,

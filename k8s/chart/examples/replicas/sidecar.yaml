@@ -10,9 +10,13 @@ extraContainers:
         valueFrom: { fieldRef: { fieldPath: metadata.name } }
       - name: OPSYNC_GATEWAY
         value: http://opsync:8645   # from another namespace: http://opsync.NAMESPACE.svc:8645
-    # A file, because a running pod sees a rotated Secret only in a volume.
+      - name: STATE_DIRECTORY
+        value: /var/lib/opsync
     volumeMounts:
+      # A file, because a running pod sees a rotated Secret only in a volume.
       - { name: opsync-token, mountPath: /etc/opsync-token, readOnly: true }
+      # Keeps a drain if the container restarts while OpSync is down.
+      - { name: opsync-state, mountPath: /var/lib/opsync }
     ports:
       - { name: sidecar, containerPort: 8647 }
     # A pod is ready only while all of its containers are, so this probe also covers the client.
@@ -34,3 +38,4 @@ extraContainers:
       seccompProfile: { type: RuntimeDefault }
 extraVolumes:
   - { name: opsync-token, secret: { secretName: opsync-reader } }
+  - { name: opsync-state, emptyDir: {} }

@@ -16,6 +16,9 @@ internal sealed record GatewayObservation(
     /// <summary>True if the gateway rejected the sidecar's token. Unlike an outage, that does not end by itself.</summary>
     public bool IsDenied { get; init; }
 
+    /// <summary>Whether an operator has drained the node; null unless the gateway has just read the drains.</summary>
+    public bool? IsDrained { get; init; }
+
     /// <summary>Time of the latest head with which the sidecar of an unreachable replica is ready; or null.</summary>
     public DateTimeOffset? ReadyHeadAt { get; init; }
 
@@ -27,15 +30,22 @@ internal sealed record GatewayObservation(
         new(ServingStatus.Unknown, isKeptBehind) { WasExcluded = last == ServingStatus.ExcludedBranch };
 
     /// <summary>Returns the most informative of several gateways' responses; null if there is none.</summary>
-    public static GatewayObservation? Best(IEnumerable<GatewayObservation?> all) =>
-        all.OfType<GatewayObservation>().MinBy(static o => (o.Status == ServingStatus.Unknown, !o.WasExcluded, o.IsDenied));
+    public static GatewayObservation? Best(IEnumerable<GatewayObservation?> all)
+    {
+        GatewayObservation[] responses = [.. all.OfType<GatewayObservation>()];
+        GatewayObservation? best = responses.MinBy(static o => (o.Status == ServingStatus.Unknown, !o.WasExcluded, o.IsDenied));
+
+        // One report of a drain is enough, because the other instance of a pair may not have received the command yet.
+        return best is null ? null : best with { IsDrained = responses.Max(static o => o.IsDrained) };
+    }
 }
 
 /// <summary>Applies <see cref="ServingPolicy"/> to the head of a sidecar's client, with or without a gateway.</summary>
 /// <param name="maxLag">Maximum age of the head in seconds; null for the policy's default.</param>
-internal sealed class SidecarReadiness(double? maxLag)
+/// <param name="restored">The <see cref="State"/> before the sidecar's restart.</param>
+internal sealed class SidecarReadiness(double? maxLag, SidecarState restored = default)
 {
-    /// <summary>How long a drain outlasts its last report, so that one failed request does not end it.</summary>
+    /// <summary>How long a rolling restart outlasts its last report, so that one failed request does not end its drain.</summary>
     private static readonly TimeSpan ObstacleHold = TimeSpan.FromSeconds(10);
 
     /// <summary>A gateway's status is a few seconds old, so it reports fail-open only after the head exceeds the limit.</summary>
@@ -45,7 +55,8 @@ internal sealed class SidecarReadiness(double? maxLag)
     private static readonly TimeSpan UnknownGracePeriod = TimeSpan.FromSeconds(10);
 
     private readonly ServingLimits _limits = new(maxLag);
-    private readonly SidecarExclusion _exclusion = new();
+    private readonly SidecarExclusion _exclusion = new(restored);
+    private bool _isDrained = restored.IsDrained;
     private GatewayObservation? _gateway;
     private ServingStatus _reported;
     private TimeSpan _reportedAt;
@@ -55,6 +66,8 @@ internal sealed class SidecarReadiness(double? maxLag)
     private TimedHead? _head;
     private bool _hasAdvanced;
     private ServingStatus _last = ServingStatus.Behind;
+
+    public SidecarState State => new(_isDrained, _exclusion.IsHeld, _exclusion.Block);
 
     /// <summary>True while the head is too old, and only the chain's head can show whether the chain has halted.</summary>
     public bool NeedsChainHead { get; private set; }
@@ -74,6 +87,9 @@ internal sealed class SidecarReadiness(double? maxLag)
     {
         _gateway = gateway;
         _exclusion.OnGateway(gateway);
+
+        // A gateway that cannot read the drains reports the node's other status, which does not show that a drain has ended.
+        _isDrained = gateway?.IsDrained ?? (_isDrained || gateway?.Status == ServingStatus.Drained);
         _unknownSince = gateway?.Status == ServingStatus.Unknown ? _unknownSince ?? elapsed : null;
         _isInGracePeriod = elapsed - _unknownSince < UnknownGracePeriod;
         if (gateway is { Status: not ServingStatus.Unknown })
@@ -100,13 +116,14 @@ internal sealed class SidecarReadiness(double? maxLag)
         string reason = decided is null
             ? "No gateway reports the node's status, so its readiness is unchanged."
             : ServingPolicy.Verdict(_last).Reason;
-        if (_gateway is { IsDenied: true }) reason += " The gateway rejects the sidecar's token, so drains are ignored.";
+        if (_gateway is { IsDenied: true }) reason += " The gateway rejects the sidecar's token, so no drain begins or ends.";
         return new ServingVerdict(_last, reason);
     }
 
     /// <summary>Returns the verdict for a client that rate-limits the sidecar. Removing it would overload the others.</summary>
     public ServingVerdict OnRateLimited()
     {
+        if (_isDrained) return ServingPolicy.Verdict(ServingStatus.Drained);
         if (_exclusion.IsExcluded) return ServingPolicy.Verdict(ServingStatus.ExcludedBranch);
         return ServingPolicy.Verdict(_reported == ServingStatus.Unknown ? _last : _reported);
     }
@@ -117,7 +134,7 @@ internal sealed class SidecarReadiness(double? maxLag)
         NeedsChainHead = false;
         ReplicaObservation replica = Observe(head, now) with
         {
-            IsDrained = _reported == ServingStatus.Drained,
+            IsDrained = _isDrained,
             IsRestarting = _reported == ServingStatus.Restarting,
             IsOnExcludedBranch = _exclusion.IsExcluded,
         };

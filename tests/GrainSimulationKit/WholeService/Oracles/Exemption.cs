@@ -32,6 +32,7 @@ internal enum Exemption
     SidecarWithoutStatus,
     LostEngineApi,
     LoneSidecar,
+    ReplacedPod,
     SidecarFailure,
     CachedCheck,
     CutOffInstance,

@@ -26,6 +26,9 @@ internal sealed class TrafficOracle(ServiceWorld world)
     /// <summary>The non-canonical heads with which the sidecars have excluded their replicas.</summary>
     private readonly Dictionary<Replica, BlockId> _excludedHeads = [];
 
+    /// <summary>The replicas whose sidecars have learned of a drain that the operator has not ended.</summary>
+    private readonly HashSet<Replica> _drained = [];
+
     /// <summary>For each chain, the time of its replicas' best head in each second of the last 5 minutes.</summary>
     private readonly Dictionary<TrueChain, List<ulong>> _bestHeadTimes =
         world.Chains.ToDictionary(static c => c, static _ => new List<ulong>());
@@ -107,6 +110,7 @@ internal sealed class TrafficOracle(ServiceWorld world)
         }
 
         foreach (Replica replica in pool) CheckExclusion(gateways, replica);
+        foreach (Replica replica in pool) CheckDrain(gateways, replica);
         foreach (Replica replica in pool.Where(r => !r.Responds && world.Sidecars[r].IsReady))
             world.Violations.FailAfter(3, "G4", "a sidecar passes a replica that does not respond", Sidecars, replica);
 
@@ -114,11 +118,26 @@ internal sealed class TrafficOracle(ServiceWorld world)
             Check(new Balancer(Sidecars, gateways, pool, r => world.Sidecars[r].IsReady));
     }
 
+    /// <summary>An operator's drain outlasts OpSync, a rejected token and a restart of the sidecar.</summary>
+    private void CheckDrain(Instance[] gateways, Replica replica)
+    {
+        Decision<bool> drain = world.Operator[replica].Drain;
+        if (world.Sidecars[replica].Status == ServingStatus.Drained) _drained.Add(replica);
+        if (!_drained.Contains(replica)) return;
+
+        bool mayEnd = drain.Confirmed != true || Exempts("G4", Exemption.ReplacedPod, replica.Has(ReplacePod))
+            || Exempts("G4", Exemption.CutOffInstance, gateways.Any(g => drain.At(g) is null));
+        if (mayEnd) _drained.Remove(replica);
+        else if (world.Sidecars[replica].IsReady)
+            world.Violations.FailAfter(3, "G4", "a drain ends without a command", Sidecars, replica);
+    }
+
     /// <summary>An exclusion outlasts OpSync while the replica stays on its branch.</summary>
     private void CheckExclusion(Instance[] gateways, Replica replica)
     {
         Sidecar sidecar = world.Sidecars[replica];
-        if (gateways is not [] || replica.IsOnCanonicalChain || replica.Has(ReplacePod)) _excludedHeads.Remove(replica);
+        bool isNewPod = Exempts("G5", Exemption.ReplacedPod, _excludedHeads.ContainsKey(replica) && replica.Has(ReplacePod));
+        if (gateways is not [] || replica.IsOnCanonicalChain || isNewPod) _excludedHeads.Remove(replica);
         if (sidecar.Status == ServingStatus.ExcludedBranch && !replica.IsOnCanonicalChain)
             _excludedHeads[replica] = replica.Model.Head;
         else if (sidecar.IsReady && _excludedHeads.TryGetValue(replica, out BlockId old) && replica.Model.At(old.Number) == old)

@@ -7,7 +7,7 @@ namespace OpSync.Sync.Tests.Modules.Fleet.Driving;
 /// <summary>The chain has a block every second, so a height is also a time.</summary>
 public sealed class SidecarReadinessTests
 {
-    private readonly SidecarReadiness _readiness = new(maxLag: 10);
+    private SidecarReadiness _readiness = new(maxLag: 10);
     private ulong _branch;
 
     [Theory]
@@ -65,11 +65,47 @@ public sealed class SidecarReadinessTests
     }
 
     [Fact]
-    public void Drain_outlasts_a_failed_request_but_not_an_outage()
+    public void Drain_of_a_rolling_restart_outlasts_a_failed_request_but_not_an_outage()
     {
-        Assert.False(Poll(100, 100, new GatewayObservation(ServingStatus.Drained)));
+        Assert.False(Poll(100, 100, new GatewayObservation(ServingStatus.Restarting) { IsDrained = false }));
         Assert.False(Poll(103, 103));
         Assert.True(Poll(110, 110));
+    }
+
+    [Theory]
+    [InlineData(ServingStatus.Drained, null)]
+    [InlineData(ServingStatus.Drained, ServingStatus.Unknown)]
+    [InlineData(ServingStatus.Drained, ServingStatus.Serving)]   // the gateway cannot read the drains
+    [InlineData(ServingStatus.Restarting, null)]   // the drained node is also in a rolling restart
+    public void Drain_of_an_operator_lasts_until_a_gateway_reports_its_end(ServingStatus first, ServingStatus? later)
+    {
+        Assert.False(Poll(100, 100, new GatewayObservation(first) { IsDrained = true }));
+        Assert.False(Poll(5_000, 5_000, later is { } status ? new GatewayObservation(status) : null));
+        Assert.False(_readiness.OnRateLimited().Passes);
+        Assert.True(Poll(5_001, 5_001, new GatewayObservation(ServingStatus.Serving) { IsDrained = false }));
+    }
+
+    [Fact]
+    public void Drain_counts_if_one_instance_reports_it_and_a_last_known_one_yields_to_a_current_report()
+    {
+        GatewayObservation serving = new(ServingStatus.Serving) { IsDrained = false };
+        GatewayObservation lastKnown = new(ServingStatus.Drained);
+        Assert.False(Poll(100, 100, GatewayObservation.Best([serving, lastKnown with { IsDrained = true }])));
+        Assert.True(Poll(101, 101, GatewayObservation.Best([lastKnown, serving])));
+    }
+
+    [Theory]
+    [InlineData(ServingStatus.Drained, false)]
+    [InlineData(ServingStatus.ExcludedBranch, true)]
+    public void Restart_without_a_gateway_keeps_a_drain_and_an_exclusion(ServingStatus status, bool passesOnOtherBranch)
+    {
+        Assert.False(Poll(100, 100, new GatewayObservation(status)));
+        _readiness = new SidecarReadiness(maxLag: 10, _readiness.State);
+        Assert.False(Poll(200, 200));
+        Assert.False(Poll(201, 201));
+
+        _branch = 1;
+        Assert.Equal(passesOnOtherBranch, Poll(202, 202));
     }
 
     [Theory]
