@@ -38,8 +38,7 @@ internal sealed class ConfiguredInstance(GrainWorld world)
         IServiceProvider services = new ServiceCollection().AddSingleton(applier).BuildServiceProvider();
         _reloader = new ConfigReloader(config, services, world.Silo.SureGrains, world.Time, NullLogger<ConfigReloader>.Instance);
         StartupConfigService startup = new(
-            config with { Chains = [] }, applier, new ChainRegistry([]), world.Silo.SureGrains, world.Time,
-            NullLogger<StartupConfigService>.Instance);
+            config with { Chains = [] }, applier, new ChainRegistry([]), world.Time, NullLogger<StartupConfigService>.Instance);
         return Begin(() => startup.StartAsync(CancellationToken.None));
     }
 

@@ -243,14 +243,14 @@ internal static class ExistingConfig
         static bool IsLocked(IOException e) => e.HResult is 11 or 35 or unchecked((int)0x8007_0020);
     }
 
-    /// <summary>Returns the errors that the file would have with this content, and warnings about skipped nodes.</summary>
+    /// <summary>Returns the errors that the file would have with this content.</summary>
     private static List<ConfigProblem> FindErrors(string file, ReadOnlyMemory<byte> text) => TextFile.ReadWithOverrides(
         new Dictionary<string, ReadOnlyMemory<byte>> { [file] = text }, List<ConfigProblem> () =>
         {
             SettingValues values = new();
             values.AddFile(file);
             new ServiceConfigParser(values, Role.Up).Parse();
-            return [.. values.Problems, .. values.Warnings.Where(static w => Setting.Generic(w.Path) == "nodes[]")];
+            return values.Problems;
         });
 
     /// <summary>Overwrites a file, first extending it with spaces so that a full disk leaves the old content intact.</summary>

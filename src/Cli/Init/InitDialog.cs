@@ -7,7 +7,6 @@ using OpSync.Codec.Primitives;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Storage;
-using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Init;
 
@@ -408,9 +407,11 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     }
 
     /// <summary>Returns the text if it is a valid <c>chains[].keep</c>.</summary>
-    public static string ReadKeep(string text) => text == "all" || RetentionPolicy.TryParse(text, out _)
-        ? text
-        : throw new UsageException($"Invalid retention '{text}'. Expected blocks (100000), days (30d), a size (50GB) or all.");
+    public static string ReadKeep(string text)
+    {
+        _ = FollowConfigParser.ParseKeep(text);
+        return text;
+    }
 
     private static bool IsSourceAt(ProbedNode node, Uri url) =>
         node.Kind != ProbedNodeKind.Engine && (node.Url == url || (node.IsSupernode && node.Url == ChainUrl(url, node.ChainId)));

@@ -35,7 +35,7 @@ internal static class RoleCommand
                 if (role != Role.Gateway) await WaitForDisksAsync(values, log, cancellationToken);
                 ServiceConfig? config = new ChainLoader(role).Load(values);
                 foreach (ConfigProblem warning in values.Warnings) log.Warn(warning.ToString());
-                if (config is null) throw CreateConfigException(values);
+                if (config is null || HasOnlyInvalidNodeArguments(values, config)) throw CreateConfigException(values);
                 config = config with { Source = source, CreateChecker = static services => new InServiceChecker(services) };
                 await ServerHost.RunAsync(config, HostConsole.Instance, cancellationToken);
             }
@@ -53,13 +53,18 @@ internal static class RoleCommand
         return command;
     }
 
+    /// <summary>Without a file, no reload can fix the nodes, so a service that has no valid one does not start.</summary>
+    private static bool HasOnlyInvalidNodeArguments(SettingValues values, ServiceConfig config) =>
+        values.ConfigFile is null && config is { FailedNodes.Count: > 0, Nodes.Count: 0, NodeGroups.Count: 0 };
+
     /// <summary>
     /// Waits for the disks that hold the state and the identity. Files created before the disk is mounted would be hidden by the
     /// mount.
     /// </summary>
     private static async Task WaitForDisksAsync(SettingValues values, StartLog log, CancellationToken cancellationToken)
     {
-        if (values.Problems.Count > 0 || values.Has(Settings.P2pKeyDir)) return;
+        bool isInvalid = values.Problems.Exists(static p => SettingValues.NodeIndexOf(p.Path) is null);
+        if (isInvalid || values.Has(Settings.P2pKeyDir)) return;
         MountCheck disks = new();
         await disks.WaitAsync(values.DataDir, log.Warn, cancellationToken);
         if (values.Get(Settings.P2pKey) is { } key && Path.GetDirectoryName(Path.GetFullPath(key)) is { } directory)

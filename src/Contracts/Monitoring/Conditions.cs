@@ -306,6 +306,10 @@ public static class Conditions
         "chainNotLoaded", Critical, "A chain's settings or rollup file failed to load. The other chains are not affected.",
         "Fix the file; it is reloaded when saved. 'opsync config check' lists the errors."));
 
+    public static readonly Condition NodeNotLoaded = Add(new(
+        "nodeNotLoaded", Warning, "A node's entry is invalid, so OpSync does not drive that node.",
+        "Fix the file; it is reloaded when saved. 'opsync config check' lists the errors."));
+
     public static readonly Condition ConfigurationMistake = Add(new(
         "configurationMistake", Warning, "A configuration reload failed. The previous configuration stays in use.",
         "Fix the file; it is reloaded when saved. 'opsync config check' lists the errors."));

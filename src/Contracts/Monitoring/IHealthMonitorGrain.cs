@@ -69,9 +69,12 @@ public sealed record ConfigReloadStatus(
     /// <summary>The secrets in use that no file has, with the remedy; null if there are none.</summary>
     [Id(8)] public string? SecretsInMemory { get; init; }
 
+    /// <summary>One message for each node entry that failed to load; null if there are none.</summary>
+    [Id(20)] public string[]? Nodes { get; init; }
+
     /// <summary>True if there is nothing to report.</summary>
     public bool IsHealthy => this is { Error: null, Restart: [], Missing: [], NotApplied: null, Chains: null, DnsProblem: null }
-        and { HasFailingWrites: false, SecretsInMemory: null };
+        and { HasFailingWrites: false, SecretsInMemory: null, Nodes: null };
 }
 
 /// <summary>A chain whose settings or rollup file failed to load.</summary>

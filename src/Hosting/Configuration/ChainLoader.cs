@@ -2,10 +2,11 @@ using OpSync.Storage;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Parses the configuration of a service, such that an error in one chain does not affect the others.</summary>
+/// <summary>Parses the configuration of a service, such that an error in one chain or node does not affect the others.</summary>
 /// <remarks>
 /// <code>
 /// entry of chains ── invalid ──► its last valid version ── none, or invalid too ──► left out, with its nodes
+/// entry of nodes  ── invalid ──► left out, and its stored nodes are only observed
 /// </code>
 /// </remarks>
 /// <param name="lastValid">The entries with which the chains last ran.</param>
@@ -32,11 +33,14 @@ internal sealed class ChainLoader(Role role, IReadOnlyList<ChainEntry> lastValid
         }
     }
 
-    /// <summary>Returns null if an error is not in a chain, or if every chain has one. The values then list the errors.</summary>
+    /// <summary>
+    /// Returns null if an error is in neither a chain nor a node, or if every chain has one. The values then list the errors.
+    /// </summary>
     public ServiceConfig? Load(SettingValues values)
     {
         IReadOnlyList<int> entries = values.Entries(Settings.Chains);
-        if (entries.Count < 2 || values.HasUnreadFile) return new ServiceConfigParser(values, role).Parse();
+        if (entries.Count < 2 || values.HasUnreadFile)
+            return new ServiceConfigParser(values, role) { IsolatesNodes = true }.Parse();
 
         SortedDictionary<int, Failure> failures = [];
         for (SettingValues attempt = values; ; attempt = values.ReadAgain())
@@ -86,7 +90,11 @@ internal sealed class ChainLoader(Role role, IReadOnlyList<ChainEntry> lastValid
                 files[failure.Fallback!.Values[setting][0]] = content;
         }
 
-        ServiceConfigParser parser = new(values, role) { HasSkippedChains = failures.Values.Any(static f => f.Fallback is null) };
+        ServiceConfigParser parser = new(values, role)
+        {
+            HasSkippedChains = failures.Values.Any(static f => f.Fallback is null),
+            IsolatesNodes = true,
+        };
         ServiceConfig? config = TextFile.ReadWithOverrides(files, parser.Parse);
         if (config is not null) CheckStores(values, config, findStored);
         return config;

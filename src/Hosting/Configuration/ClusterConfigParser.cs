@@ -32,7 +32,7 @@ internal sealed class ClusterConfigParser(SettingValues values)
         int gatewayPort = values.Get(Settings.ClusterGatewayPort);
         if (siloPort == gatewayPort)
             values.AddError(Settings.ClusterGatewayPort, $"{gatewayPort} is already used by cluster.siloPort.");
-        IPAddress? address = Address();
+        IPAddress? address = values.Get(Settings.ClusterAddress, ValueParser.OwnAddress);
         Tls = ReadTls();
         if (NeedsSecret(role)) _secret = ReadSecret();
 
@@ -132,8 +132,4 @@ internal sealed class ClusterConfigParser(SettingValues values)
 
         return name;
     }
-
-    private IPAddress? Address() => values.Get(Settings.ClusterAddress, static t =>
-        IPAddress.TryParse(t, out IPAddress? address) && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
-            ? address : throw new UsageException($"'{t}' is not an IP address that others can reach."));
 }

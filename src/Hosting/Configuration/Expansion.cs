@@ -37,10 +37,10 @@ internal static partial class Expansion
         && Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify)
             is { Length: > 0 } home ? home + path[1..] : path;
 
-    /// <summary>True for the shell's <c>${NAME:-default}</c> and a leading <c>$NAME/</c>, which are not expanded.</summary>
+    /// <summary>True for the shell's <c>${NAME:-default}</c> and a leading <c>$NAME</c>, which are not expanded.</summary>
     public static bool HasShellSyntax(string text) => ShellSyntax().IsMatch(text);
 
-    [GeneratedRegex(@"\$\{\w+:?[-?=+].*\}|^\$[A-Z_]+/")]
+    [GeneratedRegex(@"\$\{\w+:?[-?=+].*\}|^\$[A-Z_][A-Z0-9_]*(/|$)")]
     private static partial Regex ShellSyntax();
 
     [GeneratedRegex(@"(?<escape>\$?)\$\{(?<name>[A-Za-z_][A-Za-z0-9_]*)\}")]

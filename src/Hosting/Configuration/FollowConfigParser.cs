@@ -21,8 +21,8 @@ internal sealed class FollowConfigParser(SettingValues values)
     {
         Address? known = Networks.SignerOf(spec.ChainId);
         Address? configured = values.Get<Address?>(Settings.ChainSigner[index], static t =>
-            Address.TryParse(t, out Address address)
-                ? address : throw new UsageException($"'{t}' is not an address: expected 0x and 40 hex digits."));
+            Address.TryParse(t, out Address address) && address != default
+                ? address : throw new UsageException($"'{t}' is not an address: expected 0x and 40 hex digits, not all zero."));
         Address? systemConfig = SystemConfigOf(rollup ?? NetworkRollups.Write(spec));
         if (l1 is not null && systemConfig is null)
         {
@@ -62,21 +62,12 @@ internal sealed class FollowConfigParser(SettingValues values)
     }
 
     /// <summary>Parses the block retention policy. Null retains all blocks.</summary>
-    public RetentionPolicy? Keep(int index)
-    {
-        RetentionPolicy? keep = values.Get<RetentionPolicy?>(Settings.ChainKeep[index], static t =>
-            t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null : Policy(t) ?? throw new UsageException(
-                $"'{t}' is not a retention policy: expected a number of blocks (100000), days (30d), a size (50GB) or all."));
-        if (keep is { Unit: RetentionUnit.Blocks, Amount: < (long)RetentionPolicy.NewestKept and var blocks })
-        {
-            values.AddWarning(
-                Settings.ChainKeep[index],
-                $"{blocks} is a number of blocks, below the minimum of {RetentionPolicy.NewestKept} that are always retained. "
-                    + $"For days, write {blocks}d.");
-        }
+    public RetentionPolicy? Keep(int index) => values.Get(Settings.ChainKeep[index], ParseKeep);
 
-        return keep;
-    }
+    /// <exception cref="UsageException">The text is not a valid <c>chains[].keep</c>.</exception>
+    public static RetentionPolicy? ParseKeep(string text) =>
+        text.Equals("all", StringComparison.OrdinalIgnoreCase) ? null : Policy(text) ?? throw new UsageException(
+            $"'{text}' is not a retention policy: expected a number of blocks (100000), days (30d), a size (50GB) or all.");
 
     /// <summary>Parses the receipt retention policy. Null retains receipts as long as their blocks.</summary>
     public RetentionPolicy? Receipts(int index) => values.Get(Settings.ChainReceipts[index], ParseReceipts);
@@ -89,8 +80,14 @@ internal sealed class FollowConfigParser(SettingValues values)
             $"'{text}' is not a retention policy: expected days (30d), a number of blocks, all or none.");
     }
 
-    private static RetentionPolicy? Policy(string text) =>
-        RetentionPolicy.TryParse(JsonText.WholeNumber(text) ?? text, out RetentionPolicy policy) ? policy : null;
+    private static RetentionPolicy? Policy(string text)
+    {
+        if (!RetentionPolicy.TryParse(JsonText.WholeNumber(text) ?? text, out RetentionPolicy policy)) return null;
+        if (policy is not { Unit: RetentionUnit.Blocks, Amount: < (long)RetentionPolicy.NewestKept }) return policy;
+        throw new UsageException(
+            $"{policy} is a number of blocks, below the minimum of {RetentionPolicy.NewestKept} that are always retained. "
+                + $"For days, write {policy}d.");
+    }
 
     /// <summary>Limits the follow depth to the retention policy, to avoid fetching blocks that would be pruned.</summary>
     private ulong Clip(Setting setting, ulong depth, RetentionPolicy keep, ChainSpec spec)

@@ -12,7 +12,7 @@ internal static class NameSuggester
     }
 
     /// <summary>Case-insensitive Levenshtein distance.</summary>
-    private static int Distance(string a, string b)
+    public static int Distance(string a, string b)
     {
         int[] row = [.. Enumerable.Range(0, b.Length + 1)];
         for (int i = 1; i <= a.Length; i++)

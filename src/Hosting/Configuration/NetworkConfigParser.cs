@@ -28,8 +28,7 @@ internal sealed class NetworkConfigParser(SettingValues values)
         return new NetworkSettings
         {
             Networks = networks,
-            Advertise = values.Get(Settings.P2pAdvertise, static t => IPAddress.TryParse(t, out IPAddress? address)
-                ? address : throw new UsageException($"'{t}' is not an IP address.")),
+            Advertise = values.Get(Settings.P2pAdvertise, ValueParser.OwnAddress),
             ServesClients = servesClients,
             ClientListen = own,
         };

@@ -9,17 +9,26 @@ internal sealed class NodeConfigParser(SettingValues values)
 {
     private const int NodesMax = INodeRegistryGrain.NodesMax;
 
+    /// <summary>Maximum number of errors that one failure lists.</summary>
+    private const int ErrorsMax = 3;
+
     private readonly List<NodeGroup> _groups = [];
     private readonly List<string> _skipped = [];
 
     /// <inheritdoc cref="ServiceConfigParser.HasSkippedChains"/>
     public bool HasSkippedChains { get; init; }
 
+    /// <inheritdoc cref="ServiceConfigParser.IsolatesNodes"/>
+    public bool IsolatesNodes { get; init; }
+
     /// <summary>Names of the entries whose chain was not loaded.</summary>
     public IReadOnlyList<string> Skipped => _skipped;
 
     /// <summary>Entries that expand to one node per address of a DNS name.</summary>
     public IReadOnlyList<NodeGroup> Groups => _groups;
+
+    /// <summary>The entries that have an error. They are in none of the other results.</summary>
+    public IReadOnlyList<NodeFailure> Failures { get; private set; } = [];
 
     public IReadOnlyDictionary<string, NodeSetup> Parse(IReadOnlyList<ChainConfig> chains)
     {
@@ -28,7 +37,7 @@ internal sealed class NodeConfigParser(SettingValues values)
         if (entries.Count > NodesMax) values.AddErrorAt(Settings.Nodes, $"{entries.Count} nodes exceed the limit of {NodesMax}.");
         foreach (int index in entries.Take(NodesMax))
         {
-            string name = values.Get(Settings.NodeName[index]) ?? $"node-{index}";
+            string name = NameOf(index);
             if (!NodeGrainKey.IsValidName(name))
             {
                 values.AddError(
@@ -48,15 +57,6 @@ internal sealed class NodeConfigParser(SettingValues values)
                 {
                     values.AddError(Settings.NodeName[index], $"'{name}' is the name of another node too.");
                 }
-                else if (group is null
-                    && nodes.FirstOrDefault(n => (n.Value.Kind, n.Value.Url) == (node.Kind, node.Url)).Key is { } duplicate)
-                {
-                    // Only warn, so that a service that already ran with this configuration keeps driving the other nodes.
-                    values.Warnings.Add(new ConfigProblem(
-                        EntryPath(index),
-                        values.SourceOf(node.Kind == NodeKind.Engine ? Settings.NodeEngine[index] : Settings.NodeOpNode[index]),
-                        $"'{name}' is skipped: it has the same URL as '{duplicate}'."));
-                }
                 else if (group is not null)
                 {
                     Add(index, group);
@@ -68,10 +68,69 @@ internal sealed class NodeConfigParser(SettingValues values)
             }
         }
 
-        return nodes;
+        RejectDuplicateUrls([.. entries.Take(NodesMax)]);
+        Failures = FindFailures(entries);
+        _groups.RemoveAll(g => Failures.Any(f => f.Covers(g.Name)));
+        return nodes.Where(n => !Failures.Any(f => f.Covers(n.Key))).ToDictionary();
     }
 
     private static string EntryPath(int index) => $"{Settings.Nodes}[{index}]";
+
+    private static string? Normalize(string? url) => NodeSetup.TryReadUrl(url, out Uri? parsed) ? parsed.AbsoluteUri : null;
+
+    private string NameOf(int index) => values.Get(Settings.NodeName[index]) ?? $"node-{index}";
+
+    private ILookup<int?, ConfigProblem> ErrorsByEntry() =>
+        values.Problems.ToLookup(static p => SettingValues.NodeIndexOf(p.Path));
+
+    /// <summary>Rejects a later entry for the same client, and also the first if it is unclear what the client may get.</summary>
+    private void RejectDuplicateUrls(int[] entries)
+    {
+        ILookup<int?, ConfigProblem> errors = ErrorsByEntry();
+        Dictionary<int, NodeSpec> specs = entries.ToDictionary(static i => i, ReadSpec);
+        HashSet<string?> rpcOnly = [.. specs.Values.Where(static s => s.HasOnlyRpc).Select(static s => Normalize(s.Rpc))];
+        foreach (IEnumerable<int> same in entries.GroupBy(i => ClientOf(specs[i])).Where(static g => g.Key.Url is not null))
+        {
+            int first = same.First();
+            int[] later = [.. same.Skip(1)];
+            foreach (int other in later) Reject(other, first, "Correct the URL, or remove one entry.");
+            int[] rivals = [.. later.Where(i => errors.Contains(i) || WritesOf(specs[i]) != WritesOf(specs[first]))];
+            if (rivals is [var rival, ..]) Reject(first, rival, "OpSync cannot tell whose driver and head apply.");
+        }
+
+        // An entry that has only rpc is the client of another entry with that rpc.
+        (bool IsOpNode, string? Url) ClientOf(NodeSpec spec) =>
+            spec.OpNode is null && Normalize(spec.Rpc) is { } rpc && rpcOnly.Contains(rpc)
+                ? (false, rpc)
+                : (spec.OpNode is not null, Normalize(spec.Engine ?? spec.OpNode));
+
+        static (string?, string?) WritesOf(NodeSpec spec) => (spec.EffectiveDriver, NodeSpec.NormalizeHead(spec.Head));
+
+        void Reject(int index, int other, string advice) =>
+            values.AddErrorAt(EntryPath(index), $"'{NameOf(index)}' has the same URL as '{NameOf(other)}'. {advice}");
+    }
+
+    private NodeFailure[] FindFailures(IReadOnlyList<int> entries) =>
+    [
+        .. from errors in ErrorsByEntry()
+           where errors.Key is not null
+           let index = errors.Key.GetValueOrDefault()
+           select new NodeFailure(NameOf(index), string.Join(' ', errors.Take(ErrorsMax)), GroupOfFailed(index, entries)),
+    ];
+
+    /// <summary>
+    /// The error may be in <c>eachAddress</c> or <c>podNames</c>, so each counts as set unless another entry has such a name.
+    /// </summary>
+    private NodeGroup? GroupOfFailed(int index, IReadOnlyList<int> entries)
+    {
+        NodeSetup observed = new NodeSetup { ChainId = 0, Kind = default, Url = "" }.AsReadOnly();
+        NodeGroup group = new(NameOf(index), observed) { HasPodNames = true };
+        string[] similar = [.. entries.Select(NameOf).Where(name => name != group.Name && group.Has(name))];
+        if (similar is []) return group;
+        return values.Get(Settings.NodeEachAddress[index])
+            ? group with { HasPodNames = values.Get(Settings.NodePodNames[index]) }
+            : null;
+    }
 
     private NodeGroup? ReadGroup(int index, string name, NodeSetup node)
     {
@@ -88,7 +147,15 @@ internal sealed class NodeConfigParser(SettingValues values)
         Setting<IReadOnlyList<string>> podsSetting = Settings.NodeCanaryPods[index];
         Setting<string?> driverSetting = Settings.NodeCanaryDriver[index];
         IReadOnlyList<string> pods = values.Get(podsSetting);
-        if (pods.Count == 0) return null;
+        if (pods.Count == 0)
+        {
+            // The pods that the canary should protect would get the entry's driver. An explicit [] ends a canary.
+            bool isLost = !values.Has(podsSetting) || values.IsEmpty(podsSetting);
+            if (isLost && NodeSetup.IsReadOnlyDriver(values.Get(driverSetting)) && !group.Setup.IsReadOnly)
+                values.AddError(podsSetting, "is empty, so OpSync would drive all pods. List the pods, or remove canary.");
+            return null;
+        }
+
         if (!group.HasPodNames)
         {
             values.AddError(podsSetting, "A canary requires eachAddress and podNames.");
@@ -196,8 +263,9 @@ internal sealed class NodeConfigParser(SettingValues values)
         if (values.Get(setting) is not { } file) return null;
         if (TextFile.TryReadSecret(file, out JwtSecret? secret, out string? error)) return secret;
 
-        // A client generates its secret on first start. The file is picked up once it exists.
-        if (error is TextFile.Missing or TextFile.Empty)
+        // A client generates its secret on first start. The file is picked up once it exists. A service also keeps the previous
+        // secret while the file is damaged, because a whole fleet may share it.
+        if (IsolatesNodes || error is TextFile.Missing or TextFile.Empty)
         {
             missing = values.WithoutSecret(setting.Path, $"The client's JWT secret is missing: {file} {error}.");
             values.AddWarning(setting, missing);

@@ -153,7 +153,8 @@ internal static class RollupWarnings
             + $"otherwise set the value to null.{refused}";
     }
 
-    private static string? FindMilliseconds(ChainSpec chain)
+    /// <summary>Finds a hardfork time in milliseconds, which a service treats as an error.</summary>
+    public static string? FindMilliseconds(ChainSpec chain)
     {
         Fork fork = Enumerable.Range(0, ForkSchedule.Count).Select(static f => (Fork)f)
             .FirstOrDefault(f => chain.Forks[f] > RollupConfig.TimeMax);

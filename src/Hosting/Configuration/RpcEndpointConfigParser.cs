@@ -31,7 +31,12 @@ internal sealed class RpcEndpointConfigParser(SettingValues values)
 
     public NodeSourceOptions NodeSources() => new(
         values.Get(Settings.FetchFromNodes),
-        values.Get(Settings.FetchPrefer) == "fastest" ? PeerPreference.Usual : PeerPreference.Last);
+        values.Get(Settings.FetchPrefer, static t => t switch
+        {
+            "trusted" or "p2p" => PeerPreference.Last,
+            "fastest" => PeerPreference.Usual,
+            _ => throw new UsageException($"'{t}' is not trusted, p2p or fastest."),
+        }));
 
     /// <summary>Parses an endpoint URL. The error omits the URL because it may contain an API key.</summary>
     public static Uri Url(string text) =>
@@ -49,8 +54,7 @@ internal sealed class RpcEndpointConfigParser(SettingValues values)
         {
             "trusted" => isTrusted ? PeerPreference.First : PeerPreference.Usual,
             "p2p" => PeerPreference.Last,
-            "fastest" => PeerPreference.Usual,
-            var other => throw new UsageException($"fetch.prefer '{other}' is not trusted, p2p or fastest."),
+            _ => PeerPreference.Usual,   // NodeSources rejects other values
         };
         return new BlockEndpoint(url, order, sources.FirstOrDefault(s => s.Url == url)?.Headers ?? []);
     }

@@ -41,6 +41,9 @@ internal sealed record ServiceConfig
     /// <summary>Names of the nodes and groups whose chain was left out. Their stored settings and pauses are kept.</summary>
     public IReadOnlyList<string> SkippedNodes { get; init; } = [];
 
+    /// <summary>The entries of <c>nodes</c> that failed to load.</summary>
+    public IReadOnlyList<NodeFailure> FailedNodes { get; init; } = [];
+
     /// <summary>All directories that the process writes to.</summary>
     public DataPaths Paths => new(
         DataDir, Chains.Select(static c => KeyValuePair.Create(c.Spec.ChainId, c.DataDir)), OwnsKeyFile ? KeyFile : null,
@@ -113,6 +116,13 @@ internal sealed record ServiceConfig
         Role.Gateway => $"gateway {Environment.MachineName}",
         _ => "",
     };
+
+    /// <summary>True if a node belongs to an entry that failed to load.</summary>
+    public bool Disables(string node) => FailedNodes.Any(f => f.Covers(node));
+
+    /// <summary>True if a node belongs to a valid entry. A discovered node's name starts with that of its entry.</summary>
+    public bool Lists(string node) => Nodes.ContainsKey(node) || NodeGroups.Any(g => g.Has(node))
+        || SkippedNodes.Any(s => node == s || node.StartsWith($"{s}-", StringComparison.Ordinal));
 }
 
 /// <summary>The resolved configuration of one chain.</summary>

@@ -34,6 +34,9 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
     /// <summary>True if invalid entries were removed from <c>chains</c>, so that nodes may refer to a missing chain.</summary>
     public bool HasSkippedChains { get; init; }
 
+    /// <summary>True if an error in an entry of <c>nodes</c> disables only that entry, as in a running service.</summary>
+    public bool IsolatesNodes { get; init; }
+
     /// <summary>The table of mounted file systems.</summary>
     public MountCheck Mounts { get; init; } = new();
 
@@ -41,17 +44,26 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
     {
         Secret[] secrets = [.. values.FindSecrets()];
         Secret.Register(secrets);   // even if the configuration is invalid
+        values.RejectEmptyValues(role);
         string dataDir = values.DataDir;
         if (role == Role.Up && !values.Has(Settings.Postgres) && !values.HasUnreadFile) InferChains(dataDir);
         IReadOnlyList<ChainConfig> chains = Chains(dataDir);
-        NodeConfigParser nodeParser = new(values) { HasSkippedChains = HasSkippedChains };
+        NodeConfigParser nodeParser = new(values) { HasSkippedChains = HasSkippedChains, IsolatesNodes = IsolatesNodes };
         IReadOnlyDictionary<string, NodeSetup> nodes = role == Role.Gateway
             ? new Dictionary<string, NodeSetup>() : nodeParser.Parse(chains);
         SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster(role);
         SiloSettings silo = Silo(chains, cluster) with
         {
-            ObservedNodes = [.. nodes.Where(static n => n.Value.Driver == NodeSetup.Observe).Select(static n => n.Key)],
-            ObservedGroups = [.. nodeParser.Groups.Where(static g => g.HasObservedNodes)],
+            ObservedNodes =
+            [
+                .. nodes.Where(static n => n.Value.Driver == NodeSetup.Observe).Select(static n => n.Key),
+                .. nodeParser.Failures.Select(static f => f.Name),
+            ],
+            ObservedGroups =
+            [
+                .. nodeParser.Groups.Where(static g => g.HasObservedNodes),
+                .. nodeParser.Failures.Select(static f => f.Group).OfType<NodeGroup>(),
+            ],
         };
         LogLevel level = values.Get(Settings.LogLevel, Level);
         string keyFile = KeyFile(dataDir, cluster);
@@ -62,7 +74,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         if (role == Role.Up && postgres is null) CheckNetworkDisk(dataDir, chains);
 
         _cluster.IgnoreUnusedSecrets(role);
-        if (values.Problems.Count > 0) return null;
+        if (values.Problems.Exists(p => !IsolatesNodes || SettingValues.NodeIndexOf(p.Path) is null)) return null;
         return new ServiceConfig
         {
             Role = role,
@@ -72,6 +84,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
             Nodes = nodes,
             NodeGroups = nodeParser.Groups,
             SkippedNodes = nodeParser.Skipped,
+            FailedNodes = nodeParser.Failures,
             Silo = silo,
             KeyFile = keyFile,
             HasKeyDir = role == Role.Silo && values.Has(Settings.P2pKeyDir),
@@ -319,11 +332,12 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         Setting<string?> file = Settings.ChainRollup[index];
         try
         {
-            ChainSpec chain = ValueParser.Chain(values.Get(network), RollupFile(index), Warn, out rollup);
+            List<string> notes = [];
+            ChainSpec chain = ValueParser.Chain(values.Get(network), RollupFile(index), notes.Add, out rollup);
+            if (RollupWarnings.FindMilliseconds(chain) is { } error) throw new UsageException(error);
+            foreach (string note in notes) values.AddWarning(values.Has(file) ? file : network, note);
             if (values.Has(file) && rollup is { } rules) _rollups[file.Path] = rules;
             return chain;
-
-            void Warn(string note) => values.AddWarning(values.Has(file) ? file : network, note);
         }
         catch (UsageException e)
         {

@@ -38,8 +38,11 @@ internal sealed partial class SettingValues
     /// <summary>Values that were given for a secret file but look like its content, by setting path.</summary>
     private readonly Dictionary<string, Secret> _pasted = [];
 
-    /// <summary>Paths of the settings that refer to an unset variable.</summary>
+    /// <summary>Paths of the settings that refer to a variable that could not be expanded.</summary>
     private readonly HashSet<string> _unresolved = [];
+
+    /// <summary>The settings whose effective value is an empty string, by path.</summary>
+    private readonly Dictionary<string, (string Source, bool IsInFile)> _empty = [];
 
     /// <summary>Names of all referenced variables.</summary>
     private readonly HashSet<string> _referenced = [];
@@ -179,16 +182,42 @@ internal sealed partial class SettingValues
             if (path is null && _referenced.Contains(name)) continue;
             if (path is null)
             {
-                Warnings.Add(new ConfigProblem(
-                    name, "",
-                    "is not a known setting and is ignored."
-                        + NameSuggester.Hint(name, SettingTable.All.Select(s => s.Variable))));
+                ReportUnknownVariable(name);
             }
             else if (text.Length > 0 || SettingTable.Find(path)!.Kind == SettingKind.List)
             {
                 WarnOfHarmfulOverride(path, text.Trim(), name);
                 SetDerived(path, text, $"variable {name}");
             }
+            else if (Given(path) is null)
+            {
+                _empty.TryAdd(path, ($"variable {name}", IsInFile: false));
+            }
+        }
+    }
+
+    private void ReportUnknownVariable(string name)
+    {
+        string hint = NameSuggester.Hint(name, SettingTable.All.Select(static s => s.Variable));
+        if (UnsafeDefaults.FindMisspelled(name) is { } meant)
+            Problems.Add(new ConfigProblem(meant.Path, "", $"The variable {name} is not a known setting.{hint}"));
+        else
+            Warnings.Add(new ConfigProblem(name, "", $"is not a known setting and is ignored.{hint}"));
+    }
+
+    /// <summary>Records an error for each empty value with an unsafe default, unless a later value has overridden it.</summary>
+    public void RejectEmptyValues(Role role)
+    {
+        foreach ((string path, (string source, bool isInFile)) in _empty)
+        {
+            Setting setting = SettingTable.Get(path);
+            if (!setting.Roles.Contains(role) || !UnsafeDefaults.RejectsEmpty(setting, isInFile)) continue;
+
+            // Variables that are all empty define no entry.
+            string entry = IndexIn().Match(path).Value;
+            if (!_values.Keys.Any(k => k.StartsWith(entry, StringComparison.Ordinal))) continue;
+            Warnings.RemoveAll(w => w.Path == path);
+            Problems.Add(new ConfigProblem(path, source, "is empty. Set a value, or remove the setting to use its default."));
         }
     }
 
@@ -238,8 +267,13 @@ internal sealed partial class SettingValues
     }
 
     /// <summary>Returns the index of the entry of <c>chains</c> that a path belongs to, or null.</summary>
-    public static int? ChainIndexOf(string path) => IndexIn().Match(path) is { Success: true } at
-        && at.Groups[1].Value == Settings.Chains
+    public static int? ChainIndexOf(string path) => IndexOf(Settings.Chains, path);
+
+    /// <summary>Returns the index of the entry of <c>nodes</c> that a path belongs to, or null.</summary>
+    public static int? NodeIndexOf(string path) => IndexOf(Settings.Nodes, path);
+
+    private static int? IndexOf(string list, string path) => IndexIn().Match(path) is { Success: true } at
+        && at.Groups[1].Value == list
         && int.TryParse(at.Groups[2].ValueSpan, CultureInfo.InvariantCulture, out int index) ? index : null;
 
     /// <summary>Replaces an entry of <c>chains</c> and discards its errors. This is not replayed on reload.</summary>
@@ -254,6 +288,7 @@ internal sealed partial class SettingValues
             if (entry is { HasSecrets: false } && setting.Secrecy != Secrecy.None && errors.All(e => e.Path != path)) continue;
             _values.Remove(path);
             _unresolved.Remove(path);
+            _empty.Remove(path);
             if (entry?.Values.GetValueOrDefault(setting.Path) is { } items) Add(setting, path, items, "last valid settings");
         }
     }
@@ -326,7 +361,10 @@ internal sealed partial class SettingValues
     /// </summary>
     public bool Has(Setting setting) => Given(setting.Path) is not null;
 
-    /// <summary>True if the value refers to an environment variable that is not set.</summary>
+    /// <summary>True if the setting is an empty string. For a list, that differs from <c>[]</c>.</summary>
+    public bool IsEmpty(Setting setting) => _empty.ContainsKey(setting.Path);
+
+    /// <summary>True if the value refers to an environment variable that could not be expanded.</summary>
     public bool IsUnresolved(Setting setting) => _unresolved.Contains(setting.Path);
 
     /// <summary>
@@ -450,8 +488,7 @@ internal sealed partial class SettingValues
             bool isPath = setting.Kind == SettingKind.Path && text.Length > 0;
             items.Add(isPath ? Expansion.FullPath(text, directory, OnVariable) : Expansion.Text(text, OnVariable));
             if (isPath) pasted = Expansion.Text(text);
-            if (Expansion.HasShellSyntax(text))
-                Warnings.Add(new ConfigProblem(path, source, "is used literally: only the form ${NAME} is expanded."));
+            if (Expansion.HasShellSyntax(text)) ReportShellSyntax(setting, path, source, isPath && Path.Exists(items[^1]));
             if (isPath && items is [""] && (isDataDir || setting == Settings.HttpJwtSecret))
             {
                 // Falling back to the default would hide the stored data, or open the gateway.
@@ -462,10 +499,31 @@ internal sealed partial class SettingValues
         }
 
         if (_unresolved.Contains(path) && setting.Kind is SettingKind.Whole or SettingKind.Decimal or SettingKind.Switch) return;
-        if (items is [""]) Warnings.Add(new ConfigProblem(path, source, "is empty. Set a value, or remove the key."));
         Add(setting, path, items, source, pasted);
+        ReportEmptyItems(path, items, source);
 
         void OnVariable(string name, bool isSet) => AddReference(setting, path, source, text, name, isSet);
+    }
+
+    private void ReportEmptyItems(string path, List<string> items, string source)
+    {
+        if (_empty.ContainsKey(path))
+        {
+            _empty[path] = (source, IsInFile: true);
+            Warnings.Add(new ConfigProblem(path, source, "is empty. Set a value, or remove the key."));
+        }
+        else if (items.Contains(""))
+        {
+            Warnings.Add(new ConfigProblem(path, source, "has an empty item, which is ignored."));
+        }
+    }
+
+    /// <param name="exists">True for a literal path that exists. An earlier release may have stored data there.</param>
+    private void ReportShellSyntax(Setting setting, string path, string source, bool exists)
+    {
+        const string rule = "only the form ${NAME} is expanded.";
+        if (exists) Warnings.Add(new ConfigProblem(path, source, $"is used literally: {rule}"));
+        else AddUnresolved(setting, path, source, $"has shell syntax, but {rule} Pass such literal text by a flag or variable.");
     }
 
     private static bool IsDataDir(Setting setting) => setting == Settings.DataDir || setting == Settings.ChainDataDir.Declaration;
@@ -474,22 +532,33 @@ internal sealed partial class SettingValues
     private void AddReference(Setting setting, string path, string source, string text, string name, bool isSet)
     {
         _referenced.Add(name);
-        if (isSet && Variables.Get(name) is "" && text != $"${{{name}}}")
-            Warnings.Add(new ConfigProblem(path, source, $"The environment variable {name} is empty."));
-        if (isSet) return;
+        if (!isSet)
+        {
+            // Variables are upper case by convention, so another name may be a part of a password.
+            string shown = setting.Secrecy != Secrecy.None && name.Any(char.IsLower) ? "***" : name;
+            string problem = $"The environment variable {shown} is not set. For the literal text, write $${{{shown}}}.";
+            AddUnresolved(setting, path, source, problem);
+        }
+        else if (Variables.Get(name) is "" && text != $"${{{name}}}")
+        {
+            string problem = $"The environment variable {name} is empty.";
+            if (UnsafeDefaults.RejectsEmptyPart(setting)) AddUnresolved(setting, path, source, $"{problem} Set or remove it.");
+            else Warnings.Add(new ConfigProblem(path, source, problem));
+        }
+    }
+
+    private void AddUnresolved(Setting setting, string path, string source, string text)
+    {
         _unresolved.Add(path);
         HasUnreadFile |= IsDataDir(setting);
-
-        // Variables are upper case by convention, so another name may be a part of a password.
-        string shown = setting.Secrecy != Secrecy.None && name.Any(char.IsLower) ? "***" : name;
-        Problems.Add(new ConfigProblem(
-            path, source, $"The environment variable {shown} is not set. For the literal text, write $${{{shown}}}."));
+        Problems.Add(new ConfigProblem(path, source, text));
     }
 
     /// <summary>Normalizes and validates a value in any of the formats that users and tools write.</summary>
     /// <param name="written">A path as it was written, before it was made absolute; null if it is unchanged.</param>
     private void Add(Setting setting, string path, IReadOnlyList<string> given, string source, string? written = null)
     {
+        _empty.Remove(path);
         if (setting.HasDefaultKeyword && given is [var keyword] && keyword.Trim() == setting.DefaultText)
         {
             _values.Remove(path);
@@ -515,6 +584,7 @@ internal sealed partial class SettingValues
         if (fits)
         {
             _values[path] = (items, source);
+            if (given is [var only] && string.IsNullOrWhiteSpace(only)) _empty[path] = (source, IsInFile: false);
         }
         else
         {

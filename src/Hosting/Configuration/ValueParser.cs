@@ -1,3 +1,4 @@
+using System.Net;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Gateway.Heights;
@@ -84,6 +85,13 @@ internal static class ValueParser
         ?? throw new UsageException(
             $"{option} '{text}' is not NUMBER:HASH, "
             + $"for example 109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83.");
+
+    /// <summary>Parses the address at which others reach this process. .NET would read a port as an IPv4 address.</summary>
+    public static IPAddress OwnAddress(string text) =>
+        IPAddress.TryParse(text, out IPAddress? address) && (text.Contains(':', StringComparison.Ordinal) || text.Count('.') == 3)
+        && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
+            ? address
+            : throw new UsageException($"'{text}' is not an IP address that others can reach.");
 
     /// <summary>Parses a local listen address.</summary>
     public static Multiaddr ListenAddress(string text, string option = "--listen") =>

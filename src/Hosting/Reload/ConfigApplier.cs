@@ -107,12 +107,13 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     /// </summary>
     /// <param name="nodes">The new settings of each name; null for a name that is removed.</param>
     /// <param name="isRemoved">Selects further names that are removed from the registered ones; or null.</param>
-    public async Task AssignClientsAsync(IEnumerable<(string Name, NodeSetup? Setup)> nodes, Func<string, bool>? isRemoved = null)
+    public async Task AssignClientsAsync(
+        IEnumerable<(string Name, NodeSetup? Setup)> nodes, Func<string, Task<bool>>? isRemoved = null)
     {
         foreach ((string name, NodeSetup? setup) in nodes) _unassigned[name] = setup?.GetClientKey();
         if (isRemoved is not null)
         {
-            foreach (string name in (await grains.GetNodeRegistry().List()).Where(isRemoved)) _unassigned[name] = null;
+            foreach (string name in await FindRegisteredAsync(isRemoved)) _unassigned[name] = null;
         }
 
         Dictionary<string, string?> clients = new(_unassigned);
@@ -129,6 +130,37 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         }
 
         foreach (KeyValuePair<string, string?> client in clients) _unassigned.TryRemove(client);
+    }
+
+    /// <summary>Returns the registered names that meet a condition.</summary>
+    public async Task<List<string>> FindRegisteredAsync(Func<string, Task<bool>> condition)
+    {
+        List<string> found = [];
+        foreach (string name in await grains.GetNodeRegistry().List())
+        {
+            if (await condition(name)) found.Add(name);
+        }
+
+        return found;
+    }
+
+    /// <summary>
+    /// True if a configuration has no place for a stored node. The node of an invalid entry stays unless a valid entry has its
+    /// client, which must then get the node's pause and drain.
+    /// </summary>
+    public async Task<bool> IsObsoleteAsync(ServiceConfig config, string name)
+    {
+        if (config.Lists(name)) return false;
+        if (!config.Disables(name)) return true;
+        try
+        {
+            return (await grains.GetNode(name).GetOverrides())?.Setup.GetClientKey() is { } client
+                && config.Nodes.Values.Any(n => n.GetClientKey() == client);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return false;   // its stored state is corrupt or from a newer version
+        }
     }
 
     /// <summary>Sets up a node.</summary>

@@ -63,6 +63,16 @@ internal closed record ConfigChange
         };
     }
 
+    /// <summary>Removes the stored nodes of invalid entries once their entry is gone, or another one has their client.</summary>
+    /// <param name="Entries">The entries that were invalid before the edit, or are now.</param>
+    public sealed record FailedNodes(IReadOnlyList<NodeFailure> Entries) : ConfigChange
+    {
+        public bool Covers(string node) => Entries.Any(f => f.Covers(node));
+
+        public override ConfigChange After(ConfigChange earlier) =>
+            this with { Entries = [.. Entries.Union(((FailedNodes)earlier).Entries)] };
+    }
+
     /// <summary>A chain's follow settings, retention or data sources changed.</summary>
     public sealed record Chain(ChainConfig Previous, ChainConfig Current) : ConfigChange
     {

@@ -75,6 +75,11 @@ internal sealed record ConfigDiff(
             steps.Add(step);
         }
 
+        changed.UnionWith(nodes.ChangedFailures.Select(static name => $"nodes[{name}]"));
+        NodeFailure[] failed = [.. running.FailedNodes, .. wanted.FailedNodes];
+        if (failed is not [] && changed.Any(static c => c.StartsWith("nodes[", StringComparison.Ordinal)))
+            steps.Add(new ConfigChange.FailedNodes(failed));
+
         return new ConfigDiff(config, steps, [.. changed.Order(StringComparer.Ordinal)], restart)
         {
             Warnings = warnings,

@@ -25,6 +25,7 @@ namespace OpSync.Hosting.Reload;
 /// <code>
 /// files ──► read ──► parse ──► diff ──► apply each step, using the same calls as CLI commands
 ///                      ├── an invalid chain keeps its settings, and is reported as a problem
+///                      ├── an invalid node is only observed, and is reported as a problem
 ///                      └── any other error is reported as a problem, and only revocations apply
 /// </code>
 /// </remarks>
@@ -85,6 +86,7 @@ internal sealed class ConfigReloader(
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         SetFailedChains(started.FailedChains);
+        SetFailedNodes(started.FailedNodes);
         await ClearReportAsync();   // that of a previous run that was killed
 
         // A step's grain calls hang during a database outage, and would use up the time for the shutdown.
@@ -121,6 +123,7 @@ internal sealed class ConfigReloader(
                 + "Restore the previous value, or set it as cluster.previousSecret."
             : null;
         SetFailedChains(wanted.FailedChains.UnionBy(FindAwaitingRestart(wanted), static f => f.Label));
+        SetFailedNodes(wanted.FailedNodes);
         foreach (ConfigChange step in changes.Steps)
         {
             int at = _steps.FindIndex(s => s.Subject == step.Subject);
@@ -238,23 +241,31 @@ internal sealed class ConfigReloader(
     {
         ConfigChange[] due = [.. _steps.Where(static s => !s.AppliesAfterClientRestart)];
         ConfigChange.Group[] groups = [.. due.OfType<ConfigChange.Group>()];
+        ConfigChange.FailedNodes? failed = due.OfType<ConfigChange.FailedNodes>().SingleOrDefault();
         try
         {
             await services.GetRequiredService<ConfigApplier>().AssignClientsAsync(
                 due.OfType<ConfigChange.Node>().Where(static n => n.ChangesClient).Select(static n => (n.Name, n.Setup)),
-                groups is [] ? null : name => groups.Any(g => Removes(g, name)));
+                groups is [] && failed is null ? null : IsRemovedAsync);
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
             lock (_steps) LogFailure(e);
         }
+
+        async Task<bool> IsRemovedAsync(string name) =>
+            groups.Any(g => Removes(g, name)) || (failed is not null && await RemovesAsync(failed, name));
     }
 
-    private bool Removes(ConfigChange.Group step, string node) => step.Removes(node) && !Running.Nodes.ContainsKey(node);
+    private bool Removes(ConfigChange.Group step, string node) =>
+        step.Removes(node) && !Running.Nodes.ContainsKey(node) && !Running.Disables(node);
+
+    private async Task<bool> RemovesAsync(ConfigChange.FailedNodes step, string node) =>
+        step.Covers(node) && await services.GetRequiredService<ConfigApplier>().IsObsoleteAsync(Running, node);
 
     private static int PhaseOf(ConfigChange step) => step switch
     {
-        ConfigChange.Node { Setup: null } => 1,
+        ConfigChange.Node { Setup: null } or ConfigChange.FailedNodes => 1,
         ConfigChange.Node => 2,
         ConfigChange.Group => 3,
         ConfigChange.Chain or ConfigChange.Access or ConfigChange.Silo or ConfigChange.Certificate => 0,
@@ -330,6 +341,13 @@ internal sealed class ConfigReloader(
         _status = _status with { Chains = problems.Length > 0 ? problems : null };
     }
 
+    private void SetFailedNodes(IEnumerable<NodeFailure> failures)
+    {
+        string[] texts = [.. failures.Select(static f => f.Text)];
+        foreach (string text in texts.Except(_status.Nodes ?? [])) LogMessages.Warning(log, text);
+        _status = _status with { Nodes = texts.Length > 0 ? texts : null };
+    }
+
     /// <summary>Runs in the background, so that a store outage does not delay reloads. The next pass retries a failure.</summary>
     private async Task SaveChainsAsync(ServiceConfig running, CancellationToken stop)
     {
@@ -355,6 +373,7 @@ internal sealed class ConfigReloader(
         ConfigChange.Chain chain => ApplyChainAsync(chain),
         ConfigChange.Node node => ApplyNodeAsync(node),
         ConfigChange.Group group => ApplyGroupAsync(group),
+        ConfigChange.FailedNodes failed => RemoveNodesAsync(name => RemovesAsync(failed, name)),
     };
 
     private Task ApplyCertificateAsync(ClusterTls renewed)
@@ -413,14 +432,19 @@ internal sealed class ConfigReloader(
         if (step.Previous is { } previous)
         {
             await finders.EndAsync(previous.Name);
-            ConfigApplier applier = services.GetRequiredService<ConfigApplier>();
-            string[] removed = [.. (await grains.GetNodeRegistry().List()).Where(name => Removes(step, name))];
-            await applier.AssignClientsAsync(removed.Select(static name => (name, (NodeSetup?)null)));
-            foreach (string name in removed) await applier.RemoveAsync(name);
+            await RemoveNodesAsync(name => Task.FromResult(Removes(step, name)));
         }
 
         if (step.Current is { } current)
             await finders.BeginAsync(step.HasNewSecret ? current with { KeepsNodeSecrets = true } : current);
+    }
+
+    private async Task RemoveNodesAsync(Func<string, Task<bool>> isRemoved)
+    {
+        ConfigApplier applier = services.GetRequiredService<ConfigApplier>();
+        List<string> removed = await applier.FindRegisteredAsync(isRemoved);
+        await applier.AssignClientsAsync(removed.Select(static name => (name, (NodeSetup?)null)));
+        foreach (string name in removed) await applier.RemoveAsync(name);
     }
 
     private async Task ApplyAsync(ConfigChange.Chain change, ConfigApplier applier)

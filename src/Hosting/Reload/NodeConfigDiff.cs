@@ -5,7 +5,10 @@ using OpSync.Silo.Hosting;
 namespace OpSync.Hosting.Reload;
 
 /// <summary>Computes the nodes and node groups after a reload, and the steps that apply them.</summary>
-/// <remarks>A node stays as it is while the file assigns it to a chain that is not running, or replaces its chain.</remarks>
+/// <remarks>
+/// A node stays as it is while the file assigns it to a chain that is not running, or replaces its chain. The node of an invalid
+/// entry stays stored, and the silo's settings put it in observe mode.
+/// </remarks>
 internal sealed class NodeConfigDiff
 {
     private readonly ServiceConfig _running;
@@ -40,6 +43,11 @@ internal sealed class NodeConfigDiff
            select nodes.Name,
     ];
 
+    /// <summary>Names of the entries that have become invalid, or no longer are.</summary>
+    public IEnumerable<string> ChangedFailures =>
+        _running.FailedNodes.Concat(_wanted.FailedNodes).Select(static f => f.Name)
+            .Where(name => _running.FailedNodes.Any(f => f.Name == name) != _wanted.FailedNodes.Any(f => f.Name == name));
+
     /// <summary>Returns a step for each node or group that was added, changed or removed.</summary>
     public IEnumerable<(string Name, ConfigChange Step)> Steps()
     {
@@ -47,7 +55,7 @@ internal sealed class NodeConfigDiff
         {
             NodeSetup? previous = _running.Nodes.GetValueOrDefault(name);
             NodeSetup? current = Nodes.GetValueOrDefault(name);
-            if (AreEqual(previous, current)) continue;
+            if (AreEqual(previous, current) || _wanted.Disables(name)) continue;
             yield return (name, new ConfigChange.Node(name, current)
             {
                 ChangesClient = previous?.GetClientKey() != current?.GetClientKey(),
@@ -60,7 +68,8 @@ internal sealed class NodeConfigDiff
         {
             NodeGroup? previous = FindRunningGroup(name);
             NodeGroup? current = Array.Find(Groups, g => g.Name == name);
-            bool hasSamePods = previous?.HasPodNames == current?.HasPodNames && previous?.Canary == current?.Canary;
+            bool hasSamePods = previous?.HasPodNames == current?.HasPodNames && previous?.Canary == current?.Canary
+                && !RegainsNode(current);
             if (hasSamePods && AreEqual(previous?.Setup, current?.Setup)) continue;
             yield return (name, new ConfigChange.Group(previous, current)
             {
@@ -70,11 +79,15 @@ internal sealed class NodeConfigDiff
         }
     }
 
+    /// <summary>True if an invalid entry no longer has the name of a group's node, which needs its driver again.</summary>
+    private bool RegainsNode(NodeGroup? group) =>
+        group is not null && _running.FailedNodes.Any(f => group.Has(f.Name) && !_wanted.Disables(f.Name));
+
     private Dictionary<string, NodeSetup> MergeNodes()
     {
         Dictionary<string, NodeSetup> nodes = _wanted.Nodes.Where(n => IsServed(n.Value))
             .ToDictionary(static n => n.Key, n => WithSecret(n.Value, _running.Nodes.GetValueOrDefault(n.Key)));
-        foreach ((string name, NodeSetup node) in _running.Nodes)
+        foreach ((string name, NodeSetup node) in _running.Nodes.Where(n => !_wanted.Disables(n.Key)))
         {
             bool isListed = _wanted.Nodes.ContainsKey(name) || _wanted.SkippedNodes.Contains(name);
             if (isListed || IsOnReplacedChain(node)) nodes.TryAdd(name, node);
@@ -88,7 +101,8 @@ internal sealed class NodeConfigDiff
         IEnumerable<NodeGroup> updated = _wanted.NodeGroups.Where(g => IsServed(g.Setup))
             .Select(g => g with { Setup = WithSecret(g.Setup, FindRunningGroup(g.Name)?.Setup) });
         HashSet<string> listed = [.. _wanted.NodeGroups.Select(static g => g.Name), .. _wanted.SkippedNodes];
-        IEnumerable<NodeGroup> kept = _running.NodeGroups.Where(g => listed.Contains(g.Name) || IsOnReplacedChain(g.Setup));
+        IEnumerable<NodeGroup> kept = _running.NodeGroups.Where(
+            g => (listed.Contains(g.Name) || IsOnReplacedChain(g.Setup)) && !_wanted.Disables(g.Name));
         return [.. updated.Concat(kept).DistinctBy(static g => g.Name)];
     }
 

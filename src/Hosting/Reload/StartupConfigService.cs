@@ -11,8 +11,7 @@ namespace OpSync.Hosting.Reload;
 
 /// <summary>Applies the configuration to the grains at startup.</summary>
 internal sealed class StartupConfigService(
-    ServiceConfig config, ConfigApplier applier, ChainRegistry chains,
-    IGrainFactory grains, TimeProvider time, ILogger<StartupConfigService> log)
+    ServiceConfig config, ConfigApplier applier, ChainRegistry chains, TimeProvider time, ILogger<StartupConfigService> log)
     : IHostedService
 {
     /// <summary>Batches of nodes are configured concurrently, and each queues at most one write at the node registry.</summary>
@@ -117,9 +116,10 @@ internal sealed class StartupConfigService(
 
         IEnumerable<Func<Task>> settings = config.Nodes.Select(n => WithRetries(() => applier.SetAsync(n.Key, n.Value)));
         int batchSize = Math.Max(NodesPerBatchMin, (config.Nodes.Count + BatchesMax - 1) / BatchesMax);
-        string[] registered = [];
-        await RetryAsync(async () => registered = await grains.GetNodeRegistry().List(), cancellationToken);
-        string[] removed = [.. registered.Where(name => !IsListed(name))];
+        List<string> removed = [];
+        await RetryAsync(
+            async () => removed = await applier.FindRegisteredAsync(name => applier.IsObsoleteAsync(config, name)),
+            cancellationToken);
         IEnumerable<(string, NodeSetup?)> all =
             config.Nodes.Keys.Concat(removed).Select(name => (name, config.Nodes.GetValueOrDefault(name)));
         await ConfigApplier.RunAllAsync(
@@ -131,10 +131,6 @@ internal sealed class StartupConfigService(
 
         Func<Task> WithRetries(Func<Task> step) => () => RetryAsync(step, cancellationToken);
     }
-
-    /// <summary>A discovered node's name starts with that of its entry.</summary>
-    private bool IsListed(string name) => config.Nodes.ContainsKey(name) || config.NodeGroups.Any(g => g.Has(name))
-        || config.SkippedNodes.Any(s => name == s || name.StartsWith($"{s}-", StringComparison.Ordinal));
 
     public Task StopAsync(CancellationToken cancellationToken) => _stop.CancelAsync();
 }

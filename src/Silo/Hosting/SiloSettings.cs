@@ -115,10 +115,10 @@ public sealed record SiloSettings
     /// <summary>True if OpSync must not change any node.</summary>
     public bool IsObserving { get; init; }
 
-    /// <summary>Names of the configured nodes that are in observe mode.</summary>
+    /// <summary>Names of the configured nodes that are in observe mode, or whose entry is invalid.</summary>
     public IReadOnlyList<string> ObservedNodes { get; init; } = [];
 
-    /// <summary>The DNS discovery entries that are in observe mode.</summary>
+    /// <summary>The DNS discovery entries that are in observe mode, or invalid.</summary>
     public IReadOnlyList<NodeGroup> ObservedGroups { get; init; } = [];
 
     /// <summary>Limits of links.</summary>

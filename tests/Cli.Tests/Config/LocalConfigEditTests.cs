@@ -32,7 +32,7 @@ public sealed class LocalConfigEditTests : IDisposable
     [Theory]
     [InlineData("engine", "10.0.0.3", "This is not an http")]
     [InlineData("opNode", "http://10.0.0.3:9545", "exactly one of engine")]
-    [InlineData("engine", "http://10.0.0.1:8551", "it has the same URL as 'one'")]
+    [InlineData("engine", "http://10.0.0.1:8551", "'two' has the same URL as 'one'")]
     public async Task Invalid_node_is_not_saved(string setting, string url, string why)
     {
         JsonObject node = new() { ["name"] = "two", [setting] = url };

@@ -34,7 +34,7 @@ public sealed class DoctorTests : IDisposable
                 "heartbeat": "http://127.0.0.1:{{FreePort.Find()}}/SECRET" },
               "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}", "source": "{{source.Url}}", "peers": [ "{{unreachable}}" ] } ],
               "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" }, "nodes": [
-              { "name": "closed", "opNode": "{{source.Url}}" }, { "name": "copied", "opNode": "{{source.Url}}" },
+              { "name": "closed", "opNode": "{{source.Url}}" },
               { "name": "locked", "engine": "{{locked.Url}}", "jwtSecret": "wrong.hex" },
               { "name": "foreign", "engine": "{{foreign.Url}}", "jwtSecret": "jwt.hex" } ] }
             """);
@@ -51,8 +51,6 @@ public sealed class DoctorTests : IDisposable
         Assert.Contains("cannot write to /proc", Of("disk").FullText, StringComparison.Ordinal);
         Assert.Contains("connection refused", Of("webhook 127.0.0.1").FullText, StringComparison.Ordinal);
         Assert.Contains("connection refused", Of("heartbeat 127.0.0.1").FullText, StringComparison.Ordinal);
-        const string twin = "'copied' is skipped: it has the same URL as 'closed'";
-        Assert.Contains(checkResults, static t => t.Text.Contains(twin, StringComparison.Ordinal));
         Assert.DoesNotContain(checkResults, static t => t.FullText.Contains("SECRET", StringComparison.Ordinal));
         Assert.All(checkResults.Where(static t => t.About is "clock" or "ports"), static t => Assert.Null(t.Level));
 

@@ -183,14 +183,12 @@ public sealed class ConfigFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData($$"""{ "dataDir": "", {{Chain}} }""", "dataDir")]
     [InlineData($$"""{ "nodes": [ { "engine": "http://a", "jwtSecret": "" } ], {{Chain}} }""", "nodes[0].jwtSecret")]
     [InlineData("""{ "chains": [ { "network": "op-mainnet", "source": "" } ] }""", "chains[0].source")]
-    [InlineData("""{ "chains": [ { "network": "op-mainnet", "keep": "30" } ] }""", "chains[0].keep")]
+    [InlineData("""{ "chains": [ { "network": "op-mainnet", "source": [ "http://a.invalid", "" ] } ] }""", "chains[0].source")]
+    [InlineData("""{ "chains": [ { "network": "op-mainnet", "keep": "" } ] }""", "chains[0].keep")]
     [InlineData("""{ "nodes": {}, """ + Chain + "}", "nodes")]
-    [InlineData("""{ "dataDir": "${DATA:-data}", """ + Chain + "}", "dataDir")]
-    [InlineData("""{ "dataDir": "$HOME/data", """ + Chain + "}", "dataDir")]
-    [InlineData("""{ "dataDir": "d${CONFIG_FILE_TESTS_EMPTY}", """ + Chain + "}", "dataDir")]
+    [InlineData("""{ "alerts": { "page": "http://a/${CONFIG_FILE_TESTS_EMPTY}" }, """ + Chain + "}", "alerts.page")]
     public void Probably_unintended_value_is_accepted_with_a_warning(string text, string path)
     {
         Environment.SetEnvironmentVariable("CONFIG_FILE_TESTS_EMPTY", "");

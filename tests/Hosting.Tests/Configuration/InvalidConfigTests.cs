@@ -57,7 +57,7 @@ public sealed class InvalidConfigTests
     [Theory]
     [InlineData(Group, OneOfIt, "'a-10.0.0.1' is the name of another node too")]
     [InlineData(OneOfIt, Group, "'a' is the name of another node too")]
-    [InlineData("""{"engine":"http://a"}""", """{"engine":"http://a","rpc":"http://b","eachAddress":true}""", "that of engine")]
+    [InlineData("""{"engine":"http://c"}""", """{"engine":"http://a","rpc":"http://b","eachAddress":true}""", "that of engine")]
     [InlineData("""{"engine":"http://a"}""", """{"engine":"http://b","podNames":true}""", "require eachAddress")]
     public void Nodes_with_ambiguous_names_or_addresses_are_rejected(string first, string second, string expected)
     {

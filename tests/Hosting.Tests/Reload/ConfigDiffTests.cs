@@ -207,32 +207,48 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal(["alerts.heartbeat"], Find(source, running).Names);
     }
 
-    [Fact]
-    public void Node_that_duplicates_another_nodes_client_is_skipped_with_a_warning()
+    [Theory]
+    [InlineData(""" "name": "twin", "engine": "http://10.0.0.1:8551/" """, "twin")]
+    [InlineData(""" "name": "twin", "engine": "http://10.0.0.1:8551", "driver": "observe" """, "one twin")]
+    [InlineData(""" "name": "twin", "engine": "http://10.0.0.1:8551", "driver": "" """, "one twin")]
+    [InlineData(""" "name": "twin", "engine": "http://10.0.0.1:8551", "head": "1h" """, "one twin")]
+    [InlineData(""" "name": "twin", "rpc": "http://10.0.0.1:8545", "driver": "observe" """, "one twin")]
+    [InlineData(""" "name": "one", "engine": "http://10.0.0.3:8551" """, "one")]
+    public void Second_entry_for_a_client_is_disabled_and_so_is_the_first_if_they_disagree(string twin, string disabled)
     {
-        SettingValues values = Values(Config(nodes: Node1 + """, { "name": "twin", "engine": "http://10.0.0.1:8551/" }"""));
-        ServiceConfig serviceConfig = new ServiceConfigParser(values, Role.Up).Parse()!;
-        Assert.Equal("one", Assert.Single(serviceConfig.Nodes).Key);
-        Assert.Contains(values.Warnings, static w => w.Text == "'twin' is skipped: it has the same URL as 'one'.");
+        const string first = """{ "name": "one", "engine": "http://10.0.0.1:8551", "rpc": "http://10.0.0.1:8545" }""";
+
+        ServiceConfig config = new ChainLoader(Role.Up).Load(Values(Config(nodes: $"{first}, {Node2}, {{ {twin} }}")))!;
+
+        Assert.Equal(disabled.Split(' '), config.Silo.ObservedNodes.Order());
+        Assert.Equal(((string[])["one", "two"]).Except(disabled.Split(' ')), config.Nodes.Keys.Order());
     }
 
-    /// <summary>
-    /// The skipped duplicate is driven as soon as the first node is removed, and is skipped again when it returns.
-    /// </summary>
     [Fact]
-    public void Duplicate_node_is_active_only_while_the_first_node_is_absent()
+    public void Group_gets_its_driver_again_once_an_invalid_entry_no_longer_has_the_name_of_its_pod()
     {
-        string twin = Node1.Replace("one", "twin", StringComparison.Ordinal);
-        (ConfigSource source, ServiceConfig running) = Start(Config(nodes: $"{Node1}, {twin}"));
-        Write("opsync.json", Config(nodes: twin));
-        ConfigDiff changes = Find(source, running);
-        Assert.Equal([("one", true), ("twin", false)], Nodes(changes));
+        const string group = """{ "name": "reth", "engine": "http://reth:8551", "eachAddress": true, "podNames": true }""";
+        (ConfigSource source, ServiceConfig running) = Start(Config(nodes: group));
+        Write("opsync.json", Config(nodes: group + """, { "name": "reth-0", "engine": "http://reth-0:8551" }"""));
+        ConfigDiff invalid = Find(source, running);
+        Assert.Equal(["reth-0"], invalid.Plan.Silo.ObservedNodes);
+        Assert.Empty(invalid.Steps.OfType<ConfigChange.Group>());
 
-        Write("opsync.json", Config(nodes: $"{Node1}, {twin}"));
-        Assert.Equal([("one", false), ("twin", true)], Nodes(Find(source, changes.Plan)));
+        Write("opsync.json", Config(nodes: group));
 
-        static (string, bool)[] Nodes(ConfigDiff changes) =>
-            [.. changes.Steps.Cast<ConfigChange.Node>().Select(static n => (n.Name, n.Setup is null)).Order()];
+        Assert.False(Assert.Single(Find(source, invalid.Plan).Steps.OfType<ConfigChange.Group>()).AppliesAfterClientRestart);
+    }
+
+    [Fact]
+    public void Damaged_secret_file_keeps_the_previous_secret_and_does_not_disable_the_node()
+    {
+        (ConfigSource source, ServiceConfig running) = Start(Config(nodes: Node1));
+        Write("jwt.hex", "11");
+
+        ConfigDiff diff = Find(source, running);
+
+        Assert.Empty(diff.Steps);
+        Assert.Equal(["one"], diff.WithoutSecretFile);
     }
 
     /// <summary>A client reads its secret at startup, so it expects the previous one until it is restarted.</summary>

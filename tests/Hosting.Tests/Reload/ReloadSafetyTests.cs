@@ -23,6 +23,7 @@ namespace OpSync.Hosting.Tests.Reload;
 public sealed class ReloadSafetyTests : IDisposable
 {
     private const int Blocks = 7_000;
+    private const string Few = "5000";
     private const string Operator = "operator", StorePath = "/v1/chains/901/store";
 
     private static readonly string[] s_nodes = ["a", "b", "c"], s_tokens = ["x", "y"];
@@ -104,13 +105,13 @@ public sealed class ReloadSafetyTests : IDisposable
     }
 
     [Fact]
-    public async Task Retention_reloaded_as_30_instead_of_30d_defers_pruning_and_raises_an_incident()
+    public async Task Shorter_retention_defers_pruning_and_raises_an_incident()
     {
         Files files = new([], [Operator]);
         await using RunningService service = await StartAsync(files);
         await FillAsync(service);
 
-        await SaveAsync(service, files with { Keep = "30" });
+        await SaveAsync(service, files with { Keep = Few });
 
         JsonNode store = await UntilDecidedAsync(service);
         Assert.Equal(Blocks, (int)store["blocks"]!);
@@ -119,7 +120,7 @@ public sealed class ReloadSafetyTests : IDisposable
         await SaveAsync(service, files with { Keep = "30d" });
         Assert.Null((await service.GetAsync(StorePath, Operator))["pendingPruning"]);
 
-        await SaveAsync(service, files with { Receipts = "30" });
+        await SaveAsync(service, files with { Receipts = Few });
         Assert.Contains(
             "receipts of blocks 1 to 1999",
             (string)(await UntilDecidedAsync(service))["pendingPruning"]!, StringComparison.Ordinal);
@@ -135,7 +136,7 @@ public sealed class ReloadSafetyTests : IDisposable
             new RangePost(100, Blocks + 9, new BlockId(Blocks + 9, new Hash32(SHA256.HashData([]))), TrustRank.Safe, null, 0));
         Assert.Null(range.Refusal);
 
-        await SaveAsync(service, files with { Keep = "30" });
+        await SaveAsync(service, files with { Keep = Few });
 
         Assert.Contains("blocks 1 to 1999", $"{(await UntilDecidedAsync(service))["pendingPruning"]}", StringComparison.Ordinal);
     }
@@ -160,7 +161,7 @@ public sealed class ReloadSafetyTests : IDisposable
     [Fact]
     public async Task Deferred_pruning_is_still_deferred_after_a_restart()
     {
-        Files files = new([], [Operator]), mistyped = files with { Keep = "30", Receipts = "none" };
+        Files files = new([], [Operator]), mistyped = files with { Keep = Few, Receipts = "none" };
         await using (RunningService first = await StartAsync(files))
         {
             await FillAsync(first);
@@ -187,7 +188,7 @@ public sealed class ReloadSafetyTests : IDisposable
             await first.GetAsync(StorePath, Operator);
         }
 
-        await using RunningService second = await StartAsync(files with { Keep = "30", Receipts = "30" });
+        await using RunningService second = await StartAsync(files with { Keep = Few, Receipts = Few });
 
         await UntilDecidedAsync(second);
         JsonNode store = await TestTime.UntilAsync(
@@ -204,7 +205,7 @@ public sealed class ReloadSafetyTests : IDisposable
 
         // Blocks without the service's state, as after an import.
         foreach (string file in Directory.GetFiles(_temp["data"], "state.db*")) File.Delete(file);
-        await using RunningService second = await StartAsync(files with { Keep = "30" });
+        await using RunningService second = await StartAsync(files with { Keep = Few });
 
         JsonNode store = await UntilDecidedAsync(second);
         Assert.Equal(Blocks, (int)store["blocks"]!);
@@ -267,7 +268,7 @@ public sealed class ReloadSafetyTests : IDisposable
             Files next = new(
                 ["a", .. s_nodes[1..].Where(_ => random.Next(2) == 0)], [Operator, .. s_tokens.Where(_ => random.Next(2) == 0)])
             {
-                Keep = random.GetItems<string>(["all", "30d", "720h", "30", "1MB"], 1)[0],
+                Keep = random.GetItems<string>(["all", "30d", "720h", Few, "1MB"], 1)[0],
                 OpenRead = random.Next(3) == 0,
                 IsOtherChain = random.Next(4) == 0,
                 Error = random.Next(3) == 0 ? random.Next(1, 7) : 0,
@@ -278,7 +279,7 @@ public sealed class ReloadSafetyTests : IDisposable
             bool isJson = next.Error is not (1 or 2 or 4);
             if (isJson) tokens = [.. valid.Tokens.Intersect(next.Tokens)];
 
-            if (valid is { Keep: "30", IsOtherChain: false }) await UntilDecidedAsync(service);
+            if (valid is { Keep: Few, IsOtherChain: false }) await UntilDecidedAsync(service);
             string expected = Describe(
                 nodes.Select(n => paused.Contains(n) ? $"{n} paused" : n), s_tokens.Where(tokens.Contains), valid.OpenRead,
                 tokens.Contains(holder), Blocks);

@@ -83,7 +83,7 @@ public sealed class ChainIsolationTests : IDisposable
         Assert.Null(Load(("chains[0].keep", "long"), ("chains[1].keep", "long"), ("chains[2].keep", "long")));
 
         // The only chain that loads must not get a node that names none.
-        Assert.Null(Load(("chains[0].keep", "long"), ("chains[1].keep", "long"), ("nodes[0].chain", "")));
+        Assert.Equal(["n903"], Load(("chains[0].keep", "long"), ("chains[1].keep", "long"), ("nodes[0].chain", ""))!.Nodes.Keys);
         Assert.Equal(["n901", "n902"], Load(("chains[0].keep", "long"), ("chains[1].keep", "long"))!.SkippedNodes);
 
         ServiceConfig? Load(params (string Path, string Value)[] settings)

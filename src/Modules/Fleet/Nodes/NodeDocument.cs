@@ -200,8 +200,6 @@ internal sealed record NodeDocument : IDocument
         // Keep the previous secret while the secret file is missing.
         bool keepsSecret = (isSameNode && setup.SetupProblem is not null) || JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret);
 
-        // An observed client has its own driver, so taking over from it is a failover.
-        bool becomesFallback = ToSetup().Driver == NodeSetup.Observe && setup is { Kind: NodeKind.Engine, Driver: null };
         return this with
         {
             ChainId = setup.ChainId,
@@ -222,7 +220,7 @@ internal sealed record NodeDocument : IDocument
             KeptAt = setup.Head,
             Head = isSameNode ? Head : null,
             Refused = isSameNode ? Refused : null,
-            IsStandby = becomesFallback || (isSameNode ? IsStandby : IsRecreatedPodWithOpNode(setup)),
+            IsStandby = HasOwnDriver(setup, isSameNode),
             RpcHistory = isSameNode && Rpc == setup.Rpc ? RpcHistory : RpcPortHistory.None,
             OpenFailover = isSameNode && !setup.HasSupernode && !BecomesSoleDriver(setup) ? OpenFailover : null,
         };
@@ -250,6 +248,17 @@ internal sealed record NodeDocument : IDocument
 
     /// <summary>True if the settings declare that the op-node of a client with a fallback is gone.</summary>
     public bool BecomesSoleDriver(NodeSetup setup) => !IsSoleDriver && setup.Driver == NodeSetup.SoleDriver;
+
+    /// <summary>
+    /// True if taking over the client is a failover. An observed client has its own driver, unless OpSync has found it without
+    /// one before, as when its entry was invalid for a while.
+    /// </summary>
+    private bool HasOwnDriver(NodeSetup setup, bool isSameNode)
+    {
+        bool becomesFallback = ToSetup().Driver == NodeSetup.Observe && setup is { Kind: NodeKind.Engine, Driver: null };
+        if (!isSameNode) return becomesFallback || IsRecreatedPodWithOpNode(setup);
+        return IsStandby || (becomesFallback && !IsAlone) || (setup.Driver == NodeSetup.Observe && HasHadOpNode());
+    }
 
     /// <summary>A discovered pod keeps its name at a new address, also if it was removed in between.</summary>
     private bool IsRecreatedPodWithOpNode(NodeSetup setup) =>

@@ -336,8 +336,8 @@ internal sealed class NodeGrain
     }
 
     /// <summary>The stored settings lag behind the file at startup, and while the store or DNS discovery fails.</summary>
-    private NodeDocument ApplyObserveMode(NodeDocument document) => document.WithObserveOverride(
-        IsServiceObserving || (document.IsConfigured && _observe?.CurrentValue.IsObservedInFile(_session.Name) == true));
+    private NodeDocument ApplyObserveMode(NodeDocument document) =>
+        document.WithObserveOverride(_observe?.CurrentValue.Observes(_session.Name, document.IsConfigured) == true);
 
     private void Start(bool wasActive)
     {

@@ -6,11 +6,17 @@ namespace OpSync.Modules.Fleet.Nodes;
 /// <param name="IsOn">True if no node may be driven, including those that a command or the HA pair has added.</param>
 internal sealed record ObserveOptions(bool IsOn)
 {
-    /// <summary>Returns true for the name of a node whose entry in the file has the driver <c>observe</c>.</summary>
-    public Func<string, bool> IsObservedInFile { get; init; } = static _ => false;
+    /// <inheritdoc cref="SiloSettings.ObservedNodes"/>
+    public IReadOnlyList<string> Nodes { get; init; } = [];
 
-    public static ObserveOptions From(SiloSettings settings) => new(settings.IsObserving)
-    {
-        IsObservedInFile = name => settings.ObservedNodes.Contains(name) || settings.ObservedGroups.Any(g => g.Observes(name)),
-    };
+    /// <inheritdoc cref="SiloSettings.ObservedGroups"/>
+    public IReadOnlyList<NodeGroup> Groups { get; init; } = [];
+
+    public static ObserveOptions From(SiloSettings settings) =>
+        new(settings.IsObserving) { Nodes = settings.ObservedNodes, Groups = settings.ObservedGroups };
+
+    /// <summary>True if a node must not be driven. An entry overrides a command, but DNS discovery does not.</summary>
+    /// <param name="isConfigured">False if a command has added the node.</param>
+    public bool Observes(string node, bool isConfigured) =>
+        IsOn || Nodes.Contains(node) || (isConfigured && Groups.Any(g => g.Observes(node)));
 }

@@ -16,7 +16,7 @@ internal sealed class ConfigReloadRules
 
     private const int Max = 256;
 
-    /// <summary>Maximum number of chains that one finding describes.</summary>
+    /// <summary>Maximum number of chains or nodes that one finding describes.</summary>
     private const int TextsMax = 3;
 
     private readonly SortedDictionary<string, (ConfigReloadStatus Status, TimeSpan At)> _reports = new(StringComparer.Ordinal);
@@ -54,6 +54,9 @@ internal sealed class ConfigReloadRules
                 GracePeriod = TimeSpan.Zero,
             };
         }
+
+        if (Join(all, static n => Summarize(n.Nodes ?? [])) is { } nodes)
+            yield return new HealthFinding(Conditions.NodeNotLoaded, nodes) { GracePeriod = TimeSpan.Zero };
 
         if (Join(all, static n => n.NotApplied) is { } reason)
             yield return new HealthFinding(Conditions.ConfigurationNotApplied, reason) { GracePeriod = TimeSpan.Zero };
@@ -94,9 +97,11 @@ internal sealed class ConfigReloadRules
 
     private static TimeSpan TtlOf(ConfigReloadStatus status) => status.DnsProblem is null ? ReportTtl : DnsReportTtl;
 
-    private static string? DescribeFailures(ConfigReloadStatus status, ulong? chainId)
+    private static string? DescribeFailures(ConfigReloadStatus status, ulong? chainId) =>
+        Summarize([.. (status.Chains ?? []).Where(c => c.ChainId == chainId).Select(static c => c.Text)]);
+
+    private static string? Summarize(string[] texts)
     {
-        string[] texts = [.. (status.Chains ?? []).Where(c => c.ChainId == chainId).Select(static c => c.Text)];
         if (texts.Length == 0) return null;
         string others = texts.Length > TextsMax ? $" The log lists {texts.Length - TextsMax} more." : "";
         return string.Join(' ', texts.Take(TextsMax)) + others;

@@ -86,6 +86,23 @@ public sealed class NodeObservationTests
         Assert.False((await world.Grains.GetNode("other").Configure(stored)).IsObserved);
     }
 
+    [Theory]
+    [InlineData(false, false, true)]
+    [InlineData(true, false, false)]
+    [InlineData(true, true, true)]
+    public void Takeover_after_observe_mode_is_a_failover_unless_the_client_had_no_op_node(
+        bool isAlone, bool hasFailedOver, bool isFailover)
+    {
+        NodeSetup setup = new() { ChainId = 10, Kind = NodeKind.Engine, Url = "http://a:8551/", IsConfigured = true };
+        NodeDocument node = new NodeDocument().WithSetup(setup) with
+        {
+            IsAlone = isAlone,
+            OpenFailover = hasFailedOver ? new(1, default, 7) : null,
+        };
+
+        Assert.Equal(isFailover, node.WithObserveOverride(isOn: true).WithSetup(setup).IsStandby);
+    }
+
     [Fact]
     public void Declaring_the_sole_driver_ends_the_open_failover()
     {
