@@ -417,6 +417,13 @@ groups:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A chain's settings or rollup file failed to load. The other chains are not affected."
           description: "Fix the file; it is reloaded when saved. 'opsync config check' lists the errors."
           runbook_url: docs/runbooks/config-error.md
+      - alert: OpSyncNodeNotLoaded
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeNotLoaded"}[1m]))
+        labels: { code: nodeNotLoaded }
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node's entry is invalid, so OpSync does not drive that node."
+          description: "Fix the file; it is reloaded when saved. 'opsync config check' lists the errors."
+          runbook_url: docs/runbooks/config-error.md
       - alert: OpSyncConfigurationMistake
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="configurationMistake"}[1m]))
         labels: { code: configurationMistake }
