@@ -11,8 +11,11 @@ internal static class NameSuggester
         return distance <= Math.Max(2, text.Length / 4) ? $" Did you mean '{name}'?" : "";
     }
 
+    /// <summary>True if at most two edits turn a text into a name. That is certain enough for an error, unlike a hint.</summary>
+    public static bool IsTypo(string text, string name) => Distance(text, name) <= 2;
+
     /// <summary>Case-insensitive Levenshtein distance.</summary>
-    public static int Distance(string a, string b)
+    private static int Distance(string a, string b)
     {
         int[] row = [.. Enumerable.Range(0, b.Length + 1)];
         for (int i = 1; i <= a.Length; i++)

@@ -30,16 +30,21 @@ internal sealed class NodeConfigParser(SettingValues values)
     /// <summary>The entries that have an error. They are in none of the other results.</summary>
     public IReadOnlyList<NodeFailure> Failures { get; private set; } = [];
 
+    /// <summary>True if an error hides an entry's name. Its stored nodes cannot be found then, and would be removed.</summary>
+    public bool HasUnknownName { get; private set; }
+
     public IReadOnlyDictionary<string, NodeSetup> Parse(IReadOnlyList<ChainConfig> chains)
     {
         Dictionary<string, NodeSetup> nodes = [];
         IReadOnlyList<int> entries = values.Entries(Settings.Nodes);
         if (entries.Count > NodesMax) values.AddErrorAt(Settings.Nodes, $"{entries.Count} nodes exceed the limit of {NodesMax}.");
+        HasUnknownName = values.Problems.Exists(p => HidesName(p, entries));
         foreach (int index in entries.Take(NodesMax))
         {
             string name = NameOf(index);
             if (!NodeGrainKey.IsValidName(name))
             {
+                HasUnknownName = true;
                 values.AddError(
                     Settings.NodeName[index], $"'{name}' must consist of letters, digits, dots, dashes and underscores.");
             }
@@ -77,6 +82,11 @@ internal sealed class NodeConfigParser(SettingValues values)
     private static string EntryPath(int index) => $"{Settings.Nodes}[{index}]";
 
     private static string? Normalize(string? url) => NodeSetup.TryReadUrl(url, out Uri? parsed) ? parsed.AbsoluteUri : null;
+
+    /// <summary>True for an entry that has no readable value, and for an unreadable or misspelled <c>name</c>.</summary>
+    private static bool HidesName(ConfigProblem problem, IReadOnlyList<int> entries) =>
+        SettingValues.NodeIndexOf(problem.Path) is { } index
+        && (!entries.Contains(index) || NameSuggester.IsTypo(problem.Path, Settings.NodeName[index].Path));
 
     private string NameOf(int index) => values.Get(Settings.NodeName[index]) ?? $"node-{index}";
 

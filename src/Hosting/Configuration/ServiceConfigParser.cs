@@ -74,7 +74,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         if (role == Role.Up && postgres is null) CheckNetworkDisk(dataDir, chains);
 
         _cluster.IgnoreUnusedSecrets(role);
-        if (values.Problems.Exists(p => !IsolatesNodes || SettingValues.NodeIndexOf(p.Path) is null)) return null;
+        bool isolates = IsolatesNodes && !nodeParser.HasUnknownName;
+        if (values.Problems.Exists(p => !isolates || SettingValues.NodeIndexOf(p.Path) is null)) return null;
         return new ServiceConfig
         {
             Role = role,

@@ -453,12 +453,13 @@ internal sealed partial class SettingValues
 
     /// <summary>
     /// Templates write null for a missing value, which counts as unset. It is an error where the default would hide the stored
-    /// data, open the gateway, or let OpSync write to a client.
+    /// data, open the gateway, let OpSync write to a client, or delete data.
     /// </summary>
     private static bool MayBeNull(string path)
     {
         if (SettingTable.Find(path) is not { } setting) return IsList(path) || IsSection(path);
-        return !IsDataDir(setting) && !IsDriver(setting) && setting != Settings.Observe && setting != Settings.HttpJwtSecret;
+        return !UnsafeDefaults.RejectsEmpty(setting, isInFile: false) && !IsDataDir(setting) && !IsDriver(setting)
+            && setting != Settings.HttpJwtSecret;
     }
 
     private void AddLeaf(string path, JsonElement element, string source, string directory)
@@ -514,7 +515,8 @@ internal sealed partial class SettingValues
         }
         else if (items.Contains(""))
         {
-            Warnings.Add(new ConfigProblem(path, source, "has an empty item, which is ignored."));
+            List<ConfigProblem> list = UnsafeDefaults.RejectsEmptyPart(SettingTable.Get(path)) ? Problems : Warnings;
+            list.Add(new ConfigProblem(path, source, "has an empty item. Set it, or remove it."));
         }
     }
 

@@ -5,9 +5,6 @@ namespace OpSync.Hosting.Configuration;
 /// <summary>Lists the settings whose default can do harm, so that a value that was lost on the way is an error.</summary>
 internal static class UnsafeDefaults
 {
-    /// <summary>Edit distance up to which an unknown variable counts as a misspelled one.</summary>
-    private const int TypoDistanceMax = 2;
-
     /// <summary>Without these, OpSync writes to a client that it should not change, or deletes data.</summary>
     private static readonly Setting[] Restrictions =
     [
@@ -28,6 +25,7 @@ internal static class UnsafeDefaults
         Settings.DataDir, Settings.ChainDataDir.Declaration, Settings.P2pKey, Settings.P2pKeyDir, Settings.ClusterId,
         Settings.ClusterService, Settings.ChainKeep.Declaration, Settings.ChainReceipts.Declaration,
         Settings.NodeEngine.Declaration, Settings.NodeOpNode.Declaration, Settings.NodeHead.Declaration,
+        Settings.NodeCanaryPods.Declaration,
     ];
 
     /// <summary>True if an empty value is an error.</summary>
@@ -35,7 +33,7 @@ internal static class UnsafeDefaults
     public static bool RejectsEmpty(Setting setting, bool isInFile) =>
         Restrictions.Contains(setting) || (isInFile && Locations.Contains(setting));
 
-    /// <summary>True if an empty variable among other text is an error.</summary>
+    /// <summary>True if an empty variable among other text, or an empty item of a list, is an error.</summary>
     public static bool RejectsEmptyPart(Setting setting) => Selectors.Contains(setting);
 
     /// <summary>Returns the restriction whose variable an unknown one misspells, or null.</summary>
@@ -43,7 +41,7 @@ internal static class UnsafeDefaults
     {
         string digits = string.Concat(variable.Where(char.IsAsciiDigit));
         int index = digits.Length is > 0 and <= 4 ? int.Parse(digits, CultureInfo.InvariantCulture) : 0;
-        return Array.Find(Restrictions, s => NameSuggester.Distance(variable, VariableOf(s)) <= TypoDistanceMax)?.At(index);
+        return Array.Find(Restrictions, s => NameSuggester.IsTypo(variable, VariableOf(s)))?.At(index);
 
         string VariableOf(Setting setting) => setting.Variable.Replace("_N_", $"_{index}_", StringComparison.Ordinal);
     }

@@ -53,6 +53,7 @@ public sealed class DeploymentConfigTests : IDisposable
 
     [Theory]
     [InlineData(Pods, """ "pods": "geth-0", "driver": "any" """, "Expected a name such as reth-0")]
+    [InlineData(Pods, """ "pods": [ "reth-0", "" ], "driver": "observe" """, "has an empty item")]
     [InlineData(Pods, """ "pods": "reth-0" """, "is required with canary.pods")]
     [InlineData(Pods, """ "pods": "reth-0", "driver": "sole" """, "'sole' is not")]
     [InlineData(""" "engine": "http://reth:8551" """, """ "pods": "reth-0", "driver": "any" """, "requires eachAddress")]
@@ -100,6 +101,7 @@ public sealed class DeploymentConfigTests : IDisposable
     [InlineData(""" "observe": null """, "observe")]
     [InlineData(""" "http": { "jwtSecret": null } """, "http.jwtSecret")]
     [InlineData(""" "nodes": [ { "engine": "http://a", "driver": null } ] """, "nodes[0].driver")]
+    [InlineData(""" "nodes": [ { "engine": "http://a", "head": null } ] """, "nodes[0].head")]
     [InlineData(""" "nodse": null """, "nodse")]
     public void Null_is_an_error_for_an_unknown_setting_and_where_the_default_can_do_harm(string members, string path)
     {

@@ -224,6 +224,15 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal(((string[])["one", "two"]).Except(disabled.Split(' ')), config.Nodes.Keys.Order());
     }
 
+    [Theory]
+    [InlineData("""{ "nmae": "two", "engine": "http://10.0.0.2:8551" }""")]
+    [InlineData("""{ "name": "${CONFIG_DIFF_TESTS_UNSET}", "engine": "http://10.0.0.2:8551" }""")]
+    [InlineData("""{ "name": "my two", "engine": "http://10.0.0.2:8551" }""")]
+    [InlineData("""{ "name": [ "two" ], "engine": "http://10.0.0.2:8551" }""")]
+    [InlineData($"[ {Node2} ]")]
+    public void Error_that_hides_the_name_of_an_entry_rejects_the_file_instead_of_removing_the_node(string entry) =>
+        Assert.Null(new ChainLoader(Role.Up).Load(Values(Config(nodes: $"{Node1}, {entry}"))));
+
     [Fact]
     public void Group_gets_its_driver_again_once_an_invalid_entry_no_longer_has_the_name_of_its_pod()
     {

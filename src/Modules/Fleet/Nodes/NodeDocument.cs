@@ -221,6 +221,7 @@ internal sealed record NodeDocument : IDocument
             Head = isSameNode ? Head : null,
             Refused = isSameNode ? Refused : null,
             IsStandby = HasOwnDriver(setup, isSameNode),
+            IsAlone = IsAlone && setup.Driver != NodeSetup.Observe,
             RpcHistory = isSameNode && Rpc == setup.Rpc ? RpcHistory : RpcPortHistory.None,
             OpenFailover = isSameNode && !setup.HasSupernode && !BecomesSoleDriver(setup) ? OpenFailover : null,
         };
@@ -241,17 +242,17 @@ internal sealed record NodeDocument : IDocument
         if (!isOn) return OverriddenDriver is null ? this : WithDriver(OverriddenDriver);
         if (!Exists || ToSetup().IsReadOnly) return this;
 
-        // The file restores the driver of its own nodes.
+        // The file restores the driver of its own nodes. An invalid entry does not give the client another driver.
         string? overridden = IsConfigured ? null : ToSetup().Driver ?? NodeSpec.AnyDriver;
-        return WithDriver(NodeSetup.Observe) with { OverriddenDriver = overridden };
+        return WithDriver(NodeSetup.Observe) with { OverriddenDriver = overridden, IsAlone = IsAlone && IsConfigured };
     }
 
     /// <summary>True if the settings declare that the op-node of a client with a fallback is gone.</summary>
     public bool BecomesSoleDriver(NodeSetup setup) => !IsSoleDriver && setup.Driver == NodeSetup.SoleDriver;
 
     /// <summary>
-    /// True if taking over the client is a failover. An observed client has its own driver, unless OpSync has found it without
-    /// one before, as when its entry was invalid for a while.
+    /// True if taking over the client is a failover. An observed client has its own driver, unless it had none and was
+    /// observed only because its entry was invalid.
     /// </summary>
     private bool HasOwnDriver(NodeSetup setup, bool isSameNode)
     {

@@ -101,6 +101,7 @@ public sealed class NodeObservationTests
         };
 
         Assert.Equal(isFailover, node.WithObserveOverride(isOn: true).WithSetup(setup).IsStandby);
+        Assert.True(node.WithObserveOverride(isOn: true).WithSetup(setup.AsReadOnly()).WithSetup(setup).IsStandby);
     }
 
     [Fact]
