@@ -33,6 +33,9 @@ public class CodecTests
     public void Rollup_configuration_mutated_agrees_with_the_reference_json_parser() => Fuzzer.Run(new RollupConfigTarget());
 
     [Fact]
+    public void Receipts_response_mutated_agrees_with_the_reference_json_parser() => Fuzzer.Run(new ReceiptsResponseTarget());
+
+    [Fact]
     public void Request_of_payload_by_number_mutated_agrees_with_the_reference_decoder() => Fuzzer.Run(new RequestTarget());
 
     [Fact]

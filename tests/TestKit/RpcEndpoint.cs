@@ -76,11 +76,23 @@ public sealed class RpcEndpoint : IAsyncDisposable
     /// <summary>Returns a block's receipts as JSON by block hash, or null.</summary>
     public Func<string, byte[]?> Receipts { get; set; } = static _ => null;
 
+    /// <summary>Returns a block with only the hashes of its transactions; null to return full blocks to such calls.</summary>
+    public Func<string, byte[]?>? Header { get; init; }
+
     /// <summary>Returns a receipt as JSON by transaction hash, or null.</summary>
     public Func<string, byte[]?> Receipt { get; set; } = static _ => null;
 
     /// <summary>Returns a transaction as JSON by hash, or null.</summary>
     public Func<string, byte[]?> Transaction { get; set; } = static _ => null;
+
+    /// <summary>
+    /// Returns the JSON result of <c>debug_getRawBlock</c> by hex number or hash, or null for an unknown block. If it is not set,
+    /// the method does not exist, as in clients without the <c>debug</c> namespace.
+    /// </summary>
+    public Func<string, byte[]?>? RawBlock { get; set; }
+
+    /// <summary>The same for <c>debug_getRawReceipts</c>.</summary>
+    public Func<string, byte[]?>? RawReceipts { get; set; }
 
     /// <summary>Methods that a simulated proxyd allows; null for no proxy.</summary>
     public IReadOnlyCollection<string>? Listed { get; init; }
@@ -249,6 +261,12 @@ public sealed class RpcEndpoint : IAsyncDisposable
             return;
         }
 
+        if (method is "debug_getRawBlock" or "debug_getRawReceipts")
+        {
+            CallRaw(method, call.GetProperty("params")[0].GetString()!, body);
+            return;
+        }
+
         body.Write("\"result\":"u8);
         body.Write(method switch
         {
@@ -259,15 +277,36 @@ public sealed class RpcEndpoint : IAsyncDisposable
             "eth_getBlockReceipts" => Receipts(call.GetProperty("params")[0].GetString()!) ?? "null"u8,
             "eth_getTransactionReceipt" => Receipt(call.GetProperty("params")[0].GetString()!) ?? "null"u8,
             "eth_getTransactionByHash" => Transaction(call.GetProperty("params")[0].GetString()!) ?? "null"u8,
-            _ => Block(call.GetProperty("params")[0].GetString()!),
+            _ => Block(call.GetProperty("params")),
         });
         Write(body, "}");
     }
 
-    private ReadOnlySpan<byte> Block(string which)
+    /// <summary>Responds as op-reth does.</summary>
+    private void CallRaw(string method, string which, ArrayBufferWriter<byte> body)
+    {
+        if ((method == "debug_getRawBlock" ? RawBlock : RawReceipts) is not { } find)
+        {
+            body.Write("\"error\":{\"code\":-32601,\"message\":\"Method not found\"}"u8);
+        }
+        else if (find(which) is { } result)
+        {
+            body.Write("\"result\":"u8);
+            body.Write(result);
+        }
+        else
+        {
+            Write(body, $"\"error\":{{\"code\":-32001,\"message\":\"block not found: {which}\"}}");
+        }
+
+        Write(body, "}");
+    }
+
+    private ReadOnlySpan<byte> Block(JsonElement parameters)
     {
         Interlocked.Increment(ref _calls);
-        return _block(which) ?? "null"u8;
+        bool isHeader = parameters.GetArrayLength() == 2 && parameters[1].ValueKind == JsonValueKind.False;
+        return (isHeader ? Header ?? _block : _block)(parameters[0].GetString()!) ?? "null"u8;
     }
 
     private static byte[] Pack(ReadOnlyMemory<byte> body, CompressionLevel level)

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using OpSync.Codec.Json;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
+using OpSync.TestKit;
 
 namespace OpSync.Bench.Gossip.ManyChains;
 
@@ -18,8 +18,7 @@ internal sealed record StubReceipts(byte[] Json, Hash32 Root)
             cumulativeGasUsed = $"0x{21_000 * index:x}",
             logs = new[] { new { address = Hex(20), data = Hex(32), topics = new[] { Hex(32), Hex(32), Hex(32) } } },
         }));
-        using JsonDocument document = JsonDocument.Parse(json);
-        if (ReceiptJson.Read(document.RootElement, out Receipt[] receipts) is { } error) throw new InvalidDataException(error);
+        Receipt[] receipts = ReceiptResults.Read(json);
         return new StubReceipts(json, ReceiptList.ComputeRoot(receipts, hasNonces: true));
 
         string Hex(int bytes) => $"0x{random.GetHexString(2 * bytes, lowercase: true)}";

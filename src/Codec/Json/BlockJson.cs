@@ -60,8 +60,7 @@ public static class BlockJson
         writer.WriteStartObject();
         WriteHeaderFields(writer, payload);
         writer.WriteStartArray("transactions"u8);
-        for (int i = 0; i < payload.Transactions.Count; i++)
-            writer.WriteDataValue(Keccak.Keccak256.Hash(payload.Transactions[i]).Bytes);
+        foreach (Hash32 hash in payload.Transactions.ComputeHashes()) writer.WriteDataValue(hash.Bytes);
         writer.WriteEndArray();
         writer.WriteEndObject();
     }

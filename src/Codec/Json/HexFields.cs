@@ -13,8 +13,8 @@ namespace OpSync.Codec.Json;
 /// <param name="path">Prefix for error messages: empty, or a path that ends in a dot.</param>
 internal sealed class HexFields(JsonElement json, string path = "")
 {
-    private const int UInt64Digits = 16;
-    private const int UInt256Digits = 64;
+    public const int UInt64Digits = 16;
+    public const int UInt256Digits = 64;
 
     /// <summary>The first error, including the field name; null if there is none.</summary>
     public string? Error { get; private set; } = json.ValueKind switch
@@ -113,14 +113,32 @@ internal sealed class HexFields(JsonElement json, string path = "")
         return default;
     }
 
-    private void Exact(JsonElement value, string name, Span<byte> target)
+    /// <summary>Parses the hex digits of a quantity; returns null if they are invalid.</summary>
+    public static UInt256? ParseQuantity(ReadOnlySpan<byte> digits, int digitsMax)
     {
-        if (Require(value, name) && TryGetDigits(value, out ReadOnlySpan<byte> digits) && digits.Length == 2 * target.Length
-            && TryDecode(digits, target))
+        if (digits.IsEmpty || digits.Length > digitsMax) return null;
+
+        // Most quantities are short.
+        if (digits.Length <= UInt64Digits && Utf8Parser.TryParse(digits, out ulong small, out int used, 'x')
+            && used == digits.Length)
         {
-            return;
+            return new UInt256(small, 0, 0, 0);
         }
 
+        Span<byte> padded = stackalloc byte[UInt256Digits];
+        Span<byte> bytes = stackalloc byte[Primitives.UInt256.Size];
+        padded.Fill((byte)'0');
+        digits.CopyTo(padded[^digits.Length..]);
+        return TryDecode(padded, bytes) ? Primitives.UInt256.ReadBigEndian(bytes) : null;
+    }
+
+    /// <summary>Decodes hex digits that fill the target exactly.</summary>
+    public static bool TryDecode(ReadOnlySpan<byte> digits, Span<byte> target) =>
+        digits.Length == 2 * target.Length && Convert.FromHexString(digits, target, out _, out _) == OperationStatus.Done;
+
+    private void Exact(JsonElement value, string name, Span<byte> target)
+    {
+        if (Require(value, name) && TryGetDigits(value, out ReadOnlySpan<byte> digits) && TryDecode(digits, target)) return;
         target.Clear();
         Fail($"{name}: not 0x and {target.Length} bytes in hex");
     }
@@ -128,22 +146,7 @@ internal sealed class HexFields(JsonElement json, string path = "")
     private UInt256 Quantity(JsonElement value, string name, int digitsMax)
     {
         if (!Require(value, name)) return default;
-        if (TryGetDigits(value, out ReadOnlySpan<byte> digits) && digits.Length >= 1 && digits.Length <= digitsMax)
-        {
-            // Most quantities are short.
-            if (digits.Length <= UInt64Digits && Utf8Parser.TryParse(digits, out ulong small, out int used, 'x')
-                && used == digits.Length)
-            {
-                return new UInt256(small, 0, 0, 0);
-            }
-
-            Span<byte> padded = stackalloc byte[UInt256Digits];
-            Span<byte> bytes = stackalloc byte[Primitives.UInt256.Size];
-            padded.Fill((byte)'0');
-            digits.CopyTo(padded[^digits.Length..]);
-            if (TryDecode(padded, bytes)) return Primitives.UInt256.ReadBigEndian(bytes);
-        }
-
+        if (TryGetDigits(value, out ReadOnlySpan<byte> digits) && ParseQuantity(digits, digitsMax) is { } number) return number;
         Fail($"{name}: not 0x and a number of 1 to {digitsMax} hex digits");
         return default;
     }
@@ -165,9 +168,6 @@ internal sealed class HexFields(JsonElement json, string path = "")
         Fail($"{name}: missing");
         return false;
     }
-
-    private static bool TryDecode(ReadOnlySpan<byte> digits, Span<byte> target) =>
-        Convert.FromHexString(digits, target, out _, out _) == OperationStatus.Done;
 
     /// <summary>
     /// Finds the raw text between the prefix and the closing quote. Escapes are not hex digits, so no unescaping is needed.

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text.Json;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
@@ -9,14 +8,10 @@ using OpSync.Codec.Transactions;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>
-/// Reads and writes receipts and logs in op-geth's format for <c>eth_getBlockReceipts</c> and <c>eth_getLogs</c>.
-/// </summary>
+/// <summary>Writes receipts in op-geth's format for <c>eth_getBlockReceipts</c>.</summary>
 /// <remarks>Fields that the block header commits to come from the receipt. All others derive from the transactions.</remarks>
 public static class ReceiptJson
 {
-    private const int LogsMax = 1 << 20;
-
     /// <summary>Writes one or all receipts of a block.</summary>
     /// <param name="payload">The block.</param>
     /// <param name="receipts">One receipt per transaction.</param>
@@ -27,12 +22,13 @@ public static class ReceiptJson
         BlockSenders? senders = null)
     {
         BlockContext context = BlockContext.Of(payload, chain, senders);
+        LogJsonWriter logWriter = new(payload);
         ulong gas = 0;
         int logs = 0;
         if (only is null) writer.WriteStartArray();
         for (int i = 0; i <= (only ?? receipts.Count - 1); i++)
         {
-            if (only is null || only == i) Write(writer, payload, receipts[i], i, gas, logs, context);
+            if (only is null || only == i) Write(writer, payload, receipts[i], i, gas, logs, logWriter, context);
             gas = receipts[i].CumulativeGasUsed;
             logs += CountLogs(receipts[i]);
         }
@@ -75,6 +71,7 @@ public static class ReceiptJson
             WriteOfTransaction(writer, transaction, sender, payload, receipt, context.Fees);
         }
 
+        if (receipt.CommittedPhases is { } phases) writer.WriteQuantity("committedPhases"u8, phases);
         if (context.Refunds.TryGetValue((ulong)index, out ulong refund)) writer.WriteQuantity("opGasRefund"u8, refund);
         writer.WriteEndObject();
     }
@@ -87,106 +84,13 @@ public static class ReceiptJson
         return count;
     }
 
-    /// <summary>Writes a log.</summary>
-    /// <param name="timestampMs">Block time in milliseconds, on chains that have it.</param>
-    /// <param name="transaction">Hash of the transaction.</param>
-    /// <param name="index">Index of the transaction in the block.</param>
-    /// <param name="logIndex">Index of the log in the block.</param>
-    /// <param name="isRemoved">Whether the block was reorged out.</param>
-    public static void WriteLog(
-        Utf8JsonWriter writer, LogView log, BlockId block, ulong timestamp, ulong? timestampMs, Hash32 transaction, int index,
-        int logIndex, bool isRemoved = false)
-    {
-        writer.WriteStartObject();
-        writer.WriteData("address"u8, log.Address);
-        writer.WriteStartArray("topics"u8);
-        for (int i = 0; i < log.TopicCount; i++) writer.WriteDataValue(log.Topic(i));
-        writer.WriteEndArray();
-        writer.WriteData("data"u8, log.Data);
-        writer.WriteQuantity("blockNumber"u8, block.Number);
-        writer.WriteData("transactionHash"u8, transaction);
-        writer.WriteQuantity("transactionIndex"u8, (ulong)index);
-        writer.WriteData("blockHash"u8, block.Hash);
-        writer.WriteQuantity("blockTimestamp"u8, timestamp);
-        if (timestampMs is { } milliseconds) writer.WriteQuantity("blockTimestampMs"u8, milliseconds);
-        writer.WriteQuantity("logIndex"u8, (ulong)logIndex);
-        writer.WriteBoolean("removed"u8, isRemoved);
-        writer.WriteEndObject();
-    }
-
-    /// <summary>Reads the receipts of a block.</summary>
-    /// <param name="json">The result of <c>eth_getBlockReceipts</c>.</param>
-    /// <param name="receipts">Their consensus fields, plus the nonce of deposits.</param>
-    /// <returns>An error message with the field name, or null.</returns>
-    public static string? Read(JsonElement json, out Receipt[] receipts)
-    {
-        receipts = [];
-        if (json.ValueKind != JsonValueKind.Array) return "expected an array";
-        List<Receipt> found = [];
-        foreach (JsonElement item in json.EnumerateArray())
-        {
-            if (ReadOne(item, out Receipt receipt) is { } error) return error;
-            found.Add(receipt);
-        }
-
-        receipts = [.. found];
-        return null;
-    }
-
-    /// <summary>Reads one receipt in the format of <c>eth_getTransactionReceipt</c>.</summary>
-    /// <returns>An error message with the field name, or null.</returns>
-    public static string? ReadOne(JsonElement json, out Receipt receipt)
-    {
-        HexFields fields = new(json);
-        ulong type = fields.Has("type") ? fields.UInt64("type") : 0;
-        ulong status = fields.UInt64("status");
-        if (type > 0x7f || status > 1) fields.Fail("type or status: invalid for a receipt");
-        receipt = new Receipt(
-            (byte)type, status == 1, fields.UInt64("cumulativeGasUsed"), ReadLogs(fields),
-            fields.Has("depositNonce") ? fields.UInt64("depositNonce") : null,
-            fields.Has("depositReceiptVersion") ? fields.UInt64("depositReceiptVersion") : null,
-            type == (ulong)TransactionType.FeeCurrency && fields.Has("baseFee") ? fields.UInt256("baseFee") : null);
-        return fields.Error;
-    }
-
-    private static byte[] ReadLogs(HexFields fields)
-    {
-        ArrayBufferWriter<byte> logs = new();
-        foreach (JsonElement item in fields.Items("logs", LogsMax))
-        {
-            HexFields log = new(item, "logs: ");
-            Address address = log.Address("address");
-            byte[] data = log.Data("data", PayloadByNumber.SizeMax);
-            List<byte[]> topics = [.. log.Items("topics", 4).Select(t => log.Data(t, "topics", Hash32.Size))];
-            if (log.Error is not null || topics.Exists(static t => t.Length != Hash32.Size))
-            {
-                fields.Fail(log.Error ?? "logs: topics: expected 32 bytes");
-                return [];
-            }
-
-            int topicsSize = topics.Count * (1 + Hash32.Size);
-            int size = 1 + Address.Size + RlpWriter.HeaderSize(topicsSize) + topicsSize + RlpWriter.StringSize(data);
-            RlpWriter writer = new(logs.GetSpan(RlpWriter.HeaderSize(size) + size));
-            writer.WriteListHeader(size);
-            writer.WriteString(address.Bytes);
-            writer.WriteListHeader(topicsSize);
-            foreach (byte[] topic in topics) writer.WriteString(topic);
-            writer.WriteString(data);
-            logs.Advance(writer.Written);
-        }
-
-        return logs.WrittenSpan.ToArray();
-    }
-
     private static void Write(
         Utf8JsonWriter writer, ExecutionPayloadView payload, in Receipt receipt, int index, ulong gasBefore, int logsBefore,
-        in BlockContext context)
+        LogJsonWriter logWriter, in BlockContext context)
     {
-        Hash32 hash = Keccak256.Hash(payload.Transactions[index]);
-        BlockId block = new(payload.BlockNumber, payload.BlockHash);
-        WriteStart(writer, block, receipt, hash, index, gasBefore);
+        WriteStart(writer, logWriter.Block, receipt, logWriter.HashOf(payload, index), index, gasBefore);
         for (LogReader logs = receipt.ReadLogs(); logs.TryRead(out LogView log);)
-            WriteLog(writer, log, block, payload.Timestamp, context.TimestampMs, hash, index, logsBefore++);
+            logWriter.Write(writer, payload, log, index, logsBefore++);
         WriteEnd(writer, payload, receipt, index, context);
     }
 
@@ -255,11 +159,10 @@ public static class ReceiptJson
     }
 
     /// <summary>Block-level values shared by all of its receipts.</summary>
-    public readonly record struct BlockContext(
-        L1Fees? Fees, ulong? TimestampMs, IReadOnlyDictionary<ulong, ulong> Refunds, BlockSenders? Senders)
+    public readonly record struct BlockContext(L1Fees? Fees, IReadOnlyDictionary<ulong, ulong> Refunds, BlockSenders? Senders)
     {
         /// <summary>Reads the values from a block's transactions.</summary>
         public static BlockContext Of(ExecutionPayloadView payload, ChainSpec chain, BlockSenders? senders) =>
-            new(L1Fees.From(payload, chain), TimeDeposit.TimeOf(payload), GasRefunds.Read(payload), senders);
+            new(L1Fees.From(payload, chain), GasRefunds.Read(payload), senders);
     }
 }

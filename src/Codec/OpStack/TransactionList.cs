@@ -39,6 +39,16 @@ public readonly ref struct TransactionList
     /// <param name="backend">Instructions to hash with.</param>
     public Hash32 ComputeRoot(KeccakBackend backend = KeccakBackend.Auto) => OrderedTrie.Root(_list, _offsets, backend);
 
+    /// <summary>The hashes of all transactions, computed as one batch.</summary>
+    public Hash32[] ComputeHashes()
+    {
+        KeccakMessage[] messages = new KeccakMessage[Count];
+        for (int i = 0; i < messages.Length; i++) messages[i] = new KeccakMessage((int)_offsets[i], this[i].Length);
+        Hash32[] hashes = new Hash32[Count];
+        Keccak256Batch.Hash(_list, messages, hashes);
+        return hashes;
+    }
+
     /// <summary>True when some transaction has no bytes. The encoding allows it; a block cannot have one.</summary>
     internal bool ContainsEmpty()
     {

@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Codec.Transactions;
 
 namespace OpSync.Codec.Receipts;
 
@@ -10,10 +11,23 @@ namespace OpSync.Codec.Receipts;
 /// <param name="DepositNonce">The sender's nonce, for deposits from Regolith on.</param>
 /// <param name="DepositVersion">Set for deposits from Canyon on, whose nonce is covered by the receipts root.</param>
 /// <param name="BaseFee">For Celo transactions with a fee currency: the base fee in that currency.</param>
+/// <param name="CommittedPhases">For transactions of <see cref="PhasedType"/>: the number of call phases that committed.</param>
 public readonly record struct Receipt(
     byte Type, bool IsSuccess, ulong CumulativeGasUsed, ReadOnlyMemory<byte> Logs, ulong? DepositNonce = null,
-    ulong? DepositVersion = null, UInt256? BaseFee = null)
+    ulong? DepositVersion = null, UInt256? BaseFee = null, ulong? CommittedPhases = null)
 {
+    /// <summary>
+    /// Base's transaction with several call phases (EIP-8430; base/base, <c>receipts/base_tx.rs</c>). OpSync verifies its
+    /// receipt, but does not decode the transaction.
+    /// </summary>
+    public const byte PhasedType = 0x79;
+
+    /// <summary>The bloom filter that was received with the logs; empty if there was none.</summary>
+    public ReadOnlyMemory<byte> Bloom { get; init; }
+
+    /// <summary>False if the receipts root may cover fields of this type that OpSync does not know.</summary>
+    public bool HasKnownType => Type == PhasedType || Enum.IsDefined((TransactionType)Type);
+
     /// <summary>Begins to read the logs.</summary>
     public LogReader ReadLogs() => new(Logs.Span);
 }

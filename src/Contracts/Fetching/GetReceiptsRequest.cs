@@ -50,7 +50,7 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
         bool isAligned = received.Length == Blocks.Length;
         if (!isAligned && HasSharedRoots()) received = [];
         byte[]?[] found = new byte[]?[Blocks.Length];
-        BulkFault fault = BulkFault.None;
+        string? problem = null;
 
         // Mismatching receipts do not prove misbehavior. They may have an unknown type, an extra field (as on Celo) or a missing
         // one.
@@ -62,18 +62,19 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
             int index = receipts is null ? -1 : Find(receipts, next, candidates);
             if (index < 0)
             {
-                fault = BulkFault.BadBlock;
+                problem = DescribeMismatch(receipts);
                 break;
             }
 
-            found[index] = received[i].ToArray();
+            found[index] = ReceiptList.Write(receipts!);
             next = index + 1;
         }
 
         bool hasAny = Array.Exists(found, static f => f is not null);
         return new ParsedResponse(
-            fault, hasAny || fault != BulkFault.None ? BulkCode.Success : BulkCode.NotFound,
-            hasAny ? new ReceiptsResponse(found) : null);
+            problem is null ? BulkFault.None : BulkFault.BadBlock,
+            hasAny || problem is not null ? BulkCode.Success : BulkCode.NotFound,
+            hasAny ? new ReceiptsResponse(found) : null, Problem: problem);
     }
 
     /// <summary>Turns "not found" into a denial if the data source had reached the block's height.</summary>
@@ -86,13 +87,17 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
             : response with { Problem = $"its head is block {head}" };
     }
 
-    private int Find(Receipt[] receipts, int from, int count)
+    private int Find(Receipt[] receipts, int from, int count) => ReceiptList.ComputeRoots(receipts)
+        .Select(root => Array.FindIndex(Blocks, from, count, b => b.Root == root)).FirstOrDefault(static i => i >= 0, -1);
+
+    /// <param name="receipts">Null if they cannot be decoded.</param>
+    private static string DescribeMismatch(Receipt[]? receipts)
     {
-        Hash32 root = ReceiptList.ComputeRoot(receipts, hasNonces: true);
-        int index = Array.FindIndex(Blocks, from, count, b => b.Root == root);
-        if (index >= 0 || !Array.Exists(receipts, static r => r.DepositVersion is not null)) return index;
-        root = ReceiptList.ComputeRoot(receipts, hasNonces: false);
-        return Array.FindIndex(Blocks, from, count, b => b.Root == root);
+        if (receipts is null) return "the receipts have an unknown encoding, so OpSync cannot verify them";
+        int unknown = Array.FindIndex(receipts, static r => !r.HasKnownType);
+        return unknown < 0
+            ? "the receipts contradict the receipts root in the block's header"
+            : $"OpSync cannot verify receipts of the unknown transaction type 0x{receipts[unknown].Type:x}: upgrade OpSync";
     }
 }
 

@@ -68,8 +68,10 @@ public closed record PeerRequest
 /// <param name="Code">The data source's status code for the whole response.</param>
 /// <param name="Value">The requested data. After a fault, the part received before it.</param>
 /// <param name="RetryAfter">Delay before retrying; zero if not specified.</param>
+/// <param name="Problem">Human-readable description of the fault, or null.</param>
 public readonly record struct ParsedResponse(
-    BulkFault Fault, BulkCode Code = BulkCode.Success, object? Value = null, TimeSpan RetryAfter = default);
+    BulkFault Fault, BulkCode Code = BulkCode.Success, object? Value = null, TimeSpan RetryAfter = default,
+    string? Problem = null);
 
 /// <summary>Result of a <see cref="PeerRequest"/>.</summary>
 /// <param name="Value">The verified response, of the type documented on the request; null if there is none.</param>

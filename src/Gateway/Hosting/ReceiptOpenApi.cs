@@ -66,6 +66,7 @@ internal static class ReceiptOpenApi
             ["operatorFeeConstant"] = Quantity("From Isthmus on, if the chain charges an operator fee."),
             ["daFootprintGasScalar"] = Quantity("From Jovian on."),
             ["blobGasUsed"] = Quantity("From Jovian on, the data availability footprint."),
+            ["committedPhases"] = Quantity("On Base, for type 0x79: the number of call phases that committed."),
             ["opGasRefund"] = Quantity("From Lagoon on, if the sequencer has refunded gas."),
         }));
 

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Text.Json;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Json;
-using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
@@ -212,9 +211,7 @@ internal sealed class BlockResolver(
         (_, BlockTransactions? block) = await InspectInSlotAsync(call, new BlockSelector(id.Number), payload =>
         {
             if (payload.BlockHash != id.Hash) throw new RpcException(RpcError.Reorged);
-            Hash32[] hashes = new Hash32[payload.Transactions.Count];
-            for (int i = 0; i < hashes.Length; i++) hashes[i] = Keccak256.Hash(payload.Transactions[i]);
-            return new BlockTransactions(id, payload.ParentHash, payload.ReceiptsRoot, hashes);
+            return new BlockTransactions(id, payload.ParentHash, payload.ReceiptsRoot, payload.Transactions.ComputeHashes());
         }, isQuick: false);
         if (block is not null) known.Add(block);
         return block;

@@ -37,14 +37,15 @@ internal sealed class BlockPages(
     /// Completes and flushes a block that <paramref name="write"/> has only begun; null if it writes whole blocks. It may outlive
     /// the page, so it must not read the stored payload.
     /// </param>
+    /// <param name="prepare">Called before each block with the blocks after it, which it must not keep.</param>
     /// <returns>Whether any block was available, and the size for the next page.</returns>
     /// <exception cref="BudgetTimeoutException">No memory became available within the request timeout.</exception>
     public async Task<(bool HasBlocks, PageSize Next)> SendAsync(
         OpenStream stream, PipeWriter target, PageSize wanted, Func<PageSize, Task<ServedPage>> read,
         Func<ServedBlock, bool> write, CancellationToken cancellationToken, Func<Task, Task>? whileReserving = null,
-        Func<Task>? writeRest = null)
+        Func<Task>? writeRest = null, Action<ReadOnlySpan<ServedBlock>>? prepare = null)
     {
-        Transfer transfer = new(stream, target, write, writeRest, whileReserving, cancellationToken);
+        Transfer transfer = new(stream, target, write, writeRest, prepare, whileReserving, cancellationToken);
         (bool hasBlocks, PageSize next, StalledReaders.Reader? stalled) =
             await SendPageAsync(transfer, wanted.Within(budget.SpareOf(stream.Caller)), read);
         if (stalled is not null) await AwaitReaderAsync(stream, stalled);
@@ -104,8 +105,9 @@ internal sealed class BlockPages(
     {
         OpenStream stream = transfer.Stream;
         long started = time.GetTimestamp();
-        foreach (ServedBlock block in blocks)
+        foreach ((int index, ServedBlock block) in blocks.Index())
         {
+            transfer.Prepare?.Invoke(blocks.AsSpan(index + 1));
             if (!transfer.Write(block)) break;
             long bytes = transfer.Target.UnflushedBytes;
             stream.OnSent(block.Block.Number, bytes);
@@ -201,7 +203,7 @@ internal sealed class BlockPages(
     /// <summary>The destination of one page.</summary>
     private sealed record Transfer(
         OpenStream Stream, PipeWriter Target, Func<ServedBlock, bool> Write, Func<Task>? WriteRest,
-        Func<Task, Task>? WhileReserving, CancellationToken Aborted)
+        Action<ReadOnlySpan<ServedBlock>>? Prepare, Func<Task, Task>? WhileReserving, CancellationToken Aborted)
     {
         /// <summary>Completes when the stream must check whether another one waits for memory.</summary>
         public Task Check { get; set; } = Task.CompletedTask;

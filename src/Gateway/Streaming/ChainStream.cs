@@ -6,7 +6,6 @@ using OpSync.Contracts;
 using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;
-using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming.Listing;
 using OpSync.Gateway.Streaming.Members;
@@ -52,7 +51,7 @@ internal sealed class ChainStream(
         try
         {
             if (hasTags) await records.SendProgressAsync(query.From, query.To, query.Head, waitsFor: null);
-            await new Session(context, stream, pages, cursor, records, query, resources.Threads, time, stop.Token).RunAsync();
+            await new Session(context, stream, pages, cursor, records, query, chain, resources, time, stop.Token).RunAsync();
         }
         catch (Exception e) when (stream.IsEnded && !context.RequestAborted.IsCancellationRequested && IsInterruption(e))
         {
@@ -99,7 +98,7 @@ internal sealed class ChainStream(
     /// <param name="stop">Ends waits, but no write, so that the error record follows a complete one.</param>
     private sealed class Session(
         HttpContext context, OpenStream stream, BlockPages pages, StreamCursor cursor, RecordWriter records,
-        ChainStreamQuery query, BlockThreads threads, TimeProvider time, CancellationToken stop)
+        ChainStreamQuery query, GatewayChain chain, StreamResources resources, TimeProvider time, CancellationToken stop)
     {
         private PageSize _size = PageSize.Smallest;
         private StreamStep? _step;
@@ -119,7 +118,8 @@ internal sealed class ChainStream(
                 Task<(bool HasBlocks, PageSize Next)> sending = pages.SendAsync(
                     stream, context.Response.BodyWriter, _size, StepAsync, Write, context.RequestAborted,
                     reserving => AwaitWithProgressAsync(reserving, StreamDelays.Memory),
-                    query.Includes.HasMembers ? WriteRestAsync : null);
+                    query.Includes.HasMembers ? WriteRestAsync : null,
+                    BlockRecordEncoder.NeedsSenders(query.Includes) ? PrefetchSenders : null);
                 await ReleaseChunksIfStalledAsync(sending);
                 _size = (await sending).Next;
                 if (_lastWritten is { } last && last.Number + 1 < cursor.Next) cursor.ContinueAfter(last);
@@ -202,11 +202,14 @@ internal sealed class ChainStream(
             return true;
         }
 
+        private void PrefetchSenders(ReadOnlySpan<ServedBlock> next) =>
+            resources.SenderPrefetcher.PrefetchAsync(chain.Spec, next).Ignore();
+
         private Task WriteRestAsync()
         {
             BlockRecordEncoder encoder = _encoder!;
             _encoder = null;   // its receipts must not outlive their reservation
-            return records.CompleteBlockAsync(encoder, threads, stream);
+            return records.CompleteBlockAsync(encoder, resources.Threads, stream);
         }
 
         /// <summary>Sends progress records while a task runs, because a read can take 30 s.</summary>

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Options;
 using OpSync.Codec.Transactions;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Streaming.Members;
 using OpSync.Gateway.Streaming.Receipts;
 
 namespace OpSync.Gateway.Streaming;
@@ -17,6 +18,10 @@ internal sealed class StreamResources(IOptionsMonitor<GatewaySettings> settings,
 
     /// <summary>Separate from those of JSON-RPC, so that its calls do not queue behind streams.</summary>
     public BlockThreads Threads { get; } = new(() => settings.CurrentValue.RpcLimits.BlocksMax);
+
+    /// <summary>Leaves one thread and one core to the streams themselves.</summary>
+    public SenderPrefetcher SenderPrefetcher => LazyInitializer.EnsureInitialized(ref field, () => new SenderPrefetcher(
+        senders, Threads, () => Math.Min(Threads.MaximumConcurrencyLevel, Environment.ProcessorCount) - 1));
 
     /// <summary>Shared with JSON-RPC.</summary>
     public SenderCache Senders => senders;

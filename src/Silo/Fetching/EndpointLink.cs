@@ -74,15 +74,16 @@ internal sealed class EndpointLink : SourceLink
         RangeKey range, ulong first, int count, int bytesMax, ReadReservation reservation,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using RpcBlocks blocks =
-            await _client.GetAsync(first, count, isFull: true, reservation, cancellationToken).ConfigureAwait(false);
-        if (blocks.Problem is { } problem) OnCallFailed(problem);
-
-        // With each probe, check whether the endpoint fails every call. That check continues when no blocks are needed.
-        if (_isReady && Failures.IsBackedOff(range.ChainId, first)) Wake();
-        RpcBlockDecoder decoder = new(_client, _spec.CurrentValue, blocks.Results, reservation);
-        IAsyncEnumerable<SpanPart> parts = RpcSpanReader.ReadAsync(blocks, first, count, decoder, Logger, cancellationToken);
-        await foreach (SpanPart part in parts.ConfigureAwait(false)) yield return part;
+        IAsyncEnumerable<SpanPart> parts =
+            RpcSpanReader.ReadAsync(_client, first, count, reservation, OnCallFailed, Logger, cancellationToken);
+        bool isFirst = true;
+        await foreach (SpanPart part in parts.ConfigureAwait(false))
+        {
+            // With each probe, check whether the endpoint fails every call. That check continues when no blocks are needed.
+            if (isFirst && _isReady && Failures.IsBackedOff(range.ChainId, first)) Wake();
+            isFirst = false;
+            yield return part;
+        }
     }
 
     public override Task<PeerResponse> QueryAsync(

@@ -84,7 +84,7 @@ internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadRese
                 continue;
             }
 
-            _ready.Enqueue((_nextBody + headerIndex, Write(block)));
+            _ready.Enqueue((_nextBody + headerIndex, PlainBlock.Of(block)));
         }
 
         long missing = _ready.Sum(static r => (long)r.Block.Buffer.Memory.Length) - reservation.Lease.Count;
@@ -104,16 +104,6 @@ internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadRese
         PayloadResponse.MarkLaterFork(head);
         return new PlainBlock(buffer, PayloadByNumber.ResponseHeaderSize);
     }
-
-    private static PlainBlock Write(JoinedBlock block)
-    {
-        int size = block.SszSize;
-        PooledResponse buffer = PooledResponse.Rent(PayloadResponse.EncodedSizeMax(size));
-        Span<byte> bytes = ((IMemoryOwner<byte>)buffer).Memory.Span;
-        PayloadResponse.WritePlainHead(block.Version, bytes);
-        block.WriteSsz(bytes.Slice(PayloadByNumber.ResponseHeaderSize, size));
-        return new PlainBlock(buffer, PayloadByNumber.ResponseHeaderSize + size);
-    }
 }
 
 /// <summary>
@@ -122,4 +112,14 @@ internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadRese
 internal readonly record struct PlainBlock(PooledResponse Buffer, int Size)
 {
     public ReadOnlySpan<byte> Bytes => Buffer.Memory.Span[..Size];
+
+    public static PlainBlock Of(JoinedBlock block)
+    {
+        int size = block.SszSize;
+        PooledResponse buffer = PooledResponse.Rent(PayloadResponse.EncodedSizeMax(size));
+        Span<byte> bytes = ((IMemoryOwner<byte>)buffer).Memory.Span;
+        PayloadResponse.WritePlainHead(block.Version, bytes);
+        block.WriteSsz(bytes.Slice(PayloadByNumber.ResponseHeaderSize, size));
+        return new PlainBlock(buffer, PayloadByNumber.ResponseHeaderSize + size);
+    }
 }

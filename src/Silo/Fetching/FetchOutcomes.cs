@@ -107,7 +107,10 @@ internal static class FetchOutcomes
             BulkFault.WrongHash when !isOwnForm => FetchOutcome.NotFound,
             _ => isOwnForm ? FetchOutcome.Malformed : FetchOutcome.Failed,
         },
-        parsed.Value, parsed.RetryAfter);
+        parsed.Value, parsed.RetryAfter, Problem: parsed.Problem ?? "")
+    {
+        Error = parsed.Problem is null ? null : new SourceError(SourceErrorKind.Unexplained, parsed.Problem),
+    };
 
     /// <summary>Maps a payload fault.</summary>
     public static FetchOutcome From(PayloadFault fault) => fault switch

@@ -17,7 +17,7 @@ internal sealed class RpcBlockDecoder(RpcSyncClient client, ChainSpec chain, IEn
     private const string TransactionMethod = "eth_getRawTransactionByBlockHashAndIndex";
 
     /// <summary>The fallback, which op-geth and op-reth also serve on their Engine port.</summary>
-    private const string BlockMethod = "debug_getRawBlock";
+    private const string BlockMethod = RpcRawBlocks.Method;
 
     /// <summary>
     /// Maximum wait for the rate limit. It is longer than for block requests, which would otherwise consume the whole rate for
@@ -87,7 +87,7 @@ internal sealed class RpcBlockDecoder(RpcSyncClient client, ChainSpec chain, IEn
             string[] batch =
                 [.. calls.Skip(next).Take(client.BatchMax).Select((c, i) => RpcSyncClient.Call(i, method, c.Parameters))];
             (RpcBlocks responses, int count) =
-                await client.SendSomeAsync(batch, WaitMax, budget, cancellationToken).ConfigureAwait(false);
+                await client.SendSomeAsync(batch, WaitMax, null, budget, cancellationToken).ConfigureAwait(false);
             using RpcBlocks disposed = responses;
             for (int i = 0; i < count; i++)
             {

@@ -37,18 +37,23 @@ internal sealed class RpcBlocks : IDisposable
         JsonElement root = response.Root;
         bool isList = root.ValueKind == JsonValueKind.Array;
         CallProblem? first = null;
+        bool isAllTooLarge = true;
         foreach (JsonElement part in isList ? root.Items() : [root])
         {
             // Some gateways convert IDs to strings.
             ulong? index = count == 1 ? 0 : part.Member("id").Number();
             if (index < (ulong)count) _parts[index.Value] = part;
-            if (CallProblem.FromResponse(part) is not { } problem) continue;
+            CallProblem? problem = CallProblem.FromResponse(part);
+            isAllTooLarge &= problem?.Fault == CallFault.TooMany;
+            if (problem is null) continue;
             first ??= problem;
             if (problem.Fault == CallFault.Limited) Limited++;
         }
 
-        // A single response to several calls means that the endpoint did not process the batch.
-        if (isList || count == 1) return;
+        // A single response to several calls means that the endpoint did not process the batch. A batch that is too large can
+        // also get a list: with one error from geth, or with the same error for each call from proxyd.
+        bool isRejected = !isList || (first is not null && isAllTooLarge);
+        if (!isRejected || count == 1) return;
         Problem = first?.WithoutPartsOf(url)
             ?? new CallProblem("the endpoint returned a single response to a batch", Fault: CallFault.TooMany);
         if (Limited > 0) Limited = count;

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.Primitives;
@@ -25,22 +24,28 @@ internal enum ReceiptFetchMethod
 /// <summary>Requests receipts and transaction locations from an RPC endpoint.</summary>
 internal static class RpcReceipts
 {
+    private const string RawMethodName = "debug_getRawReceipts";
+
     /// <summary>
     /// Maximum wait of an urgent request for the rate limit. Other requests reserve at most <see cref="RpcSyncClient.WaitMax"/>
     /// ahead, so an urgent one is sent right after them.
     /// </summary>
     private static readonly TimeSpan UrgentWaitMax = TimeSpan.FromSeconds(2);
 
-    private static readonly PeerResponse Oversized = new(FetchOutcome.Failed, new OversizedReceipts());
+    private static readonly ReadOnlyMemory<byte> EmptyList = ReceiptList.Write([]);
+
+    /// <summary>The response for a block whose receipts exceed OpSync's own limit.</summary>
+    public static PeerResponse Oversized { get; } = new(FetchOutcome.Failed, new OversizedReceipts());
 
     /// <summary>Requests receipts and converts them to the format that execution clients exchange.</summary>
     public static async Task<PeerResponse> FetchAsync(
         RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
     {
         if (!request.ChecksHead)
-            return await FetchByAnyMethodAsync(client, request, budget, cancellationToken).ConfigureAwait(false);
+            return await FetchRawOrJsonAsync(client, request, budget, cancellationToken).ConfigureAwait(false);
         (RpcBlocks responses, _) = await client.SendSomeAsync(
-            [RpcSyncClient.Call(0, "eth_blockNumber", "")], WaitMaxOf(request), budget, cancellationToken).ConfigureAwait(false);
+            [RpcSyncClient.Call(0, "eth_blockNumber", "")], WaitMaxOf(request), null, budget, cancellationToken)
+            .ConfigureAwait(false);
         using RpcBlocks disposed = responses;
         JsonElement result = default;
         if ((responses.Problem ?? responses.Read(0, out result)) is { } problem) return ToFailure(problem);
@@ -54,6 +59,45 @@ internal static class RpcReceipts
             : request.WithDenial(response, head);
     }
 
+    /// <summary>A single block is usually new or a retry, so it is likely to be missing. Only batches are tried raw.</summary>
+    private static async Task<PeerResponse> FetchRawOrJsonAsync(
+        RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        int count = Math.Min(request.Blocks.Length, client.BatchMax);
+        if (count > 1 && client.RawReceipts.IsUsable)
+        {
+            using ReceiptResponseReader reader = new();
+            Task<RpcBlocks> sending = client.SendOnceAsync(
+                [.. Enumerable.Range(0, count).Select(RawCall)], reader.ReadAsync, budget, cancellationToken);
+            PeerResponse? raw = await client.RawReceipts
+                .TryAsync(sending, responses => Task.FromResult(CheckRaw(reader, responses, count))).ConfigureAwait(false);
+            if (raw is not null) return raw;
+        }
+
+        PeerResponse response = await FetchByAnyMethodAsync(client, request, budget, cancellationToken).ConfigureAwait(false);
+        int received = CountLeadingLists(response);
+        if (received > 1 && !request.IsUrgent && client.RawReceipts.OnJsonResults(received))
+        {
+            using ReceiptResponseReader reader = new();
+            await client.RawReceipts.ProbeAsync(
+                token => client.SendProbeAsync(RawCall(0), reader.ReadAsync, budget, token),
+                probe => CheckRaw(reader, probe, 1) is not null, cancellationToken).ConfigureAwait(false);
+        }
+
+        return response;
+
+        string RawCall(int index) => RpcSyncClient.Call(index, RawMethodName, $"\"{request.Blocks[index].Block.Hash}\"");
+
+        PeerResponse? CheckRaw(ReceiptResponseReader reader, RpcBlocks responses, int calls)
+        {
+            PeerResponse verified = Check(request, reader, responses, calls);
+            return CountLeadingLists(verified) == calls ? verified : null;
+        }
+    }
+
+    private static int CountLeadingLists(PeerResponse response) =>
+        (response.Value as ReceiptsResponse)?.Lists.TakeWhile(static list => list is not null).Count() ?? 0;
+
     private static async Task<PeerResponse> FetchByAnyMethodAsync(
         RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
     {
@@ -61,7 +105,7 @@ internal static class RpcReceipts
         {
             ReceiptFetchMethod method = client.ReceiptMethod;
             PeerResponse response = method == ReceiptFetchMethod.ByTransaction
-                ? await FetchByTransactionAsync(client, request, budget, cancellationToken).ConfigureAwait(false)
+                ? await client.TransactionReceipts.FetchAsync(client, request, budget, cancellationToken).ConfigureAwait(false)
                 : await FetchByBlockAsync(client, request, method, budget, cancellationToken).ConfigureAwait(false);
             if (response.Outcome != FetchOutcome.Unsupported) return response;
 
@@ -101,75 +145,40 @@ internal static class RpcReceipts
         [
             .. request.Blocks.Take(client.BatchMax).Select((b, i) => RpcSyncClient.Call(
                 i, "eth_getBlockReceipts",
-                method == ReceiptFetchMethod.ByHash ? $"\"{b.Block.Hash}\"" : Quantity(b.Block.Number))),
+                method == ReceiptFetchMethod.ByHash ? $"\"{b.Block.Hash}\"" : RpcSyncClient.Quantity(b.Block.Number))),
         ];
-        (RpcBlocks responses, int count) = await client.SendSomeAsync(calls, WaitMaxOf(request), budget, cancellationToken)
-            .ConfigureAwait(false);
+        using ReceiptResponseReader reader = new();
+        (RpcBlocks responses, int count) = await client.SendSomeAsync(
+            calls, WaitMaxOf(request), reader.ReadAsync, budget, cancellationToken).ConfigureAwait(false);
         using RpcBlocks disposed = responses;
         if (count == 1 && ReferenceEquals(responses.Problem, JsonRpcClient.TooLarge)) return Oversized;
-        if (responses.Problem is { } batchProblem) return ToFailure(batchProblem);
+        CallProblem? problem = reader.GetList(responses, 0, out _);
+        if (problem is null || (problem.Fault == CallFault.NotFound && responses.Problem is null))
+            return Check(request, reader, responses, count);
+        bool exceedsServerLimit = problem.Fault == CallFault.TooMany && (count == 1 || responses.Problem is null);
+        if (!exceedsServerLimit) return ToFailure(problem);
 
-        // A call's ID is the index of its block. Failed calls leave an empty list, so that the others keep their index.
+        // The endpoint has these receipts, so its failure to serve single ones must not become a denial.
+        PeerResponse response =
+            await client.TransactionReceipts.FetchAsync(client, request, budget, cancellationToken).ConfigureAwait(false);
+        return response.Outcome is FetchOutcome.NotFound or FetchOutcome.Unsupported ? ToFailure(problem) : response;
+    }
+
+    /// <summary>Verifies the results of a batch, in which a call's ID is the index of its block.</summary>
+    private static PeerResponse Check(GetReceiptsRequest request, ReceiptResponseReader reader, RpcBlocks responses, int count)
+    {
+        // Failed calls leave an empty list, so that the others keep their index.
         ReadOnlyMemory<byte>[] lists = new ReadOnlyMemory<byte>[request.Blocks.Length];
-        Array.Fill(lists, ReceiptList.Write([]));
+        Array.Fill(lists, EmptyList);
         for (int i = 0; i < count; i++)
         {
-            CallProblem? problem = responses.Read(i, out JsonElement result);
-            if (problem is null && ReceiptJson.Read(result, out Receipt[] receipts) is null)
-                lists[i] = ReceiptList.Write(receipts);
-            else if (i == 0 && problem?.Fault != CallFault.NotFound)
-                return problem is null ? new PeerResponse(FetchOutcome.Failed) : ToFailure(problem);
+            if (reader.GetList(responses, i, out ReadOnlyMemory<byte> list) is null) lists[i] = list;
         }
 
         return FetchOutcomes.From(request.Check(lists));
     }
 
-    /// <summary>Requests the transaction hashes of the first block, then the receipt of each transaction.</summary>
-    private static async Task<PeerResponse> FetchByTransactionAsync(
-        RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
-    {
-        Hash32[] transactions;
-        string blockCall = RpcSyncClient.Call(0, "eth_getBlockByHash", $"\"{request.Blocks[0].Block.Hash}\",false");
-        (RpcBlocks block, _) = await client.SendSomeAsync([blockCall], WaitMaxOf(request), budget, cancellationToken)
-            .ConfigureAwait(false);
-        using (block)
-        {
-            JsonElement found = default;
-            if ((block.Problem ?? block.Read(0, out found)) is { } missing) return ToFailure(missing);
-            transactions =
-            [
-                .. found.Member("transactions").Items()
-                    .Select(static t => Hash32.TryParse(t.Text(), out Hash32 hash) ? hash : default),
-            ];
-        }
-
-        List<Receipt> receipts = [];
-        while (receipts.Count < transactions.Length)
-        {
-            string[] next =
-            [
-                .. transactions.Skip(receipts.Count).Select(
-                    static (t, i) => RpcSyncClient.Call(i, "eth_getTransactionReceipt", $"\"{t}\"")),
-            ];
-            (RpcBlocks responses, int count) = await client.SendSomeAsync(next, WaitMaxOf(request), budget, cancellationToken)
-                .ConfigureAwait(false);
-            using RpcBlocks disposed = responses;
-            if (count == 1 && ReferenceEquals(responses.Problem, JsonRpcClient.TooLarge)) return Oversized;
-            if (responses.Problem is { } batchProblem) return ToFailure(batchProblem);
-            for (int i = 0; i < count; i++)
-            {
-                if (responses.Read(i, out JsonElement result) is { } problem) return ToFailure(problem);
-                if (ReceiptJson.ReadOne(result, out Receipt receipt) is not null) return new PeerResponse(FetchOutcome.Failed);
-                receipts.Add(receipt);
-            }
-        }
-
-        return FetchOutcomes.From((request with { Blocks = request.Blocks[..1] }).Check([ReceiptList.Write(receipts)]));
-    }
-
     private static TimeSpan WaitMaxOf(GetReceiptsRequest request) => request.IsUrgent ? UrgentWaitMax : RpcSyncClient.WaitMax;
-
-    private static string Quantity(ulong number) => $"\"0x{number.ToString("x", CultureInfo.InvariantCulture)}\"";
 
     private static PeerResponse ToFailure(CallProblem problem) => FetchOutcomes.ToResponse(problem);
 }

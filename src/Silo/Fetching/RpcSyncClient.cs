@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Bulk;
@@ -54,6 +53,14 @@ internal sealed class RpcSyncClient(
     private double? _reportedLimit;
     private long _downgradedAt;
 
+    /// <summary>The limits that a response may change.</summary>
+    private enum Feedback
+    {
+        None,
+        RateLimit,
+        All,
+    }
+
     /// <summary>The current estimate of the largest batch that the endpoint accepts.</summary>
     public int BatchMax
     {
@@ -94,6 +101,18 @@ internal sealed class RpcSyncClient(
         }
     }
 
+    /// <summary>The chain's current rules.</summary>
+    public ChainSpec Chain => spec.CurrentValue;
+
+    /// <summary>True if a rate limit is configured or has been learned.</summary>
+    public bool HasQuota => Limit is not null;
+
+    public RawMethod RawBlocks => LazyInitializer.EnsureInitialized(ref field, () => new RawMethod(() => HasQuota, time));
+
+    public RawMethod RawReceipts => LazyInitializer.EnsureInitialized(ref field, () => new RawMethod(() => HasQuota, time));
+
+    public TransactionReceiptFetcher TransactionReceipts { get; } = new();
+
     /// <summary>True to request compressed responses, except for the calls of <see cref="CallAsync"/>.</summary>
     public bool RequestsGzip { get; init; }
 
@@ -133,18 +152,9 @@ internal sealed class RpcSyncClient(
     /// <param name="count">Number of heights, 1 or more.</param>
     /// <param name="isFull">True for full blocks, false for headers only.</param>
     /// <param name="budget">The budget to reserve the response from.</param>
-    public Task<RpcBlocks> GetAsync(ulong first, int count, bool isFull, IReadBudget budget, CancellationToken cancellationToken)
-    {
-        StringBuilder body = new();
-        for (int i = 0; i < count; i++)
-        {
-            string number = (first + (ulong)i).ToString("x", CultureInfo.InvariantCulture);
-            string parameters = $"\"0x{number}\",{(isFull ? "true" : "false")}";
-            body.Append(i == 0 ? "" : ",").Append(Call(i, "eth_getBlockByNumber", parameters));
-        }
-
-        return SendAsync(count == 1 ? body.ToString() : $"[{body}]", count, budget, cancellationToken);
-    }
+    public Task<RpcBlocks> GetAsync(
+        ulong first, int count, bool isFull, IReadBudget budget, CancellationToken cancellationToken) =>
+        SendAsync([.. Enumerable.Range(0, count).Select(i => BlockCall(i, first + (ulong)i, isFull))], budget, cancellationToken);
 
     /// <summary>Executes a request if it maps to JSON-RPC calls.</summary>
     public Task<PeerResponse> QueryAsync(PeerRequest request, IReadBudget budget, CancellationToken cancellationToken) =>
@@ -361,31 +371,47 @@ internal sealed class RpcSyncClient(
     /// <returns>The responses and the number of calls sent.</returns>
     public Task<(RpcBlocks Blocks, int Count)> SendSomeAsync(
         IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken) =>
-        SendSomeAsync(calls, WaitMax, budget, cancellationToken);
+        SendSomeAsync(calls, WaitMax, null, budget, cancellationToken);
 
     /// <summary>Sends as many of the calls as fit in one batch, with a custom maximum wait for the token bucket.</summary>
+    /// <param name="reader">Reads the response; null to keep all of it.</param>
     public async Task<(RpcBlocks Blocks, int Count)> SendSomeAsync(
-        IReadOnlyList<string> calls, TimeSpan waitMax, IReadBudget budget, CancellationToken cancellationToken)
+        IReadOnlyList<string> calls, TimeSpan waitMax, ResponseReader? reader, IReadBudget budget,
+        CancellationToken cancellationToken)
     {
         while (true)
         {
             int count = Math.Min(calls.Count, BatchMax);
             string body = ToBody([.. calls.Take(count)]);
-            RpcBlocks responses = await SendAsync(body, count, waitMax, budget, cancellationToken).ConfigureAwait(false);
+            RpcBlocks responses = await SendAsync(body, count, waitMax, reader, Feedback.All, budget, cancellationToken)
+                .ConfigureAwait(false);
             if (responses.Problem is null || BatchMax >= count) return (responses, count);
             responses.Dispose();
         }
     }
+
+    /// <summary>Sends exactly these calls. A failure does not lower <see cref="BatchMax"/>: the caller handles it.</summary>
+    /// <param name="reader">Reads the response; null to keep all of it.</param>
+    public Task<RpcBlocks> SendOnceAsync(
+        IReadOnlyList<string> calls, ResponseReader? reader, IReadBudget budget, CancellationToken cancellationToken) =>
+        SendAsync(ToBody(calls), calls.Count, WaitMax, reader, Feedback.RateLimit, budget, cancellationToken);
+
+    /// <summary>Sends one call of an optional method. A proxy may limit that method alone, so nothing is learned.</summary>
+    /// <param name="reader">Reads the response; null to keep all of it.</param>
+    public Task<RpcBlocks> SendProbeAsync(
+        string call, ResponseReader? reader, IReadBudget budget, CancellationToken cancellationToken) =>
+        SendAsync(call, 1, WaitMax, reader, Feedback.None, budget, cancellationToken);
 
     /// <summary>Sends serialized calls, with IDs starting at 0.</summary>
     public Task<RpcBlocks> SendAsync(IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken) =>
         SendAsync(ToBody(calls), calls.Count, budget, cancellationToken);
 
     private Task<RpcBlocks> SendAsync(string body, int count, IReadBudget budget, CancellationToken cancellationToken) =>
-        SendAsync(body, count, WaitMax, budget, cancellationToken);
+        SendAsync(body, count, WaitMax, null, Feedback.All, budget, cancellationToken);
 
     private async Task<RpcBlocks> SendAsync(
-        string body, int count, TimeSpan waitMax, IReadBudget budget, CancellationToken cancellationToken)
+        string body, int count, TimeSpan waitMax, ResponseReader? reader, Feedback feedback, IReadBudget budget,
+        CancellationToken cancellationToken)
     {
         bool isGranted;
         TimeSpan wait;
@@ -402,7 +428,7 @@ internal sealed class RpcSyncClient(
         try
         {
             (UntrustedJsonDocument? response, CallProblem? problem) = await rpc.SendAsync(
-                Authorize(), body, ResponseBytesMax, budget, RequestsGzip, cancellationToken).ConfigureAwait(false);
+                Authorize(), body, ResponseBytesMax, budget, RequestsGzip, reader, cancellationToken).ConfigureAwait(false);
 
             // An Engine API proxy may close the connection on a batch. A single call distinguishes that from an outage.
             if (count > 1 && problem is { Fault: CallFault.Unreachable }
@@ -414,10 +440,11 @@ internal sealed class RpcSyncClient(
             RpcBlocks blocks = response is null
                 ? new RpcBlocks(problem!.WithoutPartsOf(endpoint.Url), count)
                 : new RpcBlocks(response, count, Now - sentAt, endpoint.Url);
-            UpdateRate(blocks, count, sentAt);
+            bool concernsRate = blocks.Problem is null or { Fault: CallFault.Limited };
+            if (feedback == Feedback.All || (feedback == Feedback.RateLimit && concernsRate)) UpdateRate(blocks, count, sentAt);
             return blocks;
         }
-        catch (OperationCanceledException) when (count > 1 && Now - sentAt >= SlowBatch)
+        catch (OperationCanceledException) when (feedback == Feedback.All && count > 1 && Now - sentAt >= SlowBatch)
         {
             // The caller's deadline is usually shorter than the HTTP timeout.
             lock (_rate) _rate.OnTooMany(count);
@@ -427,6 +454,13 @@ internal sealed class RpcSyncClient(
 
     /// <summary>Serializes a call.</summary>
     public static string Call(int id, string method, string parameters) => JsonRpcClient.Write(method, $"[{parameters}]", id);
+
+    /// <summary>Serializes a call of <c>eth_getBlockByNumber</c>.</summary>
+    public static string BlockCall(int id, ulong number, bool isFull) =>
+        Call(id, "eth_getBlockByNumber", $"{Quantity(number)},{(isFull ? "true" : "false")}");
+
+    /// <summary>Serializes a number as a parameter.</summary>
+    public static string Quantity(ulong number) => $"\"0x{number.ToString("x", CultureInfo.InvariantCulture)}\"";
 
     private static string ToBody(IReadOnlyList<string> calls) => calls.Count == 1 ? calls[0] : $"[{string.Join(',', calls)}]";
 

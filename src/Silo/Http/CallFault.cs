@@ -58,7 +58,10 @@ internal static class CallFaults
         new(CallFault.NotFound, [], ["block not found", "header not found", "unknown block", "pruned history"]),
 
         // Before the rate limit phrases, because "batch limit exceeded" and "timeout exceeded" are not rate limits.
-        new(CallFault.TooMany, [], ["batch", "too large", "response size", "request entity", "too many items", "payload"]),
+        new(CallFault.TooMany, [],
+        [
+            "batch", "too large", "too big", "response size", "request entity", "too many items", "payload",
+        ]),
         new(CallFault.Failed, [], ["timeout"]),
         new(CallFault.Limited, [],
         [

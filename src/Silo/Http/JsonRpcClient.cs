@@ -10,6 +10,10 @@ using OpSync.Sync.Chains;
 
 namespace OpSync.Silo.Http;
 
+/// <summary>Reads a response, as <see cref="UntrustedJsonDocument.ReadAsync"/> does.</summary>
+internal delegate Task<UntrustedJsonDocument> ResponseReader(
+    Stream source, int bytesMax, IReadBudget? budget, CancellationToken cancellationToken);
+
 /// <summary>Calls configured JSON-RPC endpoints and translates failures into OpSync's own error messages.</summary>
 /// <param name="time">Clock for timeouts.</param>
 /// <param name="keys">Per-server request headers, or null.</param>
@@ -58,7 +62,7 @@ internal sealed class JsonRpcClient(
         CancellationToken cancellationToken)
     {
         (UntrustedJsonDocument? reply, CallProblem? problem) = await SendAsync(
-            endpoint, body, ResponseBytesMax, null, requestsGzip: false, timeout, cancellationToken).ConfigureAwait(false);
+            endpoint, body, ResponseBytesMax, null, requestsGzip: false, null, timeout, cancellationToken).ConfigureAwait(false);
         using (reply) return reply is null ? (default, problem) : Read(reply.Root, kind);
     }
 
@@ -67,15 +71,16 @@ internal sealed class JsonRpcClient(
     /// <param name="bytesMax">Maximum response size, after decompression.</param>
     /// <param name="budget">The budget to reserve the response from, or null.</param>
     /// <param name="requestsGzip">True to send <c>Accept-Encoding: gzip</c>, unless that header is configured.</param>
+    /// <param name="reader">Reads the response; null to keep all of it.</param>
     /// <returns>The response, which the caller disposes, or the error.</returns>
     public Task<(UntrustedJsonDocument? Response, CallProblem? Problem)> SendAsync(
-        SourceEndpoint endpoint, string body, int bytesMax, IReadBudget? budget, bool requestsGzip,
+        SourceEndpoint endpoint, string body, int bytesMax, IReadBudget? budget, bool requestsGzip, ResponseReader? reader,
         CancellationToken cancellationToken) =>
-        SendAsync(endpoint, RequestBody.Of(body), bytesMax, budget, requestsGzip, Timeout, cancellationToken);
+        SendAsync(endpoint, RequestBody.Of(body), bytesMax, budget, requestsGzip, reader, Timeout, cancellationToken);
 
     private async Task<(UntrustedJsonDocument? Response, CallProblem? Problem)> SendAsync(
-        SourceEndpoint endpoint, RequestBody body, int bytesMax, IReadBudget? budget, bool requestsGzip, TimeSpan timeout,
-        CancellationToken cancellationToken)
+        SourceEndpoint endpoint, RequestBody body, int bytesMax, IReadBudget? budget, bool requestsGzip, ResponseReader? reader,
+        TimeSpan timeout, CancellationToken cancellationToken)
     {
         Redactor.Register(endpoint.Url);   // the server may repeat it in an error, and not all URLs come from the configuration
         using CancellationTokenSource? deadline =
@@ -120,7 +125,7 @@ internal sealed class JsonRpcClient(
         }
 
         Task<UntrustedJsonDocument> ParseAsync(Stream content) =>
-            UntrustedJsonDocument.ReadAsync(content, bytesMax, budget, end);
+            (reader ?? UntrustedJsonDocument.ReadAsync)(content, bytesMax, budget, end);
     }
 
     /// <summary>Calls <c>eth_subscribe</c> on a dedicated WebSocket, and reads the notifications.</summary>

@@ -72,9 +72,5 @@ public sealed class LagoonBlockTests
         return view;
     }
 
-    private Receipt[] ReadReceipts()
-    {
-        Assert.Null(ReceiptJson.Read(_receipts, out Receipt[] receipts));
-        return receipts;
-    }
+    private Receipt[] ReadReceipts() => ReceiptResults.Read(_receipts);
 }

@@ -145,8 +145,7 @@ public sealed class ReceiptListTests
 
         using JsonDocument json = JsonDocument.Parse(
             """{"type":"0x7b","status":"0x1","cumulativeGasUsed":"0x5208","logs":[],"baseFee":"0x29d42b64e76714244cb"}""");
-        Assert.Null(ReceiptJson.ReadOne(json.RootElement, out Receipt read));
-        Assert.Equal(list, ReceiptList.Write([read]));
+        Assert.Equal(list, ReceiptList.Write(ReceiptResults.Read(json.RootElement)));
     }
 
     [Fact]
@@ -181,8 +180,7 @@ public sealed class ReceiptListTests
             ArrayBufferWriter<byte> buffer = new();
             using (Utf8JsonWriter writer = new(buffer)) ReceiptJson.Write(writer, payload, DevnetChain.Spec, receipts);
 
-            using JsonDocument json = JsonDocument.Parse(buffer.WrittenMemory);
-            Assert.Null(ReceiptJson.Read(json.RootElement, out Receipt[] again));
+            Receipt[] again = ReceiptResults.Read(buffer.WrittenSpan);
             Assert.Equal(ReceiptList.Write(receipts), ReceiptList.Write(again));
         }
     }

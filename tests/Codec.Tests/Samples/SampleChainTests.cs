@@ -1,10 +1,10 @@
 using System.Text.Json;
-using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
 using OpSync.Codec.Transactions;
 using OpSync.Demo.Samples;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Codec.Tests.Samples;
@@ -115,7 +115,7 @@ public class SampleChainTests
         {
             ExecutionPayloadView.Read(block.Ssz, block.Facts.Version, out ExecutionPayloadView view);
             JsonElement json = JsonElement.Parse(SampleJson.Receipts(view, chain.Spec));
-            Assert.Null(ReceiptJson.Read(json, out Receipt[] receipts));
+            Receipt[] receipts = ReceiptResults.Read(json);
             byte[] bloom = new byte[LogsBloom.Size];
             foreach (Receipt receipt in receipts) LogsBloom.Add(bloom, receipt.ReadLogs());
 

@@ -245,7 +245,7 @@ public sealed class ReceiptTests
         for (int i = 0; i < 2; i++)
         {
             (_, string text) = await host.ErrorAsync(Chain, "eth_getBlockReceipts", "[\"0x7\"]");
-            Assert.Contains("returned no receipts that match the block", text, StringComparison.Ordinal);
+            Assert.Contains("the receipts contradict the receipts root", text, StringComparison.Ordinal);
         }
     }
 

@@ -5,7 +5,11 @@ using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Receipts;
 using OpSync.Codec.Transactions;
+using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Rpc.Tests.Kit;
+using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Streaming.Members;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests.Methods;
@@ -51,5 +55,34 @@ public sealed class SenderCacheTests
             Assert.NotNull(BlockSenders.Find(senders, transaction, index: 1));
             services.GetRequiredService<SenderCache>().Add(facts.Hash, senders);
         }
+    }
+
+    [Fact]
+    public async Task Prefetcher_recovers_the_next_uncached_blocks_and_no_more_than_its_limit_at_a_time()
+    {
+        LoggedChain chain = LoggedChain.Make(30);
+        var source = chain.Blocks.Where(static b => b.Receipts.Length > 1).Take(4).ToArray();
+        ServedBlock[] blocks =
+            [.. source.Select(static b => new ServedBlock(b.Facts.Id, b.Facts.ParentHash, b.Facts.Timestamp, b.Wire, null))];
+        SenderCache cache = new(1 << 20);
+        cache.Add(blocks[0].Block.Hash, new BlockSenders(0));
+        using BlockThreads threads = new(static () => 1);
+        using ManualResetEventSlim gate = new();
+        Task<bool> busy = threads.RunAsync(() => gate.Wait(TestTime.Max, TestContext.Current.CancellationToken));
+
+        Task prefetching = new SenderPrefetcher(cache, threads, static () => 2).PrefetchAsync(chain.Spec, blocks);
+        gate.Set();
+        await Task.WhenAll(busy, prefetching);
+
+        Assert.Equal([true, true, true, false], blocks.Select(b => cache.Find(b.Block.Hash) is not null));
+
+        // Only a cached sender can differ from that of the transaction which is passed.
+        StoredPayloads.Read(chain.Spec, blocks[1], payload =>
+        {
+            Assert.True(TransactionView.TryRead(payload.Transactions[0], out TransactionView deposit));
+            Assert.True(TransactionView.TryRead(payload.Transactions[1], out TransactionView signed));
+            Assert.Equal(BlockSenders.Find(null, signed, 1), BlockSenders.Find(cache.Of(payload), deposit, 1));
+            return true;
+        });
     }
 }

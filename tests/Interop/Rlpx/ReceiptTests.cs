@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
@@ -40,7 +39,7 @@ public sealed class ReceiptTests : IDisposable
         foreach (int number in numbers)
         {
             JsonNode reported = (await host.ResultAsync(DevnetBlocks.ChainId, "eth_getBlockReceipts", $"[\"0x{number:x}\"]"))!;
-            Assert.Null(ReceiptJson.Read(JsonSerializer.SerializeToElement(reported), out Receipt[] read));
+            Receipt[] read = ReceiptResults.Read(JsonSerializer.SerializeToElement(reported));
             Assert.Equal(ReceiptList.Write(DevnetReceipts.Of(number)!), ReceiptList.Write(read));
 
             // With its deposit nonces, a block matches op-geth's response in every field.

@@ -23,7 +23,7 @@ public sealed class EnginePortRecordingTests
     {
         JsonElement[] calls = Load(client);
         (_, ExecutionPayload block, _) = ReadBlock(calls);
-        Assert.Null(ReceiptJson.Read(calls[2].GetProperty("result"), out Receipt[] receipts));
+        Receipt[] receipts = ReceiptResults.Read(calls[2].GetProperty("result"));
         ReceiptsBlockRef wanted = new(new BlockId(block.BlockNumber, block.BlockHash), block.ReceiptsRoot);
         ParsedResponse parsed = new GetReceiptsRequest([wanted]).Check([ReceiptList.Write(receipts)]);
         Assert.NotNull(Assert.IsType<ReceiptsResponse>(parsed.Value).Lists[0]);

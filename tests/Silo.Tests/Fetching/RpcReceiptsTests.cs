@@ -56,6 +56,15 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
         Assert.Null(parsed.Value);
     }
 
+    [Theory]
+    [InlineData(0x02, "the receipts contradict the receipts root in the block's header")]
+    [InlineData(0x7a, "OpSync cannot verify receipts of the unknown transaction type 0x7a: upgrade OpSync")]
+    public void Mismatch_is_described_as_a_contradiction_unless_a_type_is_unknown(byte type, string expected)
+    {
+        PeerResponse response = FetchOutcomes.From(Request(1).Check([ReceiptList.Write([new Receipt(type, true, 1, default)])]));
+        Assert.Equal((FetchOutcome.Failed, expected, expected), (response.Outcome, response.Problem, response.Error?.Text));
+    }
+
     [Fact]
     public async Task Batch_that_times_out_is_retried_smaller()
     {

@@ -38,6 +38,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     [InlineData(-32600, "batch too large", nameof(CallFault.TooMany))]
     [InlineData(-32005, "batch item count exceeded", nameof(CallFault.TooMany))]
     [InlineData(-32003, "response too large", nameof(CallFault.TooMany))]
+    [InlineData(-32008, "Response is too big", nameof(CallFault.TooMany))]
     [InlineData(-32000, "Header not found", nameof(CallFault.NotFound))]
     [InlineData(4444, "pruned history unavailable", nameof(CallFault.NotFound))]
     [InlineData(-32000, "pruned history unavailable", nameof(CallFault.NotFound))]
@@ -157,7 +158,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
 
         (UntrustedJsonDocument? response, CallProblem? problem) = await _rpc.SendAsync(
             new SourceEndpoint(endpoint.Url, SourceKind.Execution, []),
-            RpcSyncClient.Call(0, "eth_getBlockByNumber", "\"0x7\",true"), block.Length, null, requestsGzip: true, Token);
+            RpcSyncClient.Call(0, "eth_getBlockByNumber", "\"0x7\",true"), block.Length, null, requestsGzip: true, null, Token);
 
         Assert.Equal((null, "the response is too large"), (response, problem?.Text));
     }
@@ -258,10 +259,8 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, which => which == "0x8" ? DevnetBlocks.Find(which) : json);
         RpcSyncClient client = Ask(endpoint);
 
-        using RpcBlocks blocks = await client.GetAsync(7, 2, isFull: true, this, Token);
-        RpcBlockDecoder decoder = new(client, Chain, blocks.Results, this);
         List<SpanPart> parts =
-            await RpcSpanReader.ReadAsync(blocks, 7, 2, decoder, NullLogger.Instance, Token).ToListAsync(Token);
+            await RpcSpanReader.ReadAsync(client, 7, 2, this, static _ => { }, NullLogger.Instance, Token).ToListAsync(Token);
         PeerResponse byHash = await client.QueryAsync(new GetAncestorsRequest(DevnetBlocks.Ids[7].Hash, null, 1), this, Token);
 
         Assert.Equal(SpanPart.Gap(FetchOutcome.NotFound), parts[0]);

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
 using OpSync.Codec.Json;
-using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
@@ -168,21 +167,18 @@ internal sealed class BlockLogs(
     private static List<byte[]> Write(ExecutionPayloadView payload, Receipt[] receipts, LogFilter filter)
     {
         List<byte[]> found = [];
-        BlockId block = new(payload.BlockNumber, payload.BlockHash);
         ArrayBufferWriter<byte> buffer = new();
         using Utf8JsonWriter writer = new(buffer);
-        ulong? timestampMs = TimeDeposit.TimeOf(payload);
+        LogJsonWriter logWriter = new(payload);
         int logIndex = 0;
         for (int i = 0; i < receipts.Length; i++)
         {
-            Hash32? transaction = null;
             for (LogReader logs = receipts[i].ReadLogs(); logs.TryRead(out LogView log); logIndex++)
             {
                 if (!filter.Matches(log)) continue;
-                transaction ??= Keccak256.Hash(payload.Transactions[i]);
                 buffer.ResetWrittenCount();
                 writer.Reset();
-                ReceiptJson.WriteLog(writer, log, block, payload.Timestamp, timestampMs, transaction.Value, i, logIndex);
+                logWriter.Write(writer, payload, log, i, logIndex);
                 writer.Flush();
                 found.Add(buffer.WrittenSpan.ToArray());
             }

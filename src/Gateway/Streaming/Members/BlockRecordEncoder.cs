@@ -44,7 +44,7 @@ internal sealed class BlockRecordEncoder : IDisposable
             _members.Enqueue(new TransactionsMember(includes.HasReceipts ? receipts : null, senders.Of(payload)));
         if (includes.HasReceipts) _members.Enqueue(new ReceiptsMember(payload, chain, receipts, senders.Of(payload)));
         if (includes.Logs is { } filter) _members.Enqueue(new LogsMember(payload, receipts, filter));
-        RecoversSenders = includes.HasTransactions || includes.HasReceipts;
+        RecoversSenders = NeedsSenders(includes);
 
         _json = new Utf8JsonWriter(target);
         _json.WriteStartObject();
@@ -60,6 +60,9 @@ internal sealed class BlockRecordEncoder : IDisposable
     private ExecutionPayloadView Payload => StoredPayloads.View(_ssz.AsSpan(0, _sszLength), _version, _block);
 
     private long Length => _json.BytesCommitted + _json.BytesPending;
+
+    /// <summary>Returns true if a record has the sender of every transaction.</summary>
+    public static bool NeedsSenders(StreamIncludes includes) => includes.HasTransactions || includes.HasReceipts;
 
     /// <summary>Returns the memory that an encoder holds while its caller does not read.</summary>
     public static long HeldBytes(ServedBlock block) => StoredPayloads.Measure(block) + (block.Receipts?.Length ?? 0) + PartBytes;

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using OpSync.Codec.Json;
-using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
@@ -12,28 +11,23 @@ namespace OpSync.Gateway.Streaming.Members;
 internal sealed class LogCursor
 {
     private readonly Receipt[] _receipts;
-    private readonly ulong _timestamp;
-    private readonly ulong? _timestampMs;
+    private readonly LogJsonWriter _writer;
     private int _offset;   // within the logs of the current receipt
     private int _logIndex;
-    private Hash32? _transaction;
 
     public LogCursor(ExecutionPayloadView payload, Receipt[] receipts)
     {
         _receipts = receipts;
-        _timestamp = payload.Timestamp;
-        _timestampMs = TimeDeposit.TimeOf(payload);
-        Block = new BlockId(payload.BlockNumber, payload.BlockHash);
+        _writer = new LogJsonWriter(payload);
     }
 
-    public BlockId Block { get; }
+    public BlockId Block => _writer.Block;
 
     /// <summary>The index of the current receipt; their number after the last one.</summary>
     public int ReceiptIndex { get; private set; }
 
-    /// <summary>Returns the hash of the current receipt's transaction, which is computed only if it is needed.</summary>
-    public Hash32 HashTransaction(ExecutionPayloadView payload) =>
-        _transaction ??= Keccak256.Hash(payload.Transactions[ReceiptIndex]);
+    /// <summary>Returns the hash of the current receipt's transaction.</summary>
+    public Hash32 HashTransaction(ExecutionPayloadView payload) => _writer.HashOf(payload, ReceiptIndex);
 
     /// <summary>Writes the current receipt's next matching log. If it has none, moves to the next receipt.</summary>
     /// <param name="filter">Null to match all logs.</param>
@@ -47,13 +41,12 @@ internal sealed class LogCursor
             int logIndex = _logIndex++;
             if (filter is not null && !filter.Matches(log)) continue;
             _offset = logs.Length - reader.Remaining;
-            ReceiptJson.WriteLog(json, log, Block, _timestamp, _timestampMs, HashTransaction(payload), ReceiptIndex, logIndex);
+            _writer.Write(json, payload, log, ReceiptIndex, logIndex);
             return true;
         }
 
         ReceiptIndex++;
         _offset = 0;
-        _transaction = null;
         return false;
     }
 }

@@ -57,12 +57,14 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
             yield break;
         }
 
-        using RpcBlocks blocks =
-            await port.Blocks.GetAsync(first, count, isFull: true, reservation, cancellationToken).ConfigureAwait(false);
-        if (blocks.Problem?.Fault is CallFault.Unreachable or CallFault.Refused) Wake();
-        RpcBlockDecoder decoder = new(port.Blocks, node.Spec.CurrentValue, blocks.Results, reservation);
-        IAsyncEnumerable<SpanPart> parts = RpcSpanReader.ReadAsync(blocks, first, count, decoder, Logger, cancellationToken);
+        IAsyncEnumerable<SpanPart> parts =
+            RpcSpanReader.ReadAsync(port.Blocks, first, count, reservation, OnProblem, Logger, cancellationToken);
         await foreach (SpanPart part in parts.ConfigureAwait(false)) yield return part;
+
+        void OnProblem(CallProblem problem)
+        {
+            if (problem.Fault is CallFault.Unreachable or CallFault.Refused) Wake();
+        }
     }
 
     public override async Task<PeerResponse> QueryAsync(

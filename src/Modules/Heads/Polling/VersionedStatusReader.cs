@@ -27,7 +27,7 @@ internal static class VersionedStatusReader
         JsonRpcClient client, SourceEndpoint source, CancellationToken cancellationToken)
     {
         (UntrustedJsonDocument? response, CallProblem? problem) = await client.SendAsync(
-            source, Batch, ResponseBytesMax, budget: null, requestsGzip: false, cancellationToken).ConfigureAwait(false);
+            source, Batch, ResponseBytesMax, budget: null, requestsGzip: false, null, cancellationToken).ConfigureAwait(false);
         using (response)
         {
             if (response is not null && FindResult(response.Root, StatusId) is { ValueKind: JsonValueKind.Object } found)

@@ -1,6 +1,5 @@
 using System.Buffers;
 using Microsoft.Extensions.Logging;
-using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
@@ -288,9 +287,7 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
                 return null;
             }
 
-            Hash32[] hashes = new Hash32[payload.Transactions.Count];
-            for (int i = 0; i < hashes.Length; i++) hashes[i] = Keccak256.Hash(payload.Transactions[i]);
-            return hashes;
+            return payload.Transactions.ComputeHashes();
         }
         finally
         {
