@@ -14,7 +14,8 @@ const string Usage = """
            soak CHAINS BLOCK-SECONDS MINUTES CONTAINER-MIB [OPSYNC]   with receipts and pruning, such as 100 2 60 1024
            scale RUNS [GROUP,...|all] OPSYNC [OPSYNC]   compares published programs; the groups are
                streams, followers, backfill, tip, restart, sqlite, distant, endpoint, gzip, indexer,
-               scaling, cpu, formats, start, busy and idle
+               scaling, cpu, formats, start, busy, idle, and rpc or its rows:
+               calls, quota, slow, poller, far, logs, raw, receipts, range and clusterRange
            memory BLOCKS,... [OPSYNC]   memory after streaming this many small blocks, such as 100000,1000000
            locks CHAINS DAYS [OPSYNC...]   locks per query with many partitions, such as 12 365
     modes:

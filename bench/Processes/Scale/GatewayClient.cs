@@ -40,14 +40,11 @@ internal sealed class GatewayClient : IDisposable
     {
         await RequireStatusAsync(range.First, HttpStatusCode.NotFound);
         Stopwatch time = Stopwatch.StartNew();
-        using HttpResponseMessage posted = await _http.PostAsJsonAsync(
-            "/v1/ranges", new { chain = OldChain, first = range.First, last = range.Last });
-        await RequireSuccessAsync(posted);
-        JsonNode status = (await posted.Content.ReadFromJsonAsync<JsonNode>())!;
+        JsonNode status = await PostRangeAsync(range);
         while ($"{status["state"]}" == "running" && time.Elapsed < MeasuredProcess.PhaseTimeout)
         {
             await Task.Delay(PollInterval);
-            status = (await _http.GetFromJsonAsync<JsonNode>($"/v1/ranges/{status["id"]}"))!;
+            status = await RefreshRangeAsync(status);
             onProgress?.Invoke((ulong?)status["stored"] ?? 0);
         }
 
@@ -57,6 +54,18 @@ internal sealed class GatewayClient : IDisposable
         await RequireStatusAsync(range.First, HttpStatusCode.OK);
         return range.Count / time.Elapsed.TotalSeconds;
     }
+
+    /// <summary>Posts a range of the old chain, and returns its status.</summary>
+    public async Task<JsonNode> PostRangeAsync(BlockRange range)
+    {
+        using HttpResponseMessage posted = await _http.PostAsJsonAsync(
+            "/v1/ranges", new { chain = OldChain, first = range.First, last = range.Last });
+        await RequireSuccessAsync(posted);
+        return (await posted.Content.ReadFromJsonAsync<JsonNode>())!;
+    }
+
+    public async Task<JsonNode> RefreshRangeAsync(JsonNode status) =>
+        (await _http.GetFromJsonAsync<JsonNode>($"/v1/ranges/{status["id"]}"))!;
 
     /// <summary>Streams a range of the old chain as SSZ, and returns the bytes of its payloads.</summary>
     public async Task<long> StreamAsync(StreamRoute route, BlockRange range)

@@ -1,4 +1,7 @@
+using System.Buffers;
+using System.IO.Pipelines;
 using System.Net;
+using System.Text;
 using System.Text.Json;
 
 namespace OpSync.Bench.Processes.Scale;
@@ -40,6 +43,36 @@ internal sealed class IndexerClient(GatewayClient gateway)
         }
 
         throw new IOException($"The stream was cut off at block {next}.");
+    }
+
+    /// <summary>Streams until it is canceled. It parses only the first block, to leave the cores to the program.</summary>
+    /// <inheritdoc cref="StreamAsync"/>
+    public async Task CountAsync(
+        BlockRange range, string member, int itemsPerBlock, Action onBlock, CancellationToken cancellationToken)
+    {
+        using HttpResponseMessage response = await gateway.GetAsync(PathOf(range, member)).WaitAsync(cancellationToken);
+        await GatewayClient.RequireSuccessAsync(response);
+        Stream body = await response.Content.ReadAsStreamAsync(cancellationToken);
+        PipeReader lines = PipeReader.Create(body, new StreamPipeReaderOptions(bufferSize: 256 << 10));
+        for (bool isFirst = true; ;)
+        {
+            ReadResult read = await lines.ReadAsync(cancellationToken);
+            ReadOnlySequence<byte> rest = read.Buffer;
+            while (rest.PositionOf((byte)'\n') is { } end)
+            {
+                ReadOnlySequence<byte> record = rest.Slice(0, end);
+                rest = rest.Slice(record.Length + 1);
+                if (new SequenceReader<byte>(record).IsNext("{\"type\":\"progress\""u8)) continue;
+                bool isExpected = new SequenceReader<byte>(record).IsNext("{\"type\":\"block\""u8)
+                    && (!isFirst || JsonElement.Parse(record.ToArray()).GetProperty(member).GetArrayLength() == itemsPerBlock);
+                if (!isExpected) throw new IOException($"Expected {itemsPerBlock} {member}: {Encoding.UTF8.GetString(record)}");
+                isFirst = false;
+                onBlock();
+            }
+
+            if (read.IsCompleted) throw new IOException("The stream was cut off.");
+            lines.AdvanceTo(rest.Start, rest.End);
+        }
     }
 
     /// <summary>Reads all logs of a range with as few calls of <c>eth_getLogs</c> as its limit allows.</summary>

@@ -10,6 +10,7 @@ namespace OpSync.Bench.Processes.Scale;
 internal sealed class IndexerRun
 {
     private const int Streams = 10;
+    private const int PollerBatchBlocks = 10;
 
     /// <summary>No sample block has a log of this contract.</summary>
     private const string AbsentAddress = "0x4444444444444444444444444444444444444444";
@@ -74,8 +75,9 @@ internal sealed class IndexerRun
         await gateway.RequireStatusAsync(_timed.Last, HttpStatusCode.NotFound);
         double rate = await MeasureRateAsync(() => client.StreamAsync(_timed, "receipts", _transactions));
         double callsOfOne = calls.PerBlock(_timed);
-        await ReceiptPoller.FetchAsync(endpoint, _warmUp, _transactions);
-        double pollerRate = await MeasureRateAsync(() => ReceiptPoller.FetchAsync(endpoint, _timed, _transactions));
+        Poller poller = new(endpoint, _transactions, hasReceipts: true);
+        await poller.FetchAsync(_warmUp, PollerBatchBlocks, batches: 1);
+        double pollerRate = await MeasureRateAsync(() => poller.FetchAsync(_timed, PollerBatchBlocks, batches: 1));
         Add(figures, "Blocks/s of `include=receipts` over missing blocks", rate);
         Add(figures, "The same, relative to a poller", rate / pollerRate);
 

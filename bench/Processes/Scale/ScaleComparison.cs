@@ -40,6 +40,7 @@ internal static class ScaleComparison
             (FigureGroups.Indexer, new IndexerRun(transactions: 150, unit: 64).MeasureAsync),
             (FigureGroups.Silos, figures => SilosRun.MeasureAsync(figures, groups)),
             (FigureGroups.Instance, figures => InstanceRun.MeasureAsync(figures, groups)),
+            .. RpcRun.Scenarios,
         ];
         Figures[] results = Array.ConvertAll(programs, static program => new Figures(program));
         int failures = 0;

@@ -5,7 +5,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Bench.Processes.Scale;
 
-/// <summary><c>opsync up</c> with SQLite, without rate limits.</summary>
+/// <summary><c>opsync up</c> with SQLite, and without rate limits unless it has the default settings.</summary>
 internal sealed class SingleProcess : IDisposable
 {
     private const string JwtFile = "jwt.hex";
@@ -13,11 +13,14 @@ internal sealed class SingleProcess : IDisposable
     private static readonly TimeSpan WarmUpTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MeasuredTime = TimeSpan.FromSeconds(3);
 
+    private static readonly string[] WithoutRateLimits =
+        ["--p2p-peer-rate", ScaleComparison.RateMax, "--fetch-endpoint-rate", ScaleComparison.RateMax];
+
     private readonly TempDirectory _directory = new();
     private readonly ChildProcess _process;
 
     public SingleProcess(string program, JsonObject chain, string[]? flags = null, (string, string)[]? variables = null)
-        : this(program, [chain.DeepClone()], nodes: [], flags ?? [], variables ?? [])
+        : this(program, [chain.DeepClone()], nodes: [], [.. WithoutRateLimits, .. flags ?? []], variables ?? [])
     {
     }
 
@@ -25,7 +28,7 @@ internal sealed class SingleProcess : IDisposable
     public SingleProcess(string program, DrivenChain live, params JsonObject[] otherChains)
         : this(
             program, [live.ToChainSettings(), .. otherChains.Select(static c => c.DeepClone())],
-            [.. live.ToNodeSettings(JwtFile)], flags: [], variables: [])
+            [.. live.ToNodeSettings(JwtFile)], WithoutRateLimits, variables: [])
     {
     }
 
@@ -39,7 +42,6 @@ internal sealed class SingleProcess : IDisposable
         [
             "up", "--config", _directory["opsync.json"], "--data-dir", _directory["data"], "--log-level", "warning",
             "--http-listen", address, "--p2p-listen", $"/ip4/127.0.0.1/tcp/{FreePort.Find()}",
-            "--p2p-peer-rate", ScaleComparison.RateMax, "--fetch-endpoint-rate", ScaleComparison.RateMax,
             .. GatewayClient.TokenFlags, .. flags,
         ];
         _process = new ChildProcess(program, arguments, variables);
@@ -51,6 +53,9 @@ internal sealed class SingleProcess : IDisposable
     public ChildProcess Process => _process;
 
     public TimeSpan ProcessorTime => _process.ProcessorTime;
+
+    public static SingleProcess WithDefaults(string program, JsonObject chain, params (string, string)[] variables) =>
+        new(program, [chain.DeepClone()], nodes: [], flags: [], variables);
 
     /// <summary>Waits for the start, and backfills a first range so that the runtime optimizes that code.</summary>
     public async Task WarmUpAsync(BlockRange range)
