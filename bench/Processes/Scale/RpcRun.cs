@@ -97,6 +97,7 @@ internal static class RpcRun
     {
         figures.Add($"CPU per block of {name}, ms", window.CpuPerBlock);
         figures.Add($"Blocks/s of {name}", window.Rate);
+        if (window.RawCalls > 0) figures.Add($"Share of raw calls for {name}", (double)window.RawCalls / window.Calls);
     }
 
     /// <param name="member">The value of a stream's <c>include</c>; null for a range.</param>
@@ -176,6 +177,7 @@ internal static class RpcRun
         List<(TimeSpan Time, long Blocks)> samples = [(TimeSpan.Zero, await readBlocks())];
         TimeSpan cpuBefore = readCpu();
         long callsBefore = endpoint.Calls;
+        long rawCallsBefore = endpoint.RawCalls;
         while (clock.Elapsed < MeasuredTime)
         {
             await Task.Delay(PollInterval);
@@ -183,11 +185,11 @@ internal static class RpcRun
             samples.Add((clock.Elapsed, blocks));
         }
 
-        return new Window(samples, endpoint.Calls - callsBefore, readCpu() - cpuBefore);
+        return new Window(samples, endpoint.Calls - callsBefore, endpoint.RawCalls - rawCallsBefore, readCpu() - cpuBefore);
     }
 
     /// <summary>The measured time. Values per block are infinite if no block has arrived.</summary>
-    private sealed record Window(List<(TimeSpan Time, long Blocks)> Samples, long Calls, TimeSpan Cpu)
+    private sealed record Window(List<(TimeSpan Time, long Blocks)> Samples, long Calls, long RawCalls, TimeSpan Cpu)
     {
         public double Rate => Blocks / Samples[^1].Time.TotalSeconds;
 

@@ -30,6 +30,7 @@ internal sealed class StubEndpoint : IAsyncDisposable
     private readonly AsyncLocal<TimeSpan> _delay = new();   // of the current request
     private TimeSpan _busyUntil;
     private long _calls;
+    private long _rawCalls;
 
     public StubEndpoint(RepeatingChain chain, EndpointProfile profile)
     {
@@ -39,8 +40,8 @@ internal sealed class StubEndpoint : IAsyncDisposable
             Head = RepeatingChain.Heights.Last,
             Header = chain.FindHeader,
             Receipts = chain.FindReceipts,
-            RawBlock = profile.ServesRaw ? chain.FindRawBlock : null,
-            RawReceipts = profile.ServesRaw ? chain.FindRawReceipts : null,
+            RawBlock = profile.ServesRaw ? key => CountRaw(chain.FindRawBlock(key)) : null,
+            RawReceipts = profile.ServesRaw ? key => CountRaw(chain.FindRawReceipts(key)) : null,
             Plan = profile.Quota is { } quota ? new ProviderPlan(quota, PlanRefusal.EachCall) : null,
             OnRequest = Enqueue,
             Delay = () => Task.Delay(_delay.Value),
@@ -52,7 +53,16 @@ internal sealed class StubEndpoint : IAsyncDisposable
     /// <summary>Number of calls of any method, counting each call in a batch.</summary>
     public long Calls => Interlocked.Read(ref _calls);
 
+    /// <summary>Number of those calls that a raw method has served.</summary>
+    public long RawCalls => Interlocked.Read(ref _rawCalls);
+
     public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    private byte[]? CountRaw(byte[]? result)
+    {
+        Interlocked.Increment(ref _rawCalls);
+        return result;
+    }
 
     private void Enqueue(JsonElement request)
     {
