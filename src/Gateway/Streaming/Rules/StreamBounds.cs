@@ -20,7 +20,7 @@ internal sealed record StreamBounds(ulong? Ceiling, BlockId[] Heads)
     /// <summary>The lowest height whose gaps the fleet's backfill fills; null if it fills none.</summary>
     public ulong? FollowedFrom { get; init; }
 
-    /// <summary>True while blocks below the unsafe head are missing. Those below the gap may have been reorged out.</summary>
+    /// <summary>True while stored blocks do not reach the unsafe head. Those below the gap may have been reorged out.</summary>
     public bool HasGap { get; init; }
 
     /// <summary>The status of the chain, which includes why its backfill is stalled; empty if it is at the tip.</summary>
@@ -46,7 +46,7 @@ internal sealed record StreamBounds(ulong? Ceiling, BlockId[] Heads)
         return new StreamBounds(head?.Number, trusted)
         {
             Unsafe = tip,
-            HasGap = tip is not null && heads.Stored != tip,
+            HasGap = heads.IsUnsure || (tip is not null && heads.Stored != tip),
             BackfillStatus = heads.State == FollowState.Live ? "" : heads.Text,
             FollowedFrom = !IsUnfollowed(heads) && heads.From is { } from ? Math.Max(from, genesis.Number + 1) : null,
         };
