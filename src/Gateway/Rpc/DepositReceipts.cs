@@ -27,6 +27,7 @@ internal sealed class DepositReceipts(BlockResolver blocks, BlockLogs logs, Time
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Cooldown after a timeout, during which calls do not wait for the chain's clients.</summary>
+    /// <remarks>It ends early if a client serves receipts in time.</remarks>
     private static readonly TimeSpan SlowClientCooldown = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<ulong, long> _slow = [];   // chain ID -> time of the last timeout
@@ -75,18 +76,20 @@ internal sealed class DepositReceipts(BlockResolver blocks, BlockLogs logs, Time
         long started = time.GetTimestamp();
         Task<Receipt[]?> reading = ReadAsync(call.Chain, blockRef);
         TimeSpan left = WaitMax - call.Caller.Waited;
-        TimeSpan timeout = left < StoreTimeout || IsSlow(call.Chain.ChainId) ? StoreTimeout : left;
+        bool wasSlow = IsSlow(call.Chain.ChainId);
+        TimeSpan timeout = left < StoreTimeout || wasSlow ? StoreTimeout : left;
         try
         {
             return await reading.WaitAsync(timeout, time, call.Caller.Aborted);
         }
-        catch (TimeoutException) when (timeout < WaitMax / 2 && !IsSlow(call.Chain.ChainId))
+        catch (TimeoutException) when (timeout < WaitMax / 2 && !wasSlow && !IsSlow(call.Chain.ChainId))
         {
             throw NoTimeLeft();
         }
         catch (TimeoutException)
         {
-            _slow[call.Chain.ChainId] = time.GetTimestamp();
+            // A shortened wait says nothing about the clients, and would renew the cooldown forever.
+            if (timeout >= WaitMax / 2) _slow[call.Chain.ChainId] = time.GetTimestamp();
             return null;
         }
         finally
@@ -99,7 +102,13 @@ internal sealed class DepositReceipts(BlockResolver blocks, BlockLogs logs, Time
     {
         try
         {
-            return await logs.ReadAsync(chain, blockRef);
+            long started = time.GetTimestamp();
+            Receipt[]? receipts = await logs.ReadAsync(chain, blockRef);
+
+            // A faster read may have been served from the store.
+            TimeSpan elapsed = time.GetElapsedTime(started);
+            if (receipts is not null && elapsed > StoreTimeout && elapsed < WaitMax / 2) _slow.TryRemove(chain.ChainId, out _);
+            return receipts;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -119,6 +119,35 @@ public sealed class ReceiptTests
             static deposit => (string?)deposit!["nonce"] == "0x7");
     }
 
+    [Fact]
+    public async Task Calls_during_the_cooldown_for_slow_receipts_do_not_extend_it()
+    {
+        using ManualResetEventSlim hasTime = new();
+        await using Client client = new(Chain, static _ => null)
+        {
+            Receipts = hash =>
+            {
+                hasTime.Wait(Token);
+                return s_chain.FindReceipts(hash);
+            },
+        };
+        FakeTime time = new();
+        await using RpcHost host = await StartAsync(client, configure: services =>
+            services.AddSingleton(s => ActivatorUtilities.CreateInstance<DepositReceipts>(s, (TimeProvider)time)));
+        List<string?> nonces = [];
+        foreach (double seconds in (double[])[4, 0.5, 0.5])
+        {
+            Task<JsonNode?> reading = host.ResultAsync(Chain, "eth_getTransactionByBlockNumberAndIndex", "[\"0x7\",\"0x0\"]");
+            await time.WhenArmedAsync(1, Token);
+            time.Advance(TimeSpan.FromSeconds(seconds));
+            if (nonces.Count == 2) hasTime.Set();
+            nonces.Add((string?)(await reading)!["nonce"]);
+            time.Advance(TimeSpan.FromSeconds(20));
+        }
+
+        Assert.Equal([null, null, "0x7"], nonces);
+    }
+
     [Theory]
     [InlineData(3)]
     [InlineData(60)]
