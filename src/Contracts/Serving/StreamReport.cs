@@ -5,6 +5,8 @@ namespace OpSync.Contracts.Serving;
 [GenerateSerializer, Immutable, Alias("opsync.stream-report")]
 public sealed record StreamReport
 {
+    private const string MissingReceipts = " are not available yet: ";
+
     /// <summary>32 hex digits. Later streams have higher IDs.</summary>
     [Id(0)] public required string Id { get; init; }
 
@@ -52,6 +54,13 @@ public sealed record StreamReport
 
     /// <summary>Null if the report is current; otherwise its age, because its gateway has stopped reporting.</summary>
     [Id(15)] public int? StaleSeconds { get; init; }
+
+    /// <summary>Returns <see cref="WaitsFor"/> after a download of receipts has failed.</summary>
+    public static string DescribeMissingReceipts(ulong block, string problem) =>
+        $"The receipts of block {block}{MissingReceipts}{problem}.";
+
+    /// <summary>Returns true if the stream is waiting, because the download of its next receipts has failed.</summary>
+    public bool LacksReceipts() => WaitsFor?.Contains(MissingReceipts, StringComparison.Ordinal) == true;
 }
 
 /// <summary>Selects one page of the open streams, newest first.</summary>

@@ -273,7 +273,7 @@ internal sealed class StreamCursor(
         _isTipAnchored |= proof.HasFinalizedAnchor;
         return new StreamStep.Wait(fault == ReceiptsFault.None
             ? $"The receipts of block {block.Number} are being fetched."
-            : $"The receipts of block {block.Number} are not available yet: {problem}.");
+            : StreamReport.DescribeMissingReceipts(block.Number, problem));
     }
 
     /// <summary>Returns true if no reorg can replace a block. Otherwise data sources may lack it for that reason.</summary>

@@ -23,7 +23,7 @@ internal static class CallTable
         ["HealthMonitorGrain"] = (
         [
             "INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IPrunerGrain", "IStateSyncGrain", "IChainGrain",
-            "ISyncRangeGrain", "IHistoryGrain", "IFleetGrain", "IPairGrain",
+            "ISyncRangeGrain", "IHistoryGrain", "IFleetGrain", "IPairGrain", "IStreamRegistryGrain",
         ], []),
         ["FleetGrain"] = (["INodeRegistryGrain", "INodeGrain"], []),
         ["PairGrain"] = (["IFleetGrain", "INodeRegistryGrain", "INodeGrain"], []),

@@ -5,6 +5,7 @@ using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Serving;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 using OpSync.Grains;
@@ -30,6 +31,9 @@ internal sealed class HealthMonitorGrain(
 {
     /// <summary>Writes per evaluation that test the store after a failure. Regular ones can be too rare for that.</summary>
     private const int ProbeWrites = 4;
+
+    /// <summary>Maximum number of a chain's streams that are checked.</summary>
+    private const int StreamsMax = 4_096;
 
     /// <summary>How long an evaluation result is cached for all callers.</summary>
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(1);
@@ -234,6 +238,9 @@ internal sealed class HealthMonitorGrain(
         Task<StateReport[]?> states = TryCallAsync(id, () => GrainFactory.GetStateSync(id).List());
         ChainReport? chain = await TryCallAsync(id, () => GrainFactory.GetChain(id).GetReport());
         Task<RangeReport?[]> chunks = Task.WhenAll((chain?.AwaitedChunkIds ?? []).Select(r => TryGetRangeAsync(id, r)));
+        Task<StreamReport[]?> streams = chain is { OpenStreams: > 0 }
+            ? TryCallAsync(id, () => GrainFactory.GetStreamRegistry().List(new StreamListQuery(id, Before: null, StreamsMax)))
+            : Task.FromResult<StreamReport[]?>([]);
         RangeReport?[] open = await Task.WhenAll((chain?.OpenRangeIds ?? []).Select(r => TryGetRangeAsync(id, r)));
         return new ChainSnapshot(stores.SpecOf(id)!)
         {
@@ -245,6 +252,7 @@ internal sealed class HealthMonitorGrain(
             IsComplete = chain is not null && await heads is not null && await store is not null && await states is not null
                 && open.All(static r => r is not null),
             AwaitedChunks = [.. (await chunks).OfType<RangeReport>()],
+            Streams = await streams,
             Ranges = [.. open.OfType<RangeReport>()],
         };
     }

@@ -2,6 +2,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Serving;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 
@@ -27,6 +28,9 @@ internal sealed record ChainSnapshot(ChainSpec Spec)
 
     /// <summary>The chunks for which streams are waiting.</summary>
     public IReadOnlyList<RangeReport> AwaitedChunks { get; init; } = [];
+
+    /// <summary>The open streams; null if their registry did not respond.</summary>
+    public IReadOnlyList<StreamReport>? Streams { get; init; } = [];
 
     public IReadOnlyList<StateReport> States { get; init; } = [];
 
