@@ -87,7 +87,7 @@ public sealed record GatewayLimits
 
     internal (long Total, long PerCaller) BlockBytes => (BlockBytesMax, CallerBlockBytesMax);
 
-    internal (long Total, long PerCaller) ReceiptBytes => (BlockBytesMax / 2, CallerBlockBytesMax / 2);
+    internal (long Total, long PerCaller) ReceiptBytes => (BlockBytesMax / 2, CallerBlockBytesMax / 4 * 3);
 
     internal (long Total, long PerCaller) EncoderBytes => (BlockBytesMax / 2, BlockBytesMax / 4);
 }

@@ -8,6 +8,9 @@ namespace OpSync.Model;
 [JsonConverter(typeof(PeerKeyJsonConverter))]
 public readonly record struct PeerKey(string Value) : IComparable<PeerKey>
 {
+    /// <summary>True for an RPC endpoint or a node of the fleet.</summary>
+    public bool IsRpc => EndpointKey.Is(Value) || NodeSourceKey.Is(Value);
+
     /// <summary>Compares the key strings ordinally.</summary>
     public int CompareTo(PeerKey other) => string.CompareOrdinal(Value, other.Value);
 

@@ -15,6 +15,9 @@ public static class RangePriority
     /// <summary>Priority of the lowest part of a long gap, which the nodes need first.</summary>
     public const int FleetNext = Fleet + 1;
 
-    /// <summary>Returns true for the priority of a gap of the fleet.</summary>
+    /// <summary>Priority of the receipts of new blocks, which are few and must not wait for a long gap.</summary>
+    public const int Tip = FleetNext + 1;
+
+    /// <summary>Returns true for the priority of a gap of the fleet, or of the tip.</summary>
     public static bool IsFleet(int priority) => priority >= Fleet;
 }

@@ -33,6 +33,9 @@ internal sealed class LinkModel(GrainWorld world, PeerRecord record)
     private long _epoch;
     private bool _isDialled, _isTelling, _isStale;
 
+    /// <summary>Null unless the peer is an RPC endpoint.</summary>
+    public EndpointModel? Endpoint { get; } = record.Plan.Endpoint is { } plan ? new EndpointModel(world, record, plan) : null;
+
     /// <summary>True while the peer is banned or blocked.</summary>
     public bool IsKeptOut { get; set; }
 
@@ -77,10 +80,12 @@ internal sealed class LinkModel(GrainWorld world, PeerRecord record)
     public void Fetch(RangeKey range, IReadOnlyList<BlockRequest> items, ReplyTimeout timeout)
     {
         record.Granted += items.Count;
+        Endpoint?.BlocksAdmitted?.Invoke(items);
         foreach (Request old in _requests.Where(r => r.Range.ChainId == range.ChainId
             && r.Range.RangeId == range.RangeId && r.Range.Generation < range.Generation).ToArray())
             End(old, FetchOutcome.OurFault);
 
+        List<Request> batch = [];
         foreach (BlockRequest item in items)
         {
             Request request = new(range, item, timeout.For(item.SizeExpected));
@@ -91,11 +96,12 @@ internal sealed class LinkModel(GrainWorld world, PeerRecord record)
                 if (taken) request.Reserved += item.SizeExpected;
                 if (request.IsEnded) GiveBack(request);
                 else if (!taken) End(request, FetchOutcome.OurFault);
-                else Send(request);
+                else Send(request, batch);
             });
         }
 
         PeerPolicyOptions options = world.Plan.PeerOptions;
+        if (Endpoint is not null) options = new RpcEndpointLimits().Over(options);
         Checks.Require(Open <= options.InFlightMax || FitsBytes(), $"{_peer} has {Open} requests open");
 
         bool FitsBytes() => record.Plan.IsOpSync
@@ -135,13 +141,17 @@ internal sealed class LinkModel(GrainWorld world, PeerRecord record)
             ulong[] chains = [.. world.Plan.Chains.Select(static c => c.Id).Where(plan.Serves)];
             return world.Silo.Grains.GetPeer(plan.Name).LinkChanged(
                 new LinkState(
-                    IsUp, IsUp ? "" : "cannot be reached", Identified: true, chains, "", plan.IsOpSync,
-                    plan.HeadersMax > 0 ? chains : null, plan.Site),
+                    IsUp, IsUp ? "" : "cannot be reached", Identified: true, chains, "",
+                    plan.IsOpSync || Endpoint is not null, plan.HeadersMax > 0 ? chains : null, plan.Site)
+                {
+                    ServesRuns = Endpoint is not null,
+                },
                 _epoch);
         }
     }
 
-    private void Send(Request request)
+    /// <param name="batch">The requests of the same grant that are about to be sent to an endpoint.</param>
+    private void Send(Request request, List<Request> batch)
     {
         if (!IsUp)
         {
@@ -164,7 +174,34 @@ internal sealed class LinkModel(GrainWorld world, PeerRecord record)
         }
 
         if (record.Plan.Manner is PeerBehavior.Silent or PeerBehavior.Trickling) return;
-        world.Scheduler.After(Way(), () => Arrive(request));
+        if (Endpoint is null)
+        {
+            world.Scheduler.After(Way(), () => Arrive(request));
+            return;
+        }
+
+        batch.Add(request);
+        world.Scheduler.After(TimeSpan.Zero, () =>
+        {
+            foreach (Request[] some in batch.Chunk(Endpoint.Meter.BatchMax)) SendBatch(some);
+            batch.Clear();
+        });
+    }
+
+    /// <summary>After a batch that is too large, each of its blocks is requested alone.</summary>
+    private void SendBatch(Request[] batch)
+    {
+        int blockBytes = world.Plan.Chain(batch[0].Range.ChainId).Block(batch[0].Item.Number).Size;
+        Endpoint!.Send(batch.Length, blockBytes, ReadTimeout, result =>
+        {
+            if (result.IsTooLarge) Endpoint.Meter.OnTooLarge(batch.Length);
+            foreach ((int index, Request request) in batch.Index().Where(r => !result.IsLate && !r.Item.IsEnded))
+            {
+                request.FirstByte = world.Scheduler.Now - request.SentAt;
+                if (result.IsTooLarge) SendBatch([request]);
+                else Complete(request, index < result.Served ? Decide(request) : new Answer(FetchOutcome.RateLimited, null));
+            }
+        });
     }
 
     /// <summary>Handles a request at the peer: computes the response and when its first byte arrives.</summary>

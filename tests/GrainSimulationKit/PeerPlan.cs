@@ -10,6 +10,9 @@ internal sealed record PeerPlan
 
     public PeerBehavior Manner { get; init; }
 
+    /// <summary>Null unless it is an RPC endpoint.</summary>
+    public EndpointPlan? Endpoint { get; init; }
+
     /// <summary>One-way latency.</summary>
     public TimeSpan Latency { get; init; } = TimeSpan.FromMilliseconds(25);
 

@@ -37,6 +37,8 @@ internal sealed class SimLinks(GrainWorld world) : IPeerLinks, IPeerRequestSende
 
     public int CountOpen(PeerKey peer) => this[peer].Open;
 
+    public CallMeter? FindMeter(PeerKey peer) => this[peer].Endpoint?.Meter;
+
     public void Cancel(PeerKey peer, RangeKey range) => this[peer].Cancel(range);
 
     public void Cancel(PeerKey peer, RangeKey range, IReadOnlyList<ulong> requestIds) => this[peer].Cancel(range, requestIds);
@@ -44,6 +46,8 @@ internal sealed class SimLinks(GrainWorld world) : IPeerLinks, IPeerRequestSende
     public async Task<PeerResponse> SendAsync(PeerKey source, ulong chainId, PeerRequest question, long epoch)
     {
         if (!this[source].IsUp) return new PeerResponse(FetchOutcome.NotAsked);
+        if (question is GetReceiptsRequest receipts && this[source].Endpoint is { } endpoint)
+            return await endpoint.FetchReceiptsAsync(receipts);
         PeerRecord record = world.Record(source.Value);
         PeerPlan peer = record.Plan;
         SimChain chain = world.Plan.Chain(chainId);

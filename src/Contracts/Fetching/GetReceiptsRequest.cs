@@ -21,7 +21,7 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
     /// <summary>Maximum size of one block's receipts as a <see cref="ReceiptList"/>. 60 million gas buy about 7.5 MB.</summary>
     public const int ListBytesMax = 16 << 20;
 
-    /// <summary>True to wait longer for the data source's rate limit, so that bulk requests cannot crowd this one out.</summary>
+    /// <summary>True for new blocks. The request then has the priority <see cref="RangePriority.Tip"/>.</summary>
     [Id(1)]
     public bool IsUrgent { get; init; }
 
@@ -31,6 +31,17 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
     /// </summary>
     [Id(2)]
     public bool ChecksHead { get; init; }
+
+    /// <summary>Maximum size of the lists, unless the first block's is larger; 0 for <see cref="ListBytesMax"/>.</summary>
+    [Id(3)]
+    public int BytesMax { get; init; }
+
+    /// <summary>The memory to reserve before the request is sent. The data source's grain sets it.</summary>
+    [Id(4)]
+    public int BytesExpected { get; init; }
+
+    /// <inheritdoc/>
+    public override int EffectivePriority => IsUrgent ? RangePriority.Tip : Priority;
 
     /// <inheritdoc/>
     public override ulong Height => Blocks[0].Block.Number;
@@ -117,6 +128,6 @@ public sealed record ReceiptsResponse([property: Id(0)] byte[]?[] Lists);
 [GenerateSerializer, Immutable, Alias("opsync.receipts-denial")]
 public sealed record ReceiptsDenial;
 
-/// <summary>The response for the block alone exceeds <see cref="GetReceiptsRequest.JsonBytesMax"/>.</summary>
+/// <summary>The response for the block alone exceeds a size limit of <see cref="GetReceiptsRequest"/>.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.oversized-receipts")]
 public sealed record OversizedReceipts;

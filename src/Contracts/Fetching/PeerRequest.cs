@@ -26,11 +26,26 @@ public closed record PeerRequest
     [Id(0)]
     public RangeKey? Range { get; init; }
 
-    /// <summary>Timeout for the complete response. The default matches op-node.</summary>
+    /// <summary>Timeout for the complete response, from its admission. The default matches op-node.</summary>
     [Id(1)]
     public TimeSpan TimeLimit { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>True if this requests blocks, in which case it counts against the data source's block rate limit.</summary>
+    /// <summary>The caller whose share of the data source the request uses; null for the one that all others share.</summary>
+    [Id(2)]
+    public string? Caller { get; init; }
+
+    /// <summary>Higher is more urgent; see <see cref="RangePriority"/>.</summary>
+    [Id(3)]
+    public int Priority { get; init; }
+
+    /// <summary>How long the caller has already waited. Of one caller's requests, the oldest is admitted first.</summary>
+    [Id(4)]
+    public TimeSpan Age { get; init; }
+
+    /// <summary>The priority with which it waits for its data source and for memory.</summary>
+    public virtual int EffectivePriority => Priority;
+
+    /// <summary>True if this requests blocks, so that its outcome counts toward the data source's score.</summary>
     public virtual bool IsForBlocks => false;
 
     /// <summary>Height of the first requested item; 0 if not applicable.</summary>
@@ -57,7 +72,7 @@ public closed record PeerRequest
     public virtual ParsedResponse Check(ReadOnlySpan<byte> response, ChainSpec chain) => new(BulkFault.BadCode);
 
     /// <summary>
-    /// True if the outcome must be reported to the data source's grain. For requests that are not rate limited, only outcomes
+    /// True if the outcome must be reported to the data source's grain. For requests that are not for blocks, only outcomes
     /// that prove a fault are reported.
     /// </summary>
     public virtual bool MustReport(FetchOutcome outcome) =>
@@ -86,4 +101,7 @@ public sealed record PeerResponse(
 {
     /// <summary>The cause of a failure of the data source, if its transport knows it.</summary>
     [Id(5)] public SourceError? Error { get; init; }
+
+    /// <summary>The memory that reading a response of receipts took, also if it failed.</summary>
+    [Id(6)] public long Bytes { get; init; }
 }

@@ -28,7 +28,10 @@ public interface IPeerGrain : IGrainWithStringKey
     /// Sends a request to the data source and waits for the verified response. The caller need not know which protocols the data
     /// source supports.
     /// </summary>
-    /// <returns><see cref="FetchOutcome.NotAsked"/> if the data source is unavailable or at its limit.</returns>
+    /// <returns>
+    /// <see cref="FetchOutcome.NotAsked"/> if the data source is unavailable, or at its limit for blocks. Other requests to an
+    /// execution client wait briefly for its limits, and then end as <see cref="FetchOutcome.RateLimited"/>.
+    /// </returns>
     [Alias("ask"), AlwaysInterleave]
     Task<PeerResponse> Send(ulong chainId, PeerRequest request);
 
@@ -216,9 +219,6 @@ public sealed record HashMismatchReport(
 /// <param name="HeaderChains">Chains for which it advertises headers.</param>
 /// <param name="Site">The subnet it is connected from, as a string; null if unknown.</param>
 /// <param name="Order">Its preference relative to other peers.</param>
-/// <param name="Limit">
-/// Observed rate limit in requests per second, if it rejects excess requests immediately; null if it has rejected none.
-/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.link-state")]
 public sealed record LinkState(
     [property: Id(0)] bool Connected,
@@ -229,8 +229,7 @@ public sealed record LinkState(
     [property: Id(5)] bool MayGrantMore = false,
     [property: Id(6)] ulong[]? HeaderChains = null,
     [property: Id(7)] string? Site = null,
-    [property: Id(8)] PeerPreference Order = PeerPreference.Usual,
-    [property: Id(9)] double? Limit = null)
+    [property: Id(8)] PeerPreference Order = PeerPreference.Usual)
 {
     private const string BannedProblem = "banned";
 
@@ -239,6 +238,9 @@ public sealed record LinkState(
 
     /// <summary>The requests that the peer keeps failing, the most important first.</summary>
     [Id(11)] public SourceFailure[] Failures { get; init; } = [];
+
+    /// <summary>True if it serves consecutive blocks in one response, even without headers.</summary>
+    [Id(12)] public bool ServesRuns { get; init; }
 
     /// <summary>True if the connection was closed because the peer is banned or blocked.</summary>
     public bool IsBanned => Problem == BannedProblem;

@@ -35,6 +35,9 @@ public sealed record ChainReport(
     /// <summary>The fleet's nodes that are data sources.</summary>
     [Id(12)] public string[] NodeSourceIds { get; init; } = [];
 
+    /// <summary>The data sources that are unavailable only because of their cooldown for misbehavior.</summary>
+    [Id(13)] public string[]? LastResortIds { get; init; }
+
     /// <summary>Blocks fetched for ranges and streams since the chain's activation, by token name.</summary>
     [Id(30)] public Dictionary<string, long> FetchedBlocks { get; init; } = [];
 

@@ -20,8 +20,8 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
     Task<ReceiptsPage> ReadPart([Immutable] ReceiptsBlockRef[] blocks);
 
     /// <summary>
-    /// Like <see cref="ReadPart"/>, for a stream: the blocks may have any height and trust rank, and their download counts
-    /// against the caller's share.
+    /// Like <see cref="ReadPart"/>, for a stream: the blocks may have any height and trust rank, their download counts
+    /// against the caller's share, and even the first list is returned only if it is within the request's limit.
     /// </summary>
     [Alias("read-for-stream"), ResponseTimeout("00:00:30")]
     Task<ReceiptsPage> ReadForStream(StreamReceiptsRequest request);
@@ -51,13 +51,17 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
 
 /// <summary>A stream's request for receipts.</summary>
 /// <param name="Blocks">In ascending order, at most <see cref="GetReceiptsRequest.BlocksMax"/>.</param>
-/// <param name="Caller">Name of the stream's token. Download slots are shared equally between callers.</param>
+/// <param name="Caller">Name of the stream's token. Callers have equal shares of each data source.</param>
 /// <param name="IsHistory">
 /// False if the stream has caught up with its head. It then does not queue behind the same caller's other streams.
 /// </param>
 [GenerateSerializer, Immutable, Alias("opsync.stream-receipts-request")]
 public sealed record StreamReceiptsRequest(
-    [property: Id(0)] ReceiptsBlockRef[] Blocks, [property: Id(1)] string Caller, [property: Id(2)] bool IsHistory);
+    [property: Id(0)] ReceiptsBlockRef[] Blocks, [property: Id(1)] string Caller, [property: Id(2)] bool IsHistory)
+{
+    /// <summary>The size of the lists that the stream can keep; 0 for the limit of any page.</summary>
+    [Id(3)] public int BytesMax { get; init; }
+}
 
 /// <summary>Result of <see cref="IReceiptReaderGrain.Locate"/>. Both members are null if the transaction is absent.</summary>
 /// <param name="Block">Hash of the block that contains the transaction, or null.</param>

@@ -108,7 +108,8 @@ internal readonly record struct AvailablePeerSurrogate(
     [property: Id(3)] string? Site,
     [property: Id(4)] bool IsOperators,
     [property: Id(5)] long Pardons,
-    [property: Id(7)] PeerPreference Order = PeerPreference.Usual);
+    [property: Id(7)] PeerPreference Order = PeerPreference.Usual,
+    [property: Id(8)] bool ServesRuns = false);
 
 [RegisterConverter]
 internal sealed class AvailablePeerConverter : IConverter<AvailablePeer, AvailablePeerSurrogate>
@@ -119,11 +120,12 @@ internal sealed class AvailablePeerConverter : IConverter<AvailablePeer, Availab
         new PeerOrigin(surrogate.Site, surrogate.IsOperators),
         surrogate.Pardons,
         surrogate.Headers,
-        surrogate.Order);
+        surrogate.Order,
+        surrogate.ServesRuns);
 
     public AvailablePeerSurrogate ConvertToSurrogate(in AvailablePeer value) => new(
         value.Peer.Value, value.InFlightMax, value.Headers, value.Origin.Site, value.Origin.IsOperatorConfigured, value.Pardons,
-        value.Order);
+        value.Order, value.ServesRuns);
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.fetch-item")]

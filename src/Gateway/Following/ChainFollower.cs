@@ -31,7 +31,8 @@ internal sealed class ChainFollower
     private readonly TimeProvider _time;
     private readonly RecentBlocks _recent = new();
     private readonly SharedCalls<(long Sequence, ulong First, BlockId Descendant, bool HasHeaders), ServedBlock[]> _reads;
-    private readonly SharedCalls<ReceiptsBlockRef, ReceiptsPage> _receipts = new(static _ => Task.CompletedTask);
+    private readonly SharedCalls<(ReceiptsBlockRef Block, int BytesMax), ReceiptsPage> _receipts =
+        new(static _ => Task.CompletedTask);
     private readonly SharedCalls<long, ChainReport> _reports;
     private long _keptBytes;
 
@@ -66,7 +67,9 @@ internal sealed class ChainFollower
     /// <summary>Reads receipts for a stream. The streams that have caught up share the call for a new block.</summary>
     public Task<ReceiptsPage> ReadReceiptsAsync(StreamReceiptsRequest request)
     {
-        return request is { IsHistory: false, Blocks: [var only] } ? _receipts.JoinAsync(only, CallAsync) : CallAsync();
+        return request is { IsHistory: false, Blocks: [var only] }
+            ? _receipts.JoinAsync((only, request.BytesMax), CallAsync)
+            : CallAsync();
 
         Task<ReceiptsPage> CallAsync() => _grains.GetReceipts(_chainId).ReadForStream(request);
     }

@@ -1,6 +1,5 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
-using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;

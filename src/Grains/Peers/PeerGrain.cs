@@ -89,9 +89,9 @@ internal sealed class PeerGrain(
         // Deleting a peer's state resets its epoch, and the silo would ignore an epoch below one that it has seen.
         Document.Epoch = Math.Max(Document.Epoch, links.GetEpoch(Key));
         _publisher = new PeerStatusPublisher(GrainFactory, time);
-        _dispatcher = new PeerDispatcher(Key, links, sender, Epoch);
         _options = CurrentOptions;
         _core = new PeerSupervisor(_options with { Configured = IsStatic }, Document.Policy, Now, time.GetUtcNow());
+        _dispatcher = new PeerDispatcher(Key, links, sender, Epoch, _core, () => _link, () => Now);
         StartTimer();
         List<(ulong, string)> rules = [];
         foreach (ulong chain in Document.Chains.Union(stores.ChainIds))
@@ -148,7 +148,7 @@ internal sealed class PeerGrain(
         // A gap of the fleet delays the move instead, because this peer may be its only source.
         if (IsMoving && !PeerDispatcher.RequesterOf(fetch).IsFleet) return Moving;
         return await ConfirmEpochAsync()
-            ? _dispatcher.Fetch(fetch, _link, _core.Policy, Now) with { Silo = silo.SiloName }
+            ? _dispatcher.Fetch(fetch) with { Silo = silo.SiloName }
             : PeerDispatcher.NotConnected;
     }
 
@@ -159,7 +159,7 @@ internal sealed class PeerGrain(
         _openSends++;
         try
         {
-            return await _dispatcher.SendAsync(chainId, request, _link, _core.Policy, Now);
+            return await _dispatcher.SendAsync(chainId, request);
         }
         finally
         {
@@ -174,6 +174,7 @@ internal sealed class PeerGrain(
         _lastBatch = (batch.Sender, batch.Sequence);
 
         await StepAsync(new PeerEvent.Completed(Array.ConvertAll(batch.Items, ToResult)));
+        _dispatcher.Continue();
         await MoveIfDrainedAsync();
     }
 
@@ -214,10 +215,9 @@ internal sealed class PeerGrain(
         // the same change.
         if (epoch != Epoch.Value) return Epoch.Value;
         bool sameHeaders = (_link.HeaderChains ?? []).AsSpan().SequenceEqual(link.HeaderChains ?? []);
-        bool sameProblem = link.Problem == _link.Problem && link.Limit == _link.Limit
-            && link.Failures.SequenceEqual(_link.Failures);
+        bool sameProblem = link.Problem == _link.Problem && link.Failures.SequenceEqual(_link.Failures);
         _link = _core.IsBanned ? link.AsBanned() : link;
-        PeerCapabilities capabilities = new(link.MayGrantMore, ServesRuns: link.HeaderChains is [_, ..], link.Limit);
+        PeerCapabilities capabilities = new(link.MayGrantMore, ServesRuns: link.HeaderChains is [_, ..]);
         await StepAsync(new PeerEvent.LinkChanged(capabilities, IsDescriptionChanged: !sameHeaders || !sameProblem));
         return Epoch.Value;
     }

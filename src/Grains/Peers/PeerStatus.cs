@@ -17,7 +17,7 @@ internal sealed record PeerStatus(LinkState Link, PeerSnapshot Snapshot, ulong[]
 
     /// <summary>Describes the rate limit of an endpoint that is still in use; empty if there is none.</summary>
     private string Limits =>
-        Link.Limit is { } limit ? string.Create(CultureInfo.InvariantCulture, $"limited to {limit:0} calls a second") : "";
+        Snapshot.Limit is { } limit ? string.Create(CultureInfo.InvariantCulture, $"limited to {limit:0} calls a second") : "";
 
     /// <summary>
     /// Describes why the peer is unusable or throttled for a chain, and what happens next. Empty if there is no problem.

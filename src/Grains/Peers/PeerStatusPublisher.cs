@@ -25,7 +25,7 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider tim
     private ulong[]? _usableLastSent;
     private ulong[] _gossipOnlyLastSent = [];
     private bool _isLastResortLastSent;
-    private int _inFlightMaxLastSent;
+    private (int InFlightMax, bool HasLimit) _limitsLastSent;
 
     /// <summary>True if the status should be resent even if it is unchanged.</summary>
     public bool IsDue => time.GetElapsedTime(_sentAt) >= Interval;
@@ -42,8 +42,9 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider tim
         ulong[] usableFor = isUsable ? [.. document.Chains.Where(chain => PeerStatus.Serves(link, chain))] : [];
         bool isSame = _usableLastSent?.SequenceEqual(usableFor) == true && gossipOnly.SequenceEqual(_gossipOnlyLastSent);
         bool isLastResort = link.Connected && snapshot is { BannedUntil: null, Offense.Length: > 0 };
-        if (isSame && isLastResort == _isLastResortLastSent && inFlightMax == _inFlightMaxLastSent && !force) return;
-        _inFlightMaxLastSent = inFlightMax;
+        (int, bool) limits = (inFlightMax, snapshot.Limit is not null);
+        if (isSame && isLastResort == _isLastResortLastSent && limits == _limitsLastSent && !force) return;
+        _limitsLastSent = limits;
         _isLastResortLastSent = isLastResort;
         _gossipOnlyLastSent = gossipOnly;
         _usableLastSent = usableFor;
@@ -69,6 +70,7 @@ internal sealed class PeerStatusPublisher(IGrainFactory grains, TimeProvider tim
                     Failure = status.FindFailure(chain),
                     IsGossipOnly = gossipOnly.Contains(chain),
                     IsLastResort = isLastResort && PeerStatus.Serves(link, chain),
+                    ServesRuns = link.ServesRuns,
                 });
         }
     }

@@ -251,6 +251,7 @@ internal sealed class ChainGrain(
     {
         SiloPeerIds = [.. Document.Silos],
         AvailablePeers = _peers.Available,
+        LastResortIds = [.. _peers.LastResort],
         PeerProblems = [.. _peers.Problems],
         Ranges = [.. _core.State.Ranges.Select(ChainMessages.ToReport)],
         FailedRanges = [.. _core.State.Failures.Select(ChainMessages.ToFailedReport)],

@@ -61,10 +61,15 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
             .OrderBy(static o => o.Peer)
     ];
 
-    /// <summary>Returns the peers that a range may use, which for an urgent one include those of last resort.</summary>
-    public AvailablePeer[] AvailableTo(int priority) => PeerRequester.MayUseLastResort(priority)
-        ? [.. Available.Concat(_lastResort.Values).OrderBy(static o => o.Peer)]
-        : Available;
+    /// <summary>The peers that are unusable only because of their cooldown for misbehavior.</summary>
+    public IEnumerable<string> LastResort => _lastResort.Keys.Order(StringComparer.Ordinal);
+
+    /// <summary>Returns the peers that a range may use, including its last resorts.</summary>
+    public AvailablePeer[] AvailableTo(int priority) =>
+    [
+        .. Available.Concat(_lastResort.Values.Where(p => PeerRequester.MayUseLastResort(priority, p.Peer.IsRpc)))
+            .OrderBy(static o => o.Peer),
+    ];
 
     /// <summary>Known peers that are not banned, but cannot take requests.</summary>
     public IEnumerable<string> Unavailable =>
@@ -93,7 +98,7 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
         bool isContextChanged = _unconfirmed.Remove(update.PeerId);
         AvailablePeer available = new(
             new PeerKey(update.PeerId), update.InFlightMax, new PeerOrigin(update.Site, update.IsOperators), update.Pardons,
-            update.Headers, update.Order);
+            update.Headers, update.Order, update.ServesRuns);
         isContextChanged |= Set(_usable, available, update.Usable);
 
         // Requests for headers still wait for the end of the cooldown.

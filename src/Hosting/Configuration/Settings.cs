@@ -241,7 +241,7 @@ internal static class Settings
         "fetch.fromNodes", true, "Fetch missing blocks and receipts from the nodes' own execution clients") with
     { IsLive = true };
     public static readonly Setting<double?> FetchEndpointRate = Number(
-        "fetch.endpointRate", "Calls per second to one endpoint; a block is one call") with
+        "fetch.endpointRate", "Calls per second to one endpoint; a block is one call, and its receipts another") with
     {
         DefaultText = "adaptive",
         IsLive = true,

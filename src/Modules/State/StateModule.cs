@@ -15,5 +15,6 @@ public static class StateModule
     {
         silo.Services.AddSingleton(new ReceiptCache(ReceiptBytes));
         silo.Services.AddSingleton<ReceiptProvider>();
+        silo.Services.AddSingleton<ReceiptDownloader>();
     }
 }

@@ -20,15 +20,14 @@ internal sealed class EndpointLink : SourceLink
     private static readonly TimeSpan CooldownMin = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The same while its requests are backed off. It exceeds the rate controller's own backoff, so that the status of an
-    /// endpoint whose quota is used up does not flap with every probe.
+    /// The same while its requests are backed off. It is longer, so that the status of an endpoint whose quota is used up does
+    /// not flap with every probe.
     /// </summary>
     private static readonly TimeSpan FailingCooldownMin = TimeSpan.FromSeconds(15);
 
     private readonly BlockEndpoint _endpoint;
     private readonly IOptionsMonitor<ChainSpec> _spec;
     private readonly RpcSyncClient _client;
-    private readonly RpcSyncClient _readers;
     private string _problem = "not checked yet";
     private SourceError? _error;   // the cause of the problem
     private SourceError? _rateLimit;   // the latest rate limit response
@@ -37,29 +36,27 @@ internal sealed class EndpointLink : SourceLink
     private string? _loggedProblem;   // the status last logged
     private volatile bool _isReady;
 
-    /// <param name="readers">Client for requests on behalf of API callers, with a separate rate limit.</param>
-    public EndpointLink(
-        BlockEndpoint endpoint, IOptionsMonitor<ChainSpec> spec, RpcSyncClient client, RpcSyncClient readers, LinkContext context)
+    public EndpointLink(BlockEndpoint endpoint, IOptionsMonitor<ChainSpec> spec, RpcSyncClient client, LinkContext context)
         : base(endpoint.Key, context)
     {
         _endpoint = endpoint;
         _spec = spec;
         _client = client;
-        _readers = readers;
-        client.LimitChanged = NotifyChanged;
-        readers.ProofCompleted = OnProofResult;
+        client.ProofCompleted = OnProofResult;
     }
 
     public override bool RespondsInOneBatch => true;
 
     protected override TimeSpan RetryMax => TimeSpan.FromSeconds(20);
 
+    public override CallMeter Meter => _client.Meter;
+
+    /// <remarks>It offers no headers, because a header would cost a second call for each block.</remarks>
     protected override LinkState State => new(
-        _isReady, _isReady ? "" : _problem, Identified: true, [ChainId], _agent, MayGrantMore: true,
-        _endpoint.Order == PeerPreference.Last || _client.Limit is not null ? [] : [ChainId], Order: _endpoint.Order,
-        Limit: _client.Limit)
+        _isReady, _isReady ? "" : _problem, Identified: true, [ChainId], _agent, MayGrantMore: true, Order: _endpoint.Order)
     {
         Error = _isReady ? null : _error,
+        ServesRuns = true,
     };
 
     private bool IsInLongCooldown => _client.Cooldown > (Failures.Current is [] ? CooldownMin : FailingCooldownMin);
@@ -88,8 +85,7 @@ internal sealed class EndpointLink : SourceLink
 
     public override Task<PeerResponse> QueryAsync(
         ChainSpec chain, PeerRequest request, ReadReservation reservation, CancellationToken cancellationToken) =>
-        (request is GetReceiptsRequest or GetTransactionBlockRequest or GetProofRequest ? _readers : _client).QueryAsync(
-            request, reservation, cancellationToken);
+        _client.QueryAsync(request, reservation, cancellationToken);
 
     /// <summary>Logs a proof error only when it changes, because callers may request a thousand proofs per second.</summary>
     private void OnProofResult(CallProblem? problem)

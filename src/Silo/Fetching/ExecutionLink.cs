@@ -144,8 +144,7 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
         }
 
         ReadOnlyMemory<byte>[] lists = [.. Enumerable.Range(0, items.Count).Select(i => items[i])];
-        long missing = lists.Sum(static l => (long)l.Length) - reservation.Lease.Count;
-        if (missing > 0) await reservation.ExtendAsync((int)missing, cancellationToken).ConfigureAwait(false);
+        await reservation.ExtendAsync(lists.Sum(static l => l.Length), cancellationToken).ConfigureAwait(false);
         return request.WithDenial(FetchOutcomes.From(request.Check(lists)), head);
     }
 

@@ -87,7 +87,7 @@ internal static class FetchOutcomes
         RetryAfter: retryAfter, Problem: ForCallers(error.Text));
 
     /// <summary>An op-node takes these phrases in a JSON-RPC error to mean that this chain has no such block.</summary>
-    private static string ForCallers(string text) => text
+    public static string ForCallers(string text) => text
         .Replace("not found", "not-found", StringComparison.OrdinalIgnoreCase)
         .Replace("unknown block", "unknown-block", StringComparison.OrdinalIgnoreCase);
 

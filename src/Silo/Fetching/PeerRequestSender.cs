@@ -41,14 +41,16 @@ internal sealed class PeerRequestSender(
     public async Task<PeerResponse> QueryAsync(IFetchSource source, ulong chainId, PeerRequest request)
     {
         if (FindBackoff(source.Failures, chainId, request) is { } skipped) return skipped;
-        ReadReservation reservation = new(budget, urgent: false, priority: 0, options.Value, time);
+        GetReceiptsRequest? receipts = request as GetReceiptsRequest;
+        ReadReservation reservation = new(budget, urgent: false, request.EffectivePriority, options.Value, time);
         using Deadline deadline = new(
             request.TimeLimit, time, request.Range is { } range ? source.TokenOf(range) : CancellationToken.None);
         long started = time.GetTimestamp();
         PeerResponse response = new(FetchOutcome.OurFault);
         try
         {
-            await reservation.ExtendAsync(request.SizeExpected, deadline.Token).ConfigureAwait(false);
+            await reservation.BeginAsync(request.SizeExpected, receipts?.BytesExpected ?? 0, deadline.Token)
+                .ConfigureAwait(false);
             response = await source.QueryAsync(chains.Get(chainId).Spec, request, reservation, deadline.Token)
                 .ConfigureAwait(false);
         }
@@ -67,13 +69,14 @@ internal sealed class PeerRequestSender(
 
         if (response.Outcome == FetchOutcome.OurFault)
         {
-            response = deadline.HasPassed && !reservation.GaveUp
+            // The source is not to blame if waiting for memory has taken much of its time.
+            response = deadline.HasPassed && !reservation.GaveUp && reservation.Waited < request.TimeLimit / 4
                 ? new PeerResponse(FetchOutcome.Timeout, Problem: "the request timed out")
                 : new PeerResponse(FetchOutcome.OurFault, Problem: "reading the response failed");
         }
 
-        response = response with { Elapsed = time.GetElapsedTime(started) - reservation.Waited };
-        if (request is GetReceiptsRequest) RecordReceipts(source.Failures, chainId, request.Height, response);
+        response = response with { Elapsed = time.GetElapsedTime(started) - reservation.Waited, Bytes = reservation.Used };
+        if (receipts is not null) RecordReceipts(source.Failures, chainId, request.Height, response);
         if (request.MustReport(response.Outcome)) reports.ReportEnded(source.Key, chainId, request, response);
         return response;
     }

@@ -16,6 +16,7 @@ internal sealed class ReadReservation(
 {
     private long _waitedTicks;
     private long _waitingSince;
+    private int _ahead;   // reserved, and not used yet
 
     /// <summary>Total time spent waiting for the budget, including the current wait. Safe to read from any thread.</summary>
     public TimeSpan Waited
@@ -38,7 +39,27 @@ internal sealed class ReadReservation(
     /// <summary>True if a wait for the budget failed. This is a local fault, not the peer's.</summary>
     public bool GaveUp { get; private set; }
 
-    public async ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken)
+    /// <summary>The bytes that the response has needed, including those of a wait that failed.</summary>
+    public long Used { get; private set; }
+
+    /// <summary>Reserves the memory for a request before it is sent.</summary>
+    /// <param name="fixedBytes">What reading any response takes.</param>
+    /// <param name="estimate">What <see cref="ExtendAsync"/> will probably ask for. It uses this up first.</param>
+    public async ValueTask BeginAsync(int fixedBytes, int estimate, CancellationToken cancellationToken)
+    {
+        await TakeAsync(fixedBytes + estimate, cancellationToken).ConfigureAwait(false);
+        _ahead = estimate;
+    }
+
+    public ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken)
+    {
+        Used += moreBytes;
+        int covered = Math.Min(moreBytes, _ahead);
+        _ahead -= covered;
+        return covered > 0 && covered == moreBytes ? ValueTask.CompletedTask : TakeAsync(moreBytes - covered, cancellationToken);
+    }
+
+    private async ValueTask TakeAsync(int moreBytes, CancellationToken cancellationToken)
     {
         if (Lease.TryGrow(moreBytes)) return;
         using Deadline deadline = new(Lease.Count == 0 ? options.RoomWaitMax : options.GrowWaitMax, time, cancellationToken);

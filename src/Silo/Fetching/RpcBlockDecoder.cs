@@ -19,12 +19,6 @@ internal sealed class RpcBlockDecoder(RpcSyncClient client, ChainSpec chain, IEn
     /// <summary>The fallback, which op-geth and op-reth also serve on their Engine port.</summary>
     private const string BlockMethod = RpcRawBlocks.Method;
 
-    /// <summary>
-    /// Maximum wait for the rate limit. It is longer than for block requests, which would otherwise consume the whole rate for
-    /// blocks that are then discarded.
-    /// </summary>
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(2);
-
     private readonly RawTransactionSet _raw = new();
     private bool _hasFetched;
     private CallProblem? _rateLimit;
@@ -87,7 +81,7 @@ internal sealed class RpcBlockDecoder(RpcSyncClient client, ChainSpec chain, IEn
             string[] batch =
                 [.. calls.Skip(next).Take(client.BatchMax).Select((c, i) => RpcSyncClient.Call(i, method, c.Parameters))];
             (RpcBlocks responses, int count) =
-                await client.SendSomeAsync(batch, WaitMax, null, budget, cancellationToken).ConfigureAwait(false);
+                await client.SendSomeAsync(batch, null, budget, cancellationToken).ConfigureAwait(false);
             using RpcBlocks disposed = responses;
             for (int i = 0; i < count; i++)
             {

@@ -14,11 +14,11 @@ internal sealed class RpcEndpointTransport(
     public SourceLink? Link(PeerKey source, LinkContext context)
     {
         if (Find(source) is not var (endpoint, chain)) return null;
-        return new EndpointLink(
-            endpoint, chain.LiveSpec, CreateClient(limits.CurrentValue), CreateClient(limits.CurrentValue.OfReaders), context);
-
-        RpcSyncClient CreateClient(RpcEndpointLimits own) =>
-            new(rpc, endpoint, chain.LiveSpec, own, time) { RequestsGzip = endpoint.PrefersGzip };
+        RpcSyncClient client = new(rpc, endpoint, chain.LiveSpec, limits.CurrentValue, time)
+        {
+            RequestsGzip = endpoint.PrefersGzip,
+        };
+        return new EndpointLink(endpoint, chain.LiveSpec, client, context);
     }
 
     private (BlockEndpoint Endpoint, ServedChain Chain)? Find(PeerKey source)

@@ -26,12 +26,6 @@ internal static class RpcReceipts
 {
     private const string RawMethodName = "debug_getRawReceipts";
 
-    /// <summary>
-    /// Maximum wait of an urgent request for the rate limit. Other requests reserve at most <see cref="RpcSyncClient.WaitMax"/>
-    /// ahead, so an urgent one is sent right after them.
-    /// </summary>
-    private static readonly TimeSpan UrgentWaitMax = TimeSpan.FromSeconds(2);
-
     private static readonly ReadOnlyMemory<byte> EmptyList = ReceiptList.Write([]);
 
     /// <summary>The response for a block whose receipts exceed OpSync's own limit.</summary>
@@ -43,10 +37,8 @@ internal static class RpcReceipts
     {
         if (!request.ChecksHead)
             return await FetchRawOrJsonAsync(client, request, budget, cancellationToken).ConfigureAwait(false);
-        (RpcBlocks responses, _) = await client.SendSomeAsync(
-            [RpcSyncClient.Call(0, "eth_blockNumber", "")], WaitMaxOf(request), null, budget, cancellationToken)
-            .ConfigureAwait(false);
-        using RpcBlocks disposed = responses;
+        string call = RpcSyncClient.Call(0, "eth_blockNumber", "");
+        using RpcBlocks responses = await client.SendAsync([call], budget, cancellationToken).ConfigureAwait(false);
         JsonElement result = default;
         if ((responses.Problem ?? responses.Read(0, out result)) is { } problem) return ToFailure(problem);
         if (result.Number() is not { } head) return ToFailure(new CallProblem("the eth_blockNumber response is invalid"));
@@ -149,7 +141,7 @@ internal static class RpcReceipts
         ];
         using ReceiptResponseReader reader = new();
         (RpcBlocks responses, int count) = await client.SendSomeAsync(
-            calls, WaitMaxOf(request), reader.ReadAsync, budget, cancellationToken).ConfigureAwait(false);
+            calls, reader.ReadAsync, budget, cancellationToken).ConfigureAwait(false);
         using RpcBlocks disposed = responses;
         if (count == 1 && ReferenceEquals(responses.Problem, JsonRpcClient.TooLarge)) return Oversized;
         CallProblem? problem = reader.GetList(responses, 0, out _);
@@ -177,8 +169,6 @@ internal static class RpcReceipts
 
         return FetchOutcomes.From(request.Check(lists));
     }
-
-    private static TimeSpan WaitMaxOf(GetReceiptsRequest request) => request.IsUrgent ? UrgentWaitMax : RpcSyncClient.WaitMax;
 
     private static PeerResponse ToFailure(CallProblem problem) => FetchOutcomes.ToResponse(problem);
 }

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.Extensions.Options;
-using OpSync.Codec.Bulk;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
@@ -15,14 +14,13 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>
-/// Requests blocks and headers from one RPC endpoint in batches, and converts them to the format that peers send.
-/// </summary>
+/// <summary>Sends calls to one RPC endpoint in batches, and converts the results to the format that peers send.</summary>
 /// <remarks>
+/// It limits no rate: the endpoint's grain admits the calls, and learns from the <see cref="Meter"/>.
 /// <code>
-/// heights ──► rate control ──► eth_getBlockByNumber, in batches ──► blocks, re-encoded ──► verified like those of a peer
-///                 ▲                          │
-///                 └── slower, smaller batches ◄── "too many requests", "batch too large", timeout
+/// admitted calls ──► batch ──► results, re-encoded ──► verified like those of a peer
+///                     ▲  └──► meter: calls sent, calls rejected
+///                     └────── smaller batches ◄── "batch too large"
 /// </code>
 /// </remarks>
 internal sealed class RpcSyncClient(
@@ -31,26 +29,11 @@ internal sealed class RpcSyncClient(
     /// <summary>Maximum response size. The largest block is 20 MiB as JSON, and its receipts can be larger.</summary>
     private const int ResponseBytesMax = GetReceiptsRequest.JsonBytesMax;
 
-    /// <summary>
-    /// Maximum wait for the token bucket. A request that would wait longer fails as rate-limited, so that the caller tries
-    /// another source.
-    /// </summary>
-    public static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>Minimum relative change of the rate limit that is reported.</summary>
-    private const double LimitChangeMin = 0.1;
-
-    /// <summary>
-    /// A batch that is canceled after this time counts as timed out. Earlier cancellations are usually hedging.
-    /// </summary>
-    private static readonly TimeSpan SlowBatch = TimeSpan.FromSeconds(3);
-
     /// <summary>Time after which the best receipt method is tried again, since a URL may lead to several backends.</summary>
     private static readonly TimeSpan DowngradeDuration = TimeSpan.FromMinutes(1);
 
-    private readonly EndpointRateController _rate = new(limits, TimeSpan.Zero);   // locked on itself
     private readonly long _start = time.GetTimestamp();
-    private double? _reportedLimit;
+    private long _cooldownEndTicks;
     private long _downgradedAt;
 
     /// <summary>The limits that a response may change.</summary>
@@ -61,34 +44,13 @@ internal sealed class RpcSyncClient(
         All,
     }
 
-    /// <summary>The current estimate of the largest batch that the endpoint accepts.</summary>
-    public int BatchMax
-    {
-        get
-        {
-            lock (_rate) return _rate.CallsMax;
-        }
-    }
+    public CallMeter Meter { get; } = new(limits.Rate);
 
-    /// <summary>
-    /// The endpoint's rate limit in calls per second; null if it has never throttled a call and no limit is configured.
-    /// </summary>
-    public double? Limit
-    {
-        get
-        {
-            lock (_rate) return _rate.Limit;
-        }
-    }
+    /// <inheritdoc cref="CallMeter.BatchMax"/>
+    public int BatchMax => Meter.BatchMax;
 
-    /// <summary>Returns the remaining backoff.</summary>
-    public TimeSpan Cooldown
-    {
-        get
-        {
-            lock (_rate) return _rate.BackoffLeft(Now);
-        }
-    }
+    /// <summary>The rest of the delay that the endpoint has requested with Retry-After. Until then, calls fail unsent.</summary>
+    public TimeSpan Cooldown => TimeSpan.FromTicks(Math.Max(0, Volatile.Read(ref _cooldownEndTicks) - Now.Ticks));
 
     /// <summary>The method used to request receipts. Advances to the next one if the endpoint does not support it.</summary>
     public ReceiptFetchMethod ReceiptMethod
@@ -105,7 +67,7 @@ internal sealed class RpcSyncClient(
     public ChainSpec Chain => spec.CurrentValue;
 
     /// <summary>True if a rate limit is configured or has been learned.</summary>
-    public bool HasQuota => Limit is not null;
+    public bool HasQuota => Meter.Limit is not null;
 
     public RawMethod RawBlocks => LazyInitializer.EnsureInitialized(ref field, () => new RawMethod(() => HasQuota, time));
 
@@ -115,9 +77,6 @@ internal sealed class RpcSyncClient(
 
     /// <summary>True to request compressed responses, except for the calls of <see cref="CallAsync"/>.</summary>
     public bool RequestsGzip { get; init; }
-
-    /// <summary>Called when <see cref="Limit"/> changes significantly.</summary>
-    public Action? LimitChanged { get; set; }
 
     /// <summary>Called with the error of each proof request, or null on success.</summary>
     public Action<CallProblem?>? ProofCompleted { get; set; }
@@ -160,13 +119,12 @@ internal sealed class RpcSyncClient(
     public Task<PeerResponse> QueryAsync(PeerRequest request, IReadBudget budget, CancellationToken cancellationToken) =>
         request switch
         {
-            GetHeadersRequest headers => GetHeadersAsync(headers, budget, cancellationToken),
             GetAncestorsRequest ancestors => GetAncestorsAsync(ancestors, budget, cancellationToken),
             GetStateItemsRequest state => GetStateAsync(state, budget, cancellationToken),
             GetProofRequest proof => GetProofAsync(proof.Query, budget, cancellationToken),
             GetReceiptsRequest receipts => RpcReceipts.FetchAsync(this, receipts, budget, cancellationToken),
             GetTransactionBlockRequest transaction => RpcReceipts.FindAsync(this, transaction, budget, cancellationToken),
-            GetBlockRequest or GetHighestBlockRequest or GetSignedBlockRequest =>
+            GetHeadersRequest or GetBlockRequest or GetHighestBlockRequest or GetSignedBlockRequest =>
                 Task.FromResult(new PeerResponse(FetchOutcome.Unsupported)),
         };
 
@@ -215,40 +173,6 @@ internal sealed class RpcSyncClient(
             : new PeerResponse(FetchOutcome.Failed);
     }
 
-    /// <summary>Requests headers in descending order and converts them to the format that an OpSync peer sends.</summary>
-    private async Task<PeerResponse> GetHeadersAsync(
-        GetHeadersRequest request, IReadBudget budget, CancellationToken cancellationToken)
-    {
-        // A header costs as much quota as its block, so a rate-limited endpoint is used for blocks only.
-        if (Limit is not null) return new PeerResponse(FetchOutcome.Unsupported);
-        int count = (int)Math.Min((ulong)Math.Min(request.Count, BatchMax), request.Number + 1);
-        using RpcBlocks blocks = await GetAsync(
-            request.Number - (ulong)(count - 1), count, isFull: false, budget, cancellationToken).ConfigureAwait(false);
-        if (blocks.Problem is { } problem) return new PeerResponse(FetchOutcomes.From(problem.Fault));
-        ChainSpec chain = spec.CurrentValue;
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(HeadersWriter.SizeMax(count));
-        try
-        {
-            HeadersWriter writer = new(buffer);
-            int sent = 0;
-            for (; sent < count; sent++)
-            {
-                CallProblem? fault = blocks.Read(count - 1 - sent, out JsonElement block);
-                int length = fault is null ? BlockHeaderJson.Read(block, chain, writer.Next) : 0;
-                if (length == 0 && sent == 0) return new PeerResponse(FetchOutcomes.From(fault?.Fault ?? CallFault.Failed));
-                if (length == 0) break;
-                writer.Commit(length);
-            }
-
-            writer.End(sent == request.Count ? BulkEnd.Complete : BulkEnd.Capped, default);
-            return FetchOutcomes.From(request.Check(buffer.AsSpan(0, writer.Written), chain), isOwnForm: false);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
-    }
-
     /// <summary>
     /// Requests trie nodes and code with <c>debug_dbGet</c>, which reads the client's raw database. Nodes are keyed by hash
     /// unless the client uses path-based storage. Code is keyed by its hash, prefixed with the letter c.
@@ -258,7 +182,7 @@ internal sealed class RpcSyncClient(
     {
         string[] calls = [.. request.Items.Take(BatchMax).Select(static (item, i) =>
             Call(i, "debug_dbGet", item.IsCode ? $"\"0x63{item.Hash.ToString()[2..]}\"" : $"\"{item.Hash}\""))];
-        (RpcBlocks responses, int count) = await SendSomeAsync(calls, budget, cancellationToken).ConfigureAwait(false);
+        (RpcBlocks responses, int count) = await SendSomeAsync(calls, null, budget, cancellationToken).ConfigureAwait(false);
         using RpcBlocks disposed = responses;
         if (responses.Problem is { } batchProblem)
             return new PeerResponse(FetchOutcomes.FromOptionalMethod(batchProblem.Fault), RetryAfter: batchProblem.RetryAfter);
@@ -362,69 +286,72 @@ internal sealed class RpcSyncClient(
         return Convert.FromHexString(text.AsSpan(2), bytes, out _, out _) == OperationStatus.Done ? bytes : null;
     }
 
-    private TimeSpan Now => time.GetElapsedTime(_start);
+    /// <summary>The monotonic time since this client was created.</summary>
+    public TimeSpan Now => time.GetElapsedTime(_start);
 
     /// <summary>
     /// Sends as many of the calls as fit in one batch. Retries with a smaller batch if the endpoint rejects the size.
     /// </summary>
     /// <param name="calls">Serialized calls, with IDs starting at 0.</param>
-    /// <returns>The responses and the number of calls sent.</returns>
-    public Task<(RpcBlocks Blocks, int Count)> SendSomeAsync(
-        IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken) =>
-        SendSomeAsync(calls, WaitMax, null, budget, cancellationToken);
-
-    /// <summary>Sends as many of the calls as fit in one batch, with a custom maximum wait for the token bucket.</summary>
     /// <param name="reader">Reads the response; null to keep all of it.</param>
+    /// <returns>The responses and the number of calls sent.</returns>
     public async Task<(RpcBlocks Blocks, int Count)> SendSomeAsync(
-        IReadOnlyList<string> calls, TimeSpan waitMax, ResponseReader? reader, IReadBudget budget,
-        CancellationToken cancellationToken)
+        IReadOnlyList<string> calls, ResponseReader? reader, IReadBudget budget, CancellationToken cancellationToken)
     {
-        while (true)
+        int first = Math.Min(calls.Count, BatchMax);
+        for (int count = first; ; count /= 2)
         {
-            int count = Math.Min(calls.Count, BatchMax);
-            string body = ToBody([.. calls.Take(count)]);
-            RpcBlocks responses = await SendAsync(body, count, waitMax, reader, Feedback.All, budget, cancellationToken)
+            RpcBlocks responses = await SendOnceAsync([.. calls.Take(count)], reader, budget, cancellationToken)
                 .ConfigureAwait(false);
-            if (responses.Problem is null || BatchMax >= count) return (responses, count);
+
+            // The cause may be one large result or an outage, so the limit for all batches is only halved, and only on evidence.
+            bool fits = responses.Problem is null && responses.Read(0, out _) is not { Fault: CallFault.TooMany };
+            if (fits && count < first) Meter.OnTooLarge(first);
+            if (!MayBeTooLarge(responses, count)) return (responses, count);
             responses.Dispose();
         }
+    }
+
+    /// <summary>Waits until further calls of a request may be sent: see <see cref="CallMeter.ScheduleExtra"/>.</summary>
+    /// <param name="deadline">The latest value of <see cref="Now"/> up to which it waits.</param>
+    /// <returns>Null if they may be sent.</returns>
+    public async Task<CallProblem?> PaceExtraAsync(int calls, TimeSpan deadline, CancellationToken cancellationToken)
+    {
+        TimeSpan left = deadline > Now ? deadline - Now : TimeSpan.Zero;
+        TimeSpan delay = Meter.ScheduleExtra(calls, left, Now);
+        if (delay > left) return Spare(delay);
+        await Task.Delay(delay, time, cancellationToken).ConfigureAwait(false);
+        return null;
     }
 
     /// <summary>Sends exactly these calls. A failure does not lower <see cref="BatchMax"/>: the caller handles it.</summary>
     /// <param name="reader">Reads the response; null to keep all of it.</param>
     public Task<RpcBlocks> SendOnceAsync(
         IReadOnlyList<string> calls, ResponseReader? reader, IReadBudget budget, CancellationToken cancellationToken) =>
-        SendAsync(ToBody(calls), calls.Count, WaitMax, reader, Feedback.RateLimit, budget, cancellationToken);
+        SendAsync(ToBody(calls), calls.Count, reader, Feedback.RateLimit, budget, cancellationToken);
 
     /// <summary>Sends one call of an optional method. A proxy may limit that method alone, so nothing is learned.</summary>
     /// <param name="reader">Reads the response; null to keep all of it.</param>
     public Task<RpcBlocks> SendProbeAsync(
         string call, ResponseReader? reader, IReadBudget budget, CancellationToken cancellationToken) =>
-        SendAsync(call, 1, WaitMax, reader, Feedback.None, budget, cancellationToken);
+        SendAsync(call, 1, reader, Feedback.None, budget, cancellationToken);
 
     /// <summary>Sends serialized calls, with IDs starting at 0.</summary>
     public Task<RpcBlocks> SendAsync(IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken) =>
         SendAsync(ToBody(calls), calls.Count, budget, cancellationToken);
 
     private Task<RpcBlocks> SendAsync(string body, int count, IReadBudget budget, CancellationToken cancellationToken) =>
-        SendAsync(body, count, WaitMax, null, Feedback.All, budget, cancellationToken);
+        SendAsync(body, count, null, Feedback.All, budget, cancellationToken);
 
     private async Task<RpcBlocks> SendAsync(
-        string body, int count, TimeSpan waitMax, ResponseReader? reader, Feedback feedback, IReadBudget budget,
+        string body, int count, ResponseReader? reader, Feedback feedback, IReadBudget budget,
         CancellationToken cancellationToken)
     {
-        bool isGranted;
-        TimeSpan wait;
-        lock (_rate) isGranted = _rate.TryReserve(count, waitMax, Now, out wait);
-        if (!isGranted)
-        {
-            return new RpcBlocks(
-                new CallProblem("the endpoint's rate limit is reached", Fault: CallFault.Spared, RetryAfter: wait));
-        }
-
-        if (wait > TimeSpan.Zero) await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
+        TimeSpan cooldown = Cooldown;
+        if (cooldown > TimeSpan.Zero) return new RpcBlocks(Spare(cooldown));
 
         TimeSpan sentAt = Now;
+        RpcBlocks? blocks = null;
         try
         {
             (UntrustedJsonDocument? response, CallProblem? problem) = await rpc.SendAsync(
@@ -437,18 +364,15 @@ internal sealed class RpcSyncClient(
                 problem = problem with { Fault = CallFault.TooMany };
             }
 
-            RpcBlocks blocks = response is null
+            blocks = response is null
                 ? new RpcBlocks(problem!.WithoutPartsOf(endpoint.Url), count)
                 : new RpcBlocks(response, count, Now - sentAt, endpoint.Url);
-            bool concernsRate = blocks.Problem is null or { Fault: CallFault.Limited };
-            if (feedback == Feedback.All || (feedback == Feedback.RateLimit && concernsRate)) UpdateRate(blocks, count, sentAt);
+            if (feedback == Feedback.All && MayBeTooLarge(blocks, count)) Meter.OnTooLarge(count);
             return blocks;
         }
-        catch (OperationCanceledException) when (feedback == Feedback.All && count > 1 && Now - sentAt >= SlowBatch)
+        finally
         {
-            // The caller's deadline is usually shorter than the HTTP timeout.
-            lock (_rate) _rate.OnTooMany(count);
-            throw;
+            Record(feedback == Feedback.None ? null : blocks, count, Now - sentAt);
         }
     }
 
@@ -464,28 +388,25 @@ internal sealed class RpcSyncClient(
 
     private static string ToBody(IReadOnlyList<string> calls) => calls.Count == 1 ? calls[0] : $"[{string.Join(',', calls)}]";
 
-    private void UpdateRate(RpcBlocks blocks, int count, TimeSpan sentAt)
-    {
-        bool hasChanged;
-        lock (_rate)
-        {
-            // Some providers do not support batches, and report that with various errors.
-            if (count > 1
-                && blocks.Problem?.Fault is CallFault.TooMany or CallFault.Failed or CallFault.Unsupported or CallFault.Timeout)
-            {
-                _rate.OnTooMany(count);
-            }
-            else if (blocks.Problem is null or { Fault: CallFault.Limited })
-            {
-                _rate.OnResponse(count, blocks.Limited, blocks.Problem?.RetryAfter ?? TimeSpan.Zero, sentAt, Now);
-            }
+    private static CallProblem Spare(TimeSpan retryAfter) =>
+        new("the endpoint's rate limit is reached", Fault: CallFault.Spared, RetryAfter: retryAfter);
 
-            hasChanged = _rate.Limit is { } limit
-                ? Math.Abs(limit - (_reportedLimit ?? 0)) >= limit * LimitChangeMin : _reportedLimit is not null;
-            if (hasChanged) _reportedLimit = _rate.Limit;
+    /// <summary>Some providers do not support batches, and report that with various errors.</summary>
+    private static bool MayBeTooLarge(RpcBlocks responses, int count) =>
+        count > 1 && responses.Problem?.Fault is CallFault.TooMany or CallFault.Failed or CallFault.Unsupported;
+
+    /// <param name="responses">Null if the request was canceled, or must only be counted.</param>
+    private void Record(RpcBlocks? responses, int count, TimeSpan elapsed)
+    {
+        if (responses is not { Problem: null or { Fault: CallFault.Limited } })
+        {
+            Meter.Record(new SentBatch(count, elapsed) { HasFailed = true });
+            return;
         }
 
-        if (hasChanged) LimitChanged?.Invoke();
+        TimeSpan retryAfter = responses.Problem?.RetryAfter ?? TimeSpan.Zero;
+        if (retryAfter > Cooldown) Volatile.Write(ref _cooldownEndTicks, (Now + retryAfter).Ticks);
+        Meter.Record(new SentBatch(count, elapsed, responses.Limited, retryAfter));
     }
 
     /// <summary>Returns the endpoint with the headers for one request. An Engine API token is valid only for a minute.</summary>

@@ -4,6 +4,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
 using OpSync.Grains;
+using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;
 
@@ -62,6 +63,9 @@ internal abstract class SourceLink : IFetchSource
     public virtual bool RespondsInOneBatch => false;
 
     public virtual ExchangeSlots? ExchangeSlots => null;
+
+    /// <summary>Records the batches that are sent; null unless the source takes JSON-RPC calls.</summary>
+    public virtual CallMeter? Meter => null;
 
     /// <summary>Epoch of the grain's activation that commands this link.</summary>
     public long Epoch

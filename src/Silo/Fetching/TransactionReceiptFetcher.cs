@@ -18,7 +18,7 @@ namespace OpSync.Silo.Fetching;
 /// </remarks>
 internal sealed class TransactionReceiptFetcher
 {
-    /// <summary>Calls in the first batch. The client's own limit is of no use: the oversized block has just lowered it.</summary>
+    /// <summary>Calls in the first batch. The client's own limit may have been lowered for far larger results.</summary>
     private const int CallsMax = 32;
 
     private const int InterruptedMax = 128;
@@ -45,7 +45,9 @@ internal sealed class TransactionReceiptFetcher
         bool canContinue = true;
         try
         {
-            CallProblem? problem = await ContinueAsync(client, fetch, budget, cancellationToken).ConfigureAwait(false);
+            // Waiting for the rate limit must not become a timeout of the endpoint.
+            TimeSpan deadline = client.Now + (request.TimeLimit / 2);
+            CallProblem? problem = await ContinueAsync(client, fetch, deadline, budget, cancellationToken).ConfigureAwait(false);
             canContinue = problem?.Fault is CallFault.Limited or CallFault.Spared or CallFault.Timeout;
             if (ReferenceEquals(problem, JsonRpcClient.TooLarge)) return RpcReceipts.Oversized;
             if (problem is not null) return FetchOutcomes.ToResponse(problem);
@@ -79,7 +81,7 @@ internal sealed class TransactionReceiptFetcher
 
     /// <returns>Null once all receipts are there.</returns>
     private static async Task<CallProblem?> ContinueAsync(
-        RpcSyncClient client, BlockFetch fetch, IReadBudget budget, CancellationToken cancellationToken)
+        RpcSyncClient client, BlockFetch fetch, TimeSpan deadline, IReadBudget budget, CancellationToken cancellationToken)
     {
         using ReceiptResponseReader reader = new();
         await budget.ExtendAsync((int)fetch.Bytes, cancellationToken).ConfigureAwait(false);
@@ -91,6 +93,8 @@ internal sealed class TransactionReceiptFetcher
                 .. fetch.Transactions.Skip(fetch.Receipts.Count).Take(size).Select(
                     static (t, i) => RpcSyncClient.Call(i, "eth_getTransactionReceipt", $"\"{t}\"")),
             ];
+            if (await client.PaceExtraAsync(calls.Length, deadline, cancellationToken).ConfigureAwait(false) is { } spared)
+                return spared;
             using RpcBlocks responses =
                 await client.SendOnceAsync(calls, reader.ReadAsync, budget, cancellationToken).ConfigureAwait(false);
             long bytesBefore = fetch.Bytes;

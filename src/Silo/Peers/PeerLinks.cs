@@ -199,6 +199,8 @@ internal sealed class PeerLinks(
 
     public int CountOpen(PeerKey peer) => _links.TryGetValue(peer, out SourceLink? link) ? link.Open : 0;
 
+    public CallMeter? FindMeter(PeerKey peer) => _links.GetValueOrDefault(peer)?.Meter;
+
     public void Cancel(PeerKey peer, RangeKey range)
     {
         _requested.Remove(range);

@@ -55,6 +55,9 @@ public interface IPeerLinks
     /// <summary>Returns the number of in-flight requests to the peer.</summary>
     int CountOpen(PeerKey peer);
 
+    /// <summary>Returns the meter of an RPC endpoint or a node of the fleet; null for any other source.</summary>
+    CallMeter? FindMeter(PeerKey peer) => null;
+
     /// <summary>Cancels a range's in-flight requests to a peer, for this generation and all earlier ones.</summary>
     void Cancel(PeerKey peer, RangeKey range);
 

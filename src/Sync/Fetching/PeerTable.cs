@@ -195,7 +195,7 @@ internal sealed class PeerTable
             entry.Pardons = offer.Pardons;
             entry.Origin = offer.Origin;
             entry.Preference = offer.Order;
-            entry.ServesRuns = offer.Headers;
+            entry.ServesRuns = offer.ServesRuns || offer.Headers;
             entry.IsPresent = true;
             entry.InFlightMax = Math.Max(1, offer.InFlightMax);
         }

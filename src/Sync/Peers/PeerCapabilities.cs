@@ -3,5 +3,4 @@ namespace OpSync.Sync.Peers;
 /// <summary>The properties of a peer's connection that determine its request rate.</summary>
 /// <param name="MayGrantMore">True for another OpSync instance, which may allow a higher rate than op-node.</param>
 /// <param name="ServesRuns">True if the peer serves consecutive blocks in one response.</param>
-/// <param name="Limit">The detected rate limit in requests per second; null for none.</param>
-public readonly record struct PeerCapabilities(bool MayGrantMore, bool ServesRuns, double? Limit);
+public readonly record struct PeerCapabilities(bool MayGrantMore, bool ServesRuns);

@@ -2,11 +2,12 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Peers;
 
-/// <summary>Decides which requests one peer may receive, and how its responses affect its score and ban status.</summary>
+/// <summary>Decides how one peer's responses affect its limits, its score and its ban status.</summary>
 /// <remarks>
 /// Rates, in-flight requests and short cooldowns use the monotonic clock. Scores, bans and the misbehavior cooldown survive a
 /// restart, so they use the wall clock; if it is set back, no time passes. Decay is computed lazily from the elapsed time.
-/// <see cref="SyncPeerScorer"/> computes the score, and <see cref="PeerBans"/> tracks the bans. Not thread-safe.
+/// <see cref="PeerAdmission"/> decides which requests may be sent, <see cref="SyncPeerScorer"/> computes the score, and
+/// <see cref="PeerBans"/> tracks the bans. Not thread-safe.
 /// </remarks>
 public sealed class PeerPolicy
 {
@@ -36,23 +37,9 @@ public sealed class PeerPolicy
     /// <summary>Each response reduces the failure count by this amount.</summary>
     private const double FailureDecay = 1.0 / 8;
 
-    /// <summary>
-    /// Maximum number of in-flight auxiliary (non-block) requests, across all ranges. An OpSync server fails requests beyond 64
-    /// per peer.
-    /// </summary>
-    private const int AuxiliaryMax = 16;
-
-    /// <summary>
-    /// Retry delay per waiting unproductive requester, so that about one of them retries in each such interval.
-    /// </summary>
-    private static readonly TimeSpan ContendedRetry = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>Maximum retry delay for an unproductive requester.</summary>
-    private static readonly TimeSpan ContendedRetryMax = TimeSpan.FromSeconds(1);
-
     private readonly PeerPolicyOptions _options;
-    private readonly PeerRateController _rateController;
-    private readonly FleetFirstShare _shares = new();
+    private readonly RateController _rateController;
+    private readonly PeerAdmission _admission;
     private readonly Queue<TimeSpan> _inFlight = new();
     private readonly DecayingScoreCounters _counters;
     private readonly SyncPeerScorer _scorer;
@@ -61,9 +48,7 @@ public sealed class PeerPolicy
     private readonly List<PendingPenalty> _pendingPenalties = [];
     private DateTimeOffset _wall;
     private long _pardons;
-    private TimeSpan _cooldownUntil = TimeSpan.MinValue;
     private TimeSpan _respondedAt = TimeSpan.MinValue;
-    private int _timeoutsInRow;
     private double _failures;
     private TimeSpan? _replyTime;
     private long _requests;
@@ -78,10 +63,13 @@ public sealed class PeerPolicy
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         _options = options;
-        _rateController = new PeerRateController(options, restored, wall, now);
+        _rateController = options.IsExecution
+            ? new ExecutionRateController(options, restored, wall, now)
+            : new PeerRateController(options, restored, wall, now);
         _counters = new DecayingScoreCounters();
         _scorer = new SyncPeerScorer(_counters);
         _bans = new PeerBans(options);
+        _admission = new PeerAdmission(options, _rateController, _bans);
         _wall = wall;
         if (restored is { Version: PeerState.CurrentVersion }) Restore(restored);
         Advance(wall);
@@ -99,69 +87,61 @@ public sealed class PeerPolicy
     /// <summary>Timeout for the next response.</summary>
     public ReplyTimeout Timeout => _rateController.Timeout;
 
+    /// <summary>The limits of an execution client or an RPC endpoint; null for a libp2p peer.</summary>
+    internal ExecutionRateController? Execution => _rateController as ExecutionRateController;
+
+    private PeerRateController? Libp2p => _rateController as PeerRateController;
+
     /// <summary>Sets whether the peer is another OpSync instance, which may allow a higher rate than op-node.</summary>
-    public void SetMayGrantMore(bool on) => _rateController.SetMayGrantMore(on);
+    public void SetMayGrantMore(bool on) => Libp2p?.SetMayGrantMore(on);
 
     /// <summary>Sets whether the peer serves consecutive blocks in one response, as OpSync does.</summary>
-    public void SetServesRuns(bool on) => _rateController.ServesRuns = on;
+    public void SetServesRuns(bool on) => Libp2p?.ServesRuns = on;
 
-    /// <summary>Applies the rate limit that the transport detected. Only affects a peer that reports its limits.</summary>
-    /// <param name="limit">Requests per second; null for none.</param>
-    public void SetLimit(double? limit, TimeSpan now)
-    {
-        if (_options.ReportsLimits) _rateController.SetLimit(limit, now);
-    }
-
-    /// <summary>Admits requests. Granted requests count as in flight until their outcome is reported.</summary>
+    /// <summary>Admits requests for blocks. Granted requests count as in flight until their outcome is reported.</summary>
     /// <param name="wanted">Number of requests wanted, 0 or more.</param>
-    /// <param name="open">
-    /// The in-flight count from the connection's owner. It is more current than the reports, so a completed request does not
-    /// block its caller. Null uses the number granted but not yet reported.
+    /// <param name="load">
+    /// The in-flight calls according to the connection's owner. They are more current than the reports, so a completed request
+    /// does not block its caller. Null uses the number granted but not yet reported.
     /// </param>
     /// <param name="claim">The requester. Null if the peer is not shared.</param>
-    public RequestGrant Admit(int wanted, TimeSpan now, DateTimeOffset wall, int? open = null, PeerRequester? claim = null)
+    public RequestGrant Admit(int wanted, TimeSpan now, DateTimeOffset wall, SourceLoad? load = null, PeerRequester? claim = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(wanted);
         Advance(wall);
-        if (IsExcluded) return new RequestGrant(0, _bans.ExclusionLeft, RefusalReason.Banned);
-        PeerRequester requester = claim ?? PeerRequester.Sole;
-        TimeSpan cooldown = PeerRequester.MayUseLastResort(requester.Priority) ? TimeoutCooldownLeft(now) : CooldownLeft(now);
-        if (cooldown > TimeSpan.Zero) return new RequestGrant(0, cooldown, RefusalReason.Resting);
-
         while (_inFlight.TryPeek(out TimeSpan since) && now - since >= PeerPolicyOptions.InFlightTimeout) _inFlight.Dequeue();
-        int used = open ?? _inFlight.Count;
-        int freeSlots = Math.Max(0, _rateController.InFlightMax - used);
-        int tokens = _rateController.Available(now);
-        int granted = _shares.Grant(requester, wanted, tokens, freeSlots, now);
-        if (granted > 0)
-        {
-            _rateController.Take(granted, used + granted, now);
-            _requests += granted;
-            for (int i = 0; i < granted; i++) _inFlight.Enqueue(now);
-        }
-
-        RequestGrant grant = new(granted, TimeSpan.Zero, null);
-        if (granted != wanted)
-        {
-            TimeSpan roundTrip = _rateController.RoundTrip;
-            grant = freeSlots <= tokens
-                ? new RequestGrant(granted, roundTrip, RefusalReason.InFlightFull)
-                : new RequestGrant(
-                    granted, Longer(_rateController.WaitForNext(now), roundTrip, tokens > granted), RefusalReason.RateLimited);
-        }
-
-        // The available capacity is reserved for others.
-        bool isReserved = requester.IsUnproductive && Math.Min(freeSlots, tokens) > 0;
-        TimeSpan retryDelay = isReserved
-            ? ContendedRetryMax
-            : Min(ContendedRetry * _shares.CountWaiting(requester, now), ContendedRetryMax);
-        if (granted == 0 && grant.RetryAfter < retryDelay) grant = grant with { RetryAfter = retryDelay };
-        _shares.RecordShortfall(requester, wanted - granted, grant.RetryAfter, now);
-        if (grant.Reason == RefusalReason.RateLimited) _rateController.OnLimited();
+        RequestGrant grant = _admission.Admit(
+            claim ?? PeerRequester.Sole, wanted, responseBytes: null, load ?? new SourceLoad(_inFlight.Count), now);
+        OnBlocksRequested(grant.Granted, now);
         return grant;
+    }
 
-        // Tokens reserved for others are already in the bucket, so the wait for the next token would be zero.
-        static TimeSpan Longer(TimeSpan wait, TimeSpan other, bool kept) => kept && other > wait ? other : wait;
+    /// <summary>Counts admitted requests whose outcomes will be passed to <see cref="Report"/>.</summary>
+    public void OnBlocksRequested(int count, TimeSpan now)
+    {
+        _requests += count;
+        for (int i = 0; i < count; i++) _inFlight.Enqueue(now);
+    }
+
+    /// <summary>Admits other calls to an execution client or an RPC endpoint. They do not affect its score.</summary>
+    /// <param name="responseBytes">The expected size of each call's response.</param>
+    public RequestGrant AdmitCalls(
+        PeerRequester requester, int wanted, int responseBytes, SourceLoad load, TimeSpan now, DateTimeOffset wall)
+    {
+        Advance(wall);
+        return _admission.Admit(requester, wanted, responseBytes, load, now);
+    }
+
+    /// <summary>Handles the end of calls from <see cref="AdmitCalls"/>.</summary>
+    /// <inheritdoc cref="ExecutionRateController.OnCallsEnded"/>
+    public void OnCallsEnded(FetchOutcome outcome, double slots, TimeSpan elapsed, bool isNewBlock, TimeSpan now)
+    {
+        Execution!.OnCallsEnded(outcome, slots, elapsed, isNewBlock, now);
+        if (outcome != FetchOutcome.Good) return;
+
+        // The source is alive, so old blocks that hang must not put it in a cooldown.
+        _respondedAt = now;
+        _admission.OnResponse(outcome);
     }
 
     /// <summary>
@@ -175,14 +155,7 @@ public sealed class PeerPolicy
     public TimeSpan AdmitAuxiliary(string requester, int open, TimeSpan now, DateTimeOffset wall)
     {
         Advance(wall);
-        if (IsExcluded) return _bans.ExclusionLeft;
-        TimeSpan cooldown = CooldownLeft(now);
-        if (cooldown > TimeSpan.Zero) return cooldown;
-        bool isSpare = _rateController.Available(now) > 0;
-        if (open >= AuxiliaryMax || !_shares.AllowsAuxiliary(requester, isSpare, now))
-            return ContendedRetryMax;
-        _rateController.Owe(1, now);
-        return TimeSpan.Zero;
+        return _admission.AdmitAuxiliary(requester, open, now);
     }
 
     /// <summary>Reports the outcome of a request.</summary>
@@ -215,17 +188,17 @@ public sealed class PeerPolicy
         PeerSanction sanction = Record(outcome, now, wall, offense);
         if (outcome != FetchOutcome.Timeout) return sanction;
         bool respondsToOthers = _respondedAt > now - result.Elapsed;
-        _rateController.OnTimeout(now, respondsToOthers);
+        _rateController.OnTimeout(result.Elapsed, now, respondsToOthers);
 
         // A peer that responded to other requests is busy, not gone. Lower concurrency helps it; a cooldown does not.
-        return respondsToOthers ? sanction : Worse(sanction, OnTimeout(now));
+        return respondsToOthers ? sanction : Worse(sanction, _admission.OnTimeout(now));
     }
 
     /// <summary>Credits the peer for blocks that have been verified and stored.</summary>
     public void CreditVerified(int blocks, DateTimeOffset wall)
     {
         Advance(wall);
-        _rateController.OnVerified(blocks);
+        Libp2p?.OnVerified(blocks);
         for (int i = 0; i < blocks; i++) _ledger.Record(FetchOutcome.Good, _scorer.OnValidResponse(), _wall);
     }
 
@@ -321,8 +294,8 @@ public sealed class PeerPolicy
         Valid = _counters[ScoreCounter.ValidResponses],
         Errors = _counters[ScoreCounter.ResponseErrors],
         Lies = _counters[ScoreCounter.RejectedPayloads],
-        Rate = _rateController.LearnedRate,
-        Tokens = _rateController.Tokens,
+        Rate = Libp2p?.LearnedRate,
+        Tokens = _rateController.Bucket.Level,
         Requests = _requests,
         Bytes = _bytes,
         Outcomes = _ledger.Outcomes,
@@ -336,7 +309,7 @@ public sealed class PeerPolicy
     public PeerSnapshot Snapshot(TimeSpan now, DateTimeOffset wall)
     {
         Advance(wall);
-        TimeSpan cooldown = CooldownLeft(now);
+        TimeSpan cooldown = _admission.CooldownLeft(now);
         return new PeerSnapshot
         {
             Score = _scorer.Score,
@@ -348,7 +321,8 @@ public sealed class PeerPolicy
             Bans = _bans.Bans,
             InFlight = _inFlight.Count,
             InFlightLimit = _rateController.InFlightMax,
-            Rate = _rateController.Rate,
+            Rate = _rateController.Bucket.Rate,
+            Limit = Execution?.Limit,
             Timeout = _rateController.Timeout,
             Requests = _requests,
             Bytes = _bytes,
@@ -360,31 +334,12 @@ public sealed class PeerPolicy
         };
     }
 
-    /// <summary>
-    /// Starts the cooldown after a timeout. Concurrent requests time out together, so only the first one increases the backoff.
-    /// </summary>
-    private PeerSanction OnTimeout(TimeSpan now)
-    {
-        if (_cooldownUntil > now) return PeerSanction.None;
-        Backoff cooldown = new(PeerPolicyOptions.TimeoutCooldownFirst, PeerPolicyOptions.TimeoutCooldownMax);
-        _cooldownUntil = now + cooldown.After(_timeoutsInRow++);
-        return PeerSanction.CooledDown;
-    }
-
-    private TimeSpan TimeoutCooldownLeft(TimeSpan now) => _cooldownUntil > now ? _cooldownUntil - now : TimeSpan.Zero;
-
-    private TimeSpan CooldownLeft(TimeSpan now)
-    {
-        TimeSpan cooldown = TimeoutCooldownLeft(now);
-        return cooldown > _bans.CooldownLeft ? cooldown : _bans.CooldownLeft;
-    }
-
     /// <summary>Scores an outcome, and applies a sanction if it proves misbehavior.</summary>
     private PeerSanction Record(FetchOutcome outcome, TimeSpan now, DateTimeOffset wall, ProvenMisbehavior? misbehavior)
     {
         Advance(wall);
-        if (outcome == FetchOutcome.RateLimited) _rateController.Owe(_options.ReportsLimits ? 0 : RateLimitedDebt, now);
-        else if (SyncPeerScorer.CounterFor(outcome) == ScoreCounter.ResponseErrors) _rateController.Owe(ErrorDebt, now);
+        if (outcome == FetchOutcome.RateLimited) _rateController.Bucket.Owe(_options.IsRpc ? 0 : RateLimitedDebt, now);
+        else if (SyncPeerScorer.CounterFor(outcome) == ScoreCounter.ResponseErrors) _rateController.Bucket.Owe(ErrorDebt, now);
         _ledger.Record(outcome, _scorer.On(outcome, misbehavior?.ChainId ?? 0), _wall);
         if (!SyncPeerScorer.IsRejected(outcome)) return PeerSanction.None;
 
@@ -425,8 +380,6 @@ public sealed class PeerPolicy
         _pardons = state.Pardons;
     }
 
-    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
-
     private static PeerSanction Worse(PeerSanction a, PeerSanction b) => a > b ? a : b;
 
     private void OnResponse(in RequestResult result, TimeSpan now)
@@ -437,19 +390,18 @@ public sealed class PeerPolicy
         if (result.Outcome == FetchOutcome.Good) _rateController.OnBlock(result.Bytes, elapsed, now);
         _failures = Math.Max(0, _failures - FailureDecay);
         if (result.Outcome == FetchOutcome.Good) _replyTime = _replyTime is { } known ? known + (elapsed - known) / 8 : elapsed;
-        if (result.Outcome is FetchOutcome.Good or FetchOutcome.NotFound) _timeoutsInRow = 0;
-
-        // The peer is alive, so end its timeout cooldown. A late request was already penalized when it timed out. If its response
-        // still arrives, refund the extra token; otherwise a peer that is only occasionally slow would be underused.
-        _cooldownUntil = TimeSpan.MinValue;
+        _admission.OnResponse(result.Outcome);
         _respondedAt = now;
+
+        // A late request was already penalized when it timed out. If its response still arrives, refund the extra token;
+        // otherwise a peer that is only occasionally slow would be underused.
         if (result.IsLate) _rateController.Refund(now);
     }
 
     private void SlowDownIfRefused(FetchOutcome outcome, TimeSpan now)
     {
         if (outcome == FetchOutcome.Failed) _failures++;
-        bool isTooFast = outcome == FetchOutcome.RateLimited && !_options.ReportsLimits;
+        bool isTooFast = outcome == FetchOutcome.RateLimited && !_options.IsRpc;
         if (!isTooFast && _failures < FailuresMin) return;
         _failures = 0;
         _rateController.OnRefused(now);

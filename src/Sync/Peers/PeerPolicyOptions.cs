@@ -10,10 +10,18 @@ public sealed record PeerPolicyOptions
     public bool LearnsRate { get; init; } = true;
 
     /// <summary>
-    /// Whether the server rejects excess requests immediately. An op-node delays them instead. For such a server, the transport
-    /// detects the limit (<see cref="EndpointRateController"/>) and passes it to <see cref="PeerPolicy.SetLimit"/>.
+    /// True for an execution client or an RPC endpoint. It takes calls in batches, and they all share one
+    /// <see cref="ExecutionRateController"/>.
     /// </summary>
-    public bool ReportsLimits { get; init; }
+    public bool IsExecution { get; init; }
+
+    /// <summary>
+    /// True for an RPC endpoint or a node of the fleet. It rejects excess calls immediately, whereas an op-node delays them.
+    /// </summary>
+    public bool IsRpc { get; init; }
+
+    /// <summary>True if the operator has set the <see cref="Rate"/> of an RPC endpoint.</summary>
+    public bool IsRateConfigured { get; init; }
 
     /// <summary>
     /// Maximum learned rate for another OpSync instance, which may allow more than op-node. Applies only if rate learning is
@@ -81,7 +89,7 @@ public sealed record PeerPolicyOptions
     /// Returns the policy for execution clients, which have no rate limit and serve up to 128 blocks per response.
     /// </summary>
     public PeerPolicyOptions ForExecutionClients() =>
-        this with { Rate = 20_000, LearnsRate = false, Burst = 512, InFlightMax = 512, InFlightStart = 32, InFlightBytesMax = 0 };
+        this with { IsExecution = true, Rate = 20_000, LearnsRate = false, Burst = 512, InFlightMax = 512, InFlightStart = 16 };
 
     /// <summary>Checks the bounds.</summary>
     /// <exception cref="ArgumentOutOfRangeException">A value out of bounds.</exception>

@@ -34,6 +34,9 @@ public sealed record PeerSnapshot
     /// <summary>The current rate limit in requests per second.</summary>
     public required double Rate { get; init; }
 
+    /// <summary>An RPC endpoint's configured or learned limit in calls per second; null if it has none.</summary>
+    public double? Limit { get; init; }
+
     /// <summary>Timeout for the next response.</summary>
     public required ReplyTimeout Timeout { get; init; }
 

@@ -93,7 +93,7 @@ public sealed class PeerSupervisor
     public void SetOptions(PeerPolicyOptions options, TimeSpan now, DateTimeOffset wall)
     {
         Policy = new PeerPolicy(options, Policy.Persist(), wall, now);
-        ApplyCapabilities(now);
+        ApplyCapabilities();
     }
 
     private Needs Apply(PeerEvent e, PeerFacts facts, TimeSpan now, DateTimeOffset wall) => e switch
@@ -106,7 +106,7 @@ public sealed class PeerSupervisor
         PeerEvent.Misbehaved proof => OnScored(Policy.Penalize(proof.Outcome, now, wall, proof.ChainId, proof.Number)),
         PeerEvent.Suspected suspected => OnSuspected(suspected),
         PeerEvent.EvidenceFound evidence => OnEvidence(evidence.Finalized, now, wall),
-        PeerEvent.LinkChanged link => OnLinkChanged(link, now),
+        PeerEvent.LinkChanged link => OnLinkChanged(link),
         PeerEvent.Blocked blocked => OnCommand(() => Policy.Block(blocked.Until, wall)),
         PeerEvent.Unblocked => OnCommand(() => Policy.Unblock(wall)),
         PeerEvent.Protected protection => OnCommand(() => Policy.Protect(protection.On, wall)),
@@ -171,10 +171,10 @@ public sealed class PeerSupervisor
         };
     }
 
-    private Needs OnLinkChanged(PeerEvent.LinkChanged link, TimeSpan now)
+    private Needs OnLinkChanged(PeerEvent.LinkChanged link)
     {
         _capabilities = link.Capabilities;
-        ApplyCapabilities(now);
+        ApplyCapabilities();
         return new Needs(Publish: PublicationOf(link.IsDescriptionChanged));
     }
 
@@ -212,11 +212,10 @@ public sealed class PeerSupervisor
         return end - wall < StayActiveMax ? end - wall + StayActiveMargin : StayActiveMax;
     }
 
-    private void ApplyCapabilities(TimeSpan now)
+    private void ApplyCapabilities()
     {
         Policy.SetMayGrantMore(_capabilities.MayGrantMore);
         Policy.SetServesRuns(_capabilities.ServesRuns);
-        Policy.SetLimit(_capabilities.Limit, now);
     }
 
     private static PeerPublication PublicationOf(bool isForced) => isForced ? PeerPublication.Always : PeerPublication.IfChanged;

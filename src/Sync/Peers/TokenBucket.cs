@@ -83,12 +83,13 @@ public sealed class TokenBucket
         return lacking <= Epsilon ? TimeSpan.Zero : Ticks(Math.Ceiling(lacking / Rate * TimeSpan.TicksPerSecond));
     }
 
-    /// <summary>Deducts tokens unconditionally, for example as the cost of an error. Debt is capped at one burst.</summary>
-    public void Owe(int count, TimeSpan now)
+    /// <summary>Deducts tokens unconditionally, for example as the cost of an error.</summary>
+    /// <param name="debtMax">Caps the debt; null for one burst.</param>
+    public void Owe(int count, TimeSpan now, double? debtMax = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
         Advance(now);
-        _tokens = Math.Max(_tokens - count, Math.Min(_tokens, -Burst));
+        _tokens = Math.Max(_tokens - count, Math.Min(_tokens, -(debtMax ?? Burst)));
     }
 
     /// <summary>Fills at another rate from now on.</summary>

@@ -70,8 +70,10 @@ internal sealed class FaultAttribution
         MisbehaviorReport report = new(peer, FetchOutcome.HashMismatch, sent, trusted);
         if (anchor.IsChainRank && _reported.TryAdd(report)) _range.Out.Penalize.Add(report);
         if (!_peers.TryFind(peer, out int number) || IsPenalized(number)) return;
-        TimeSpan until = After(
-            _range.Now, anchor.IsProof ? RangeSyncOptions.MisbehaviorCooldown : RangeSyncOptions.MismatchCooldown);
+
+        // An endpoint stays a last resort, and another node behind its URL may serve the right block.
+        bool isLong = anchor.IsProof && !peer.IsRpc;
+        TimeSpan until = After(_range.Now, isLong ? RangeSyncOptions.MisbehaviorCooldown : RangeSyncOptions.MismatchCooldown);
         _peers[number].PenalizedUntil = until;
         _peers.StartCooldown(number, until, RefusalReason.Resting);
         _faultyPeers.Add(number);

@@ -32,6 +32,7 @@ public sealed class EndpointTests : IDisposable
         Opsync.Result result = (await SyncAsync(overSocket ? endpoint.SocketUrl : endpoint.Url)).ExpectExit(0);
         Assert.Equal(("complete", DevnetBlocks.Last), ((string?)result.Json["result"], (int)result.Json["stored"]!));
         Assert.True(endpoint.Requests < DevnetBlocks.Last / 4, $"{endpoint.Requests} requests for {DevnetBlocks.Last} blocks");
+        Assert.InRange(endpoint.Calls, DevnetBlocks.Last, DevnetBlocks.Last * 1.05);
     }
 
     [Long]
@@ -43,7 +44,7 @@ public sealed class EndpointTests : IDisposable
         await using RpcEndpoint provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Plan = new ProviderPlan(100, refusal) };
         Opsync.Result result = (await SyncAsync(provider.Url)).ExpectExit(0);
         Assert.Equal(("complete", DevnetBlocks.Last), ((string?)result.Json["result"], (int)result.Json["stored"]!));
-        Assert.InRange(provider.Calls, DevnetBlocks.Last, 2 * DevnetBlocks.Last);   // few headers, few blocks twice
+        Assert.InRange(provider.Calls, DevnetBlocks.Last, 2 * DevnetBlocks.Last);   // rejected calls are repeated
         Assert.Matches("^limited to [0-9]+ calls a second$", (string?)result.Json["peers"]![0]!["problem"]);
     }
 

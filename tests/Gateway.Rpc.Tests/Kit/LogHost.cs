@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.Modules.State.Receipts;
 using OpSync.SiloKit;
 using OpSync.Sync.Peers;
 using OpSync.TestKit;
@@ -29,6 +31,9 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
 
     public FakeHeads Heads => _heads;
 
+    /// <summary>The clock by which a denial of receipts lasts.</summary>
+    public ShiftedTime DownloadTime { get; } = new();
+
     /// <summary>Available after <see cref="StartAsync"/>.</summary>
     public RpcHost Rpc { get; private set; } = null!;
 
@@ -42,7 +47,9 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
         BlockEndpoint endpoint = new(Client.Url, PeerPreference.Usual, []);
         Rpc = await RpcHost.StartAsync(
             new GatewaySettings { Chains = [RpcHost.Chain(left.Spec)], RpcLimits = limits ?? new RpcLimits() },
-            over: grains => over is null ? _heads.Over(grains) : over(_heads.Over(grains)), endpoint: endpoint);
+            over: grains => over is null ? _heads.Over(grains) : over(_heads.Over(grains)), endpoint: endpoint,
+            configure: services =>
+                services.AddSingleton(s => ActivatorUtilities.CreateInstance<ReceiptDownloader>(s, (TimeProvider)DownloadTime)));
         await GrowAsync(1, last);
         await Rpc.Grains.GetPeer(endpoint.Key.Value).Configure(new PeerSetup(Chain, [endpoint.Address], Configured: true));
         await TestTime.UntilAsync(

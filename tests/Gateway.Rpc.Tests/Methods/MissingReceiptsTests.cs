@@ -7,6 +7,7 @@ using OpSync.Contracts.Receipts;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.SiloKit;
 using OpSync.Sync.Peers;
+using OpSync.Sync.Receipts;
 using OpSync.TestKit;
 using Xunit;
 
@@ -35,6 +36,8 @@ public sealed class MissingReceiptsTests : IAsyncDisposable
         Assert.Equal(ReceiptsFault.Unavailable, (await ReadAsync(_host.Rpc, default)).Fault);
 
         _host.Client.Head = Last;
+        for (int i = 0; i < 3; i++) Assert.Equal(ReceiptsFault.Unavailable, (await ReadAsync(_host.Rpc, default)).Fault);
+        _host.DownloadTime.Skip(DenialTracker.DurationMin);
         Assert.Equal(ReceiptsFault.Denied, (await ReadAsync(_host.Rpc, default)).Fault);
         Assert.Equal(-32603, (await _host.Rpc.ErrorAsync(Chain, "eth_getBlockReceipts", "[\"0x3\"]")).Code);
 

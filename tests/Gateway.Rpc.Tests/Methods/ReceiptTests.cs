@@ -235,11 +235,19 @@ public sealed class ReceiptTests
     [Fact]
     public async Task Eth_getLogs_cut_short_by_persistent_429s_from_the_provider_suggests_a_shorter_range()
     {
+        // The batches are concurrent, so the quota ends at a block instead of a number of requests.
+        string[] served = [.. s_chain.Blocks.Take(8).Select(static b => $"{b.Facts.Hash}")];
+        using ManualResetEventSlim hasServedFirst = new();
         await using Client client = new(Chain, static _ => null)
         {
-            Receipts = s_chain.FindReceipts,
-            BatchMax = 4,
-            Refusal = static request => request <= 10 ? null : (429, "", null),
+            Receipts = hash =>
+            {
+                if (hash == served[0]) hasServedFirst.Set();
+                return served.Contains(hash)
+                    ? s_chain.FindReceipts(hash)
+                    : [.. """null,"error":{"code":429,"message":"slow down"}"""u8];
+            },
+            Refusal = _ => hasServedFirst.IsSet ? (429, "", 60) : null,
         };
         await using RpcHost host = await StartAsync(client);
         string filter = $"\"address\":\"{LoggedChain.Contract}\"";

@@ -115,9 +115,12 @@ public sealed class StalledReaderTests : IDisposable
         ReceiptsBlockRef block = new(new BlockId(1, default), default);
         Task<ReceiptsPage> call = Task.FromResult(new ReceiptsPage([new byte[BudgetBytes]]));
 
-        using (ReceiptBatch first = new([block], isUrgent: true, call, memory))
+        using (ReceiptBatch first = new([block], isUrgent: true, call, memory, memory.TryReserveNext(BudgetBytes)!.Value))
         {
-            using ReceiptBatch second = new([block], isUrgent: true, call, memory);
+            Assert.Null(memory.TryReserveNext(BudgetBytes));
+
+            // A silo of an earlier release ignores the limit.
+            using ReceiptBatch second = new([block], isUrgent: true, call, memory, memory.TryReserveNext(0)!.Value);
             Assert.NotNull(first.Find(block));
             Assert.Null(second.Find(block));
             Assert.Equal(ReceiptsFault.Unavailable, second.Failure?.Fault);

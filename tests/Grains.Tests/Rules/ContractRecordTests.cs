@@ -22,7 +22,7 @@ public sealed class ContractRecordTests
     private static readonly Type[] Application =
     [
         .. typeof(StateBlob).Assembly.GetTypes(), .. GrainAssemblies.Types,
-        typeof(FetchOutcome), typeof(RefusalReason)
+        typeof(FetchOutcome), typeof(RefusalReason), typeof(ReceiptsFault)
     ];
 
     /// <summary>

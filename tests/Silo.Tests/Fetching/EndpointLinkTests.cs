@@ -42,8 +42,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
             return Task.FromResult(0L);
         });
         _link = new EndpointLink(
-            endpoint, _spec, new RpcSyncClient(_rpc, endpoint, _spec, new RpcEndpointLimits(), _time),
-            new RpcSyncClient(_rpc, endpoint, _spec, new RpcEndpointLimits(), _time), new LinkContext(
+            endpoint, _spec, new RpcSyncClient(_rpc, endpoint, _spec, new RpcEndpointLimits(), _time), new LinkContext(
                 StubProxy.Of<IGrainFactory>((_, _) => peer), new PeerEpochs(), _ => { }, new PeerLinkOptions(), _time,
                 NullLogger.Instance, CancellationToken.None));
     }

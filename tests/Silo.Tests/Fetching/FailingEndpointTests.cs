@@ -46,7 +46,7 @@ public sealed class FailingEndpointTests
 
         ISyncRangeGrain recent = await PostAsync(host, 400, DevnetBlocks.Last);
         await TestTime.UntilAsync(() => recent.GetReport(), static r => r.State == RangeState.Complete);
-        Assert.InRange(_failed, 32, 250);   // the first requests in flight, headers, and probes
+        Assert.InRange(_failed, 4, 250);   // the first requests in flight, and probes
 
         GetReceiptsRequest receipts = new([new ReceiptsBlockRef(DevnetBlocks.Ids[450], default)]);
         int before = provider.Requests;

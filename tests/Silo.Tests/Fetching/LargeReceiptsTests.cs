@@ -63,6 +63,7 @@ public sealed class LargeReceiptsTests : HttpMessageHandler, IReadBudget
 
         Assert.Equal([ListOf(150)], Assert.IsType<ReceiptsResponse>(response.Value).Lists);
         Assert.Equal([32, 32, 32, 32, 22], SizesOf("eth_getTransactionReceipt"));
+        Assert.InRange(_client.BatchMax, CallMeter.BatchFirst, int.MaxValue);
     }
 
     [Fact]

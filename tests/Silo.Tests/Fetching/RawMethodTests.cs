@@ -179,7 +179,8 @@ public sealed class RawMethodTests : IReadBudget, IDisposable
         endpoint.Method = static method => method == RawBlock ? "\"error\":{\"code\":429,\"message\":\"rate limit\"}" : null;
         RpcSyncClient client = Connect(endpoint);
         for (int i = 0; i < 2; i++) await FetchBlocksAsync(client, 1, 32);
-        Assert.Equal((RawBlock, false, false), (_requests[^1][0], client.HasQuota, client.RawBlocks.IsUsable));
+        Assert.Equal((RawBlock, false), (_requests[^1][0], client.RawBlocks.IsUsable));
+        Assert.DoesNotContain(client.Meter.Take(), static batch => batch.Refused > 0);
     }
 
     [Theory]

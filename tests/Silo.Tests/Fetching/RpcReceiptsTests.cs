@@ -28,7 +28,6 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
     private readonly JsonRpcClient _rpc;
     private readonly RpcSyncClient _client;
     private Func<string, ulong, JsonObject?> _error = static (_, _) => null;
-    private Action<int> _onBatch = static _ => { };
     private HttpStatusCode _status = HttpStatusCode.OK;
     private ulong _head;
 
@@ -63,29 +62,6 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
     {
         PeerResponse response = FetchOutcomes.From(Request(1).Check([ReceiptList.Write([new Receipt(type, true, 1, default)])]));
         Assert.Equal((FetchOutcome.Failed, expected, expected), (response.Outcome, response.Problem, response.Error?.Text));
-    }
-
-    [Fact]
-    public async Task Batch_that_times_out_is_retried_smaller()
-    {
-        List<int> sizes = [];
-        PeerResponse? response = null;
-        while (response is null && sizes.Count < 4)
-        {
-            using CancellationTokenSource deadline = new();
-            _onBatch = size =>
-            {
-                sizes.Add(size);
-                if (size <= 8) return;
-                _time.Skip(TimeSpan.FromSeconds(4));
-                deadline.Cancel();
-                deadline.Token.ThrowIfCancellationRequested();
-            };
-            await Record.ExceptionAsync(async () => response = await _client.QueryAsync(Request(64), this, deadline.Token));
-        }
-
-        Assert.Equal([32, 16, 8], sizes);
-        Assert.Equal(FetchOutcome.Good, response!.Outcome);
     }
 
     [Fact]
@@ -143,30 +119,9 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
         Assert.Equal(isDenied, response.Value is ReceiptsDenial);
     }
 
-    [Fact]
-    public async Task Urgent_request_is_sent_although_bulk_requests_have_reserved_the_rate_limit()
-    {
-        FakeTime time = new();
-        RpcSyncClient client = new(
-            _rpc, new BlockEndpoint(new Uri("http://provider.invalid"), PeerPreference.Usual, []),
-            new ReloadableOptions<ChainSpec>(Networks.OpMainnet), new RpcEndpointLimits { Rate = 2 }, time);
-        await SendAsync(client, Request(1));
-        await SendAsync(client, Request(1));
-        Task<PeerResponse> waiting = SendAsync(client, Request(1));
-        Assert.Equal(FetchOutcome.RateLimited, (await SendAsync(client, Request(1))).Outcome);
-
-        Task<PeerResponse> urgent = SendAsync(client, Request(1) with { IsUrgent = true });
-        time.Advance(TimeSpan.FromMilliseconds(500));
-        await waiting;
-        time.Advance(TimeSpan.FromMilliseconds(500));
-
-        Assert.Equal(FetchOutcome.Good, (await urgent).Outcome);
-    }
-
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         JsonNode body = JsonNode.Parse(await request.Content!.ReadAsStringAsync(cancellationToken))!;
-        _onBatch(body is JsonArray calls ? calls.Count : 1);
         JsonNode reply = body is JsonArray batch ? new JsonArray([.. batch.Reverse().Select(c => Respond(c!))]) : Respond(body);
         return new HttpResponseMessage(_status) { Content = new StringContent(reply.ToJsonString()) };
     }

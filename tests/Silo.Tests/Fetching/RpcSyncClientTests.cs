@@ -17,7 +17,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>Classification of an endpoint's responses, and how they affect the request rate and batch size.</summary>
+/// <summary>Classification of an endpoint's responses, and how they affect its meter and batch size.</summary>
 public sealed class RpcSyncClientTests : IReadBudget, IDisposable
 {
     private readonly JsonRpcClient _rpc = new(PatientTime.Instance);
@@ -176,7 +176,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         Assert.Equal(
             [null, null, null, null, null, CallFault.Limited, CallFault.Limited, CallFault.Limited],
             Enumerable.Range(0, 8).Select(i => blocks.Read(i, out _)?.Fault));
-        Assert.InRange(client.Limit!.Value, 1, 5);
+        Assert.Equal(new SentBatch(8, TimeSpan.Zero, Refused: 3), Assert.Single(client.Meter.Take()));
     }
 
     [Fact]
@@ -208,21 +208,6 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         Assert.Equal("k2", endpoint.Headers["X-Api-Key"]);
     }
 
-    [Fact]
-    public async Task Headers_request_over_RPC_returns_hashes_from_the_top_or_NotFound_if_the_hash_differs()
-    {
-        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
-        RpcSyncClient client = Ask(endpoint);
-        BlockId top = new(DevnetBlocks.Last, Hash32.Parse(DevnetBlocks.Anchor.Split(':')[1]));
-        PeerResponse answer = await client.QueryAsync(new GetHeadersRequest(top.Number, top.Hash, 100), this, Token);
-        HeadersResponse found = Assert.IsType<HeadersResponse>(answer.Value);
-        Assert.Equal(
-            (FetchOutcome.Good, EndpointRateController.CallsFirst, top.Hash),
-            (answer.Outcome, found.Hashes.Length, found.Hashes[0]));
-        answer = await client.QueryAsync(new GetHeadersRequest(top.Number - 1, top.Hash, 10), this, Token);
-        Assert.Equal((FetchOutcome.NotFound, null), (answer.Outcome, answer.Value));
-    }
-
     [Theory]
     [InlineData(true, 5)]
     [InlineData(false, 1)]
@@ -244,10 +229,12 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     {
         CustomDepositBlock block = new(before, after);
         await using RpcEndpoint endpoint = block.Serve(rawMethod);
+        RpcSyncClient client = Ask(endpoint);
 
-        PeerResponse response = await Ask(endpoint).QueryAsync(new GetAncestorsRequest(block.Id.Hash, null, 1), this, Token);
+        PeerResponse response = await client.QueryAsync(new GetAncestorsRequest(block.Id.Hash, null, 1), this, Token);
 
         Assert.Equal(block.Id, Assert.Single(Assert.IsType<CheckedBlock[]>(response.Value)).Id);
+        Assert.Equal(endpoint.Requests, client.Meter.Take().Sum(static batch => batch.Calls));
     }
 
     [Fact]
@@ -269,18 +256,6 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     [Fact]
-    public async Task Raw_transaction_is_fetched_after_its_block_has_exhausted_the_rate_limit()
-    {
-        CustomDepositBlock block = new("ethValue");
-        await using RpcEndpoint endpoint = block.Serve("debug_getRawBlock");
-        RpcSyncClient client = Ask(endpoint, rate: 1);
-
-        PeerResponse response = await client.QueryAsync(new GetAncestorsRequest(block.Id.Hash, null, 1), this, Token);
-
-        Assert.Equal(FetchOutcome.Good, response.Outcome);
-    }
-
-    [Fact]
     public async Task Unknown_deposit_field_without_raw_transactions_is_named()
     {
         CustomDepositBlock block = new("ethValue");
@@ -294,7 +269,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
 
     [Theory]
     [InlineData(false, 1)]
-    [InlineData(true, EndpointRateController.CallsFirst)]
+    [InlineData(true, CallMeter.BatchFirst)]
     public async Task Closed_connection_shrinks_batches_only_if_single_calls_work(bool isDown, int expected)
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
@@ -306,12 +281,10 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         Assert.Equal(expected, client.BatchMax);
     }
 
-    /// <summary>The clock is stopped unless calls must wait for a rate limit, because slow responses shrink batches.</summary>
-    private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null, double? rate = null, bool requestsGzip = false) =>
+    private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null, bool requestsGzip = false) =>
         new(
             rpc ?? _rpc, new BlockEndpoint(endpoint.Url, PeerPreference.Usual, []), new ReloadableOptions<ChainSpec>(Chain),
-            new RpcEndpointLimits { Rate = rate },
-            rate is null ? new FakeTime() : PatientTime.Instance)
+            new RpcEndpointLimits(), new FakeTime())
         { RequestsGzip = requestsGzip };
 
     private static ChainSpec ReadChain()

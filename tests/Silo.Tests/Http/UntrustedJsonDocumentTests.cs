@@ -89,7 +89,6 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
         string block = Encoding.UTF8.GetString(DevnetBlocks.Find("0x7")!);
         Hash32 hash = DevnetBlocks.Ids[7].Hash;
         await TryAsync(Whole(block), () => NewClient().QueryAsync(new GetAncestorsRequest(hash, null, 1), this, Token));
-        await TryAsync(Whole(block), () => NewClient().QueryAsync(new GetHeadersRequest(7, hash, 1), this, Token));
 
         RpcSyncClient NewClient() => new(
             rpc, endpoint, new ReloadableOptions<ChainSpec>(chain), new RpcEndpointLimits(), TimeProvider.System);

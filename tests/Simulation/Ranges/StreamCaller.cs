@@ -1,6 +1,5 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
-using OpSync.Contracts.Receipts;
 using OpSync.Gateway.Following;
 using OpSync.Gateway.Payloads;
 using OpSync.Gateway.Problems;

@@ -48,6 +48,12 @@ internal sealed class StreamReceiptSource(StreamWorld world)
     /// <summary>A fault of the whole chain or of all blocks, which precedes any other result.</summary>
     public ReceiptsFault Fault { get; set; }
 
+    /// <summary>Serves the streams instead of this model, if it is set before they connect.</summary>
+    public Func<StreamReceiptsRequest, Task<ReceiptsPage>>? Reader { get; set; }
+
+    /// <summary>Number of lists in all responses.</summary>
+    public int ListsSent { get; private set; }
+
     /// <summary>The heights of all requests.</summary>
     public List<ulong> Requested { get; } = [];
 
@@ -78,8 +84,9 @@ internal sealed class StreamReceiptSource(StreamWorld world)
             nameof(IBlockReaderGrain.GetHeaders) => Task.FromResult(ReadHeaders((BlockRange)arguments[0]!)),
             _ => null,
         });
+        Func<StreamReceiptsRequest, Task<ReceiptsPage>> read = Reader ?? ReadAsync;
         IReceiptReaderGrain receipts =
-            StubProxy.Of<IReceiptReaderGrain>((_, arguments) => ReadAsync((StreamReceiptsRequest)arguments[0]!));
+            StubProxy.Of<IReceiptReaderGrain>((_, arguments) => read((StreamReceiptsRequest)arguments[0]!));
         return StubProxy.Over(grains, (method, _) =>
         {
             if (method.ReturnType == typeof(IBlockReaderGrain)) return reader;
@@ -111,10 +118,20 @@ internal sealed class StreamReceiptSource(StreamWorld world)
         _inFlight--;
         if (IsSiloDown) throw new TimeoutException();
 
-        (byte[]? List, ReceiptsFault Fault, string Problem)[] results = [.. request.Blocks.Take(PageLength).Select(Serve)];
-        (_, ReceiptsFault fault, string? problem) = Array.Find(results, static r => r.List is null);
-        byte[]?[] lists = [.. results.Select(static r => r.List), .. new byte[]?[request.Blocks.Length - results.Length]];
-        return new ReceiptsPage(lists, problem ?? "", fault);
+        byte[]?[] lists = new byte[]?[request.Blocks.Length];
+        int bytes = 0;
+        ReceiptsPage? failure = null;
+        foreach ((int index, ReceiptsBlockRef block) in request.Blocks.Take(PageLength).Index())
+        {
+            (byte[]? list, ReceiptsFault fault, string problem) = Serve(block);
+            if (list is null) failure ??= new ReceiptsPage(lists, problem, fault);
+            bytes += list?.Length ?? 0;
+            if (bytes > request.BytesMax) return failure ?? new ReceiptsPage(lists) { NextBytes = list!.Length };
+            lists[index] = list;
+            if (list is not null) ListsSent++;
+        }
+
+        return failure ?? new ReceiptsPage(lists);
     }
 
     private (byte[]? List, ReceiptsFault Fault, string Problem) Serve(ReceiptsBlockRef wanted)

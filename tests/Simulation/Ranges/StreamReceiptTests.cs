@@ -1,4 +1,3 @@
-using OpSync.Contracts.Receipts;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Streaming.Rules;
 using static OpSync.Simulation.Ranges.StreamReceiptSource;
@@ -34,8 +33,19 @@ public sealed class StreamReceiptTests
         _world.Pass(12);
 
         Assert.True(caller.HasEnded, $"{caller}");
-        Assert.Equal((750, 3), (Source.Requested.Count, Source.InFlightPeak));
-        Assert.Equal(0, _world.ReceiptBudget.Used);
+        Assert.Equal((750, 0L), (Source.Requested.Count, _world.ReceiptBudget.Used));
+        Assert.InRange(Source.InFlightPeak, 2, 13);
+    }
+
+    [Fact]
+    public void Streams_that_resume_together_get_each_list_once_although_the_budget_is_too_small_for_them()
+    {
+        StreamCaller[] callers = [.. Enumerable.Range(0, 64).Select(_ => _world.Open(2_001, 2_064, includes: All))];
+        foreach (StreamCaller caller in callers) caller.BlockTime = TimeSpan.FromMilliseconds(10);
+
+        _world.Complete(callers);
+
+        Assert.Equal(64 * 48, Source.ListsSent);
     }
 
     [Theory]

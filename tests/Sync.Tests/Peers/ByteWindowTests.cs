@@ -31,12 +31,10 @@ public sealed class ByteWindowTests
     }
 
     [Fact]
-    public void Limit_stays_for_op_node_for_other_transports_and_by_default()
+    public void Limit_stays_for_op_node_and_by_default()
     {
         Assert.Equal(Blocks, Run(Create(isOpSync: false), Small));
         Assert.Equal(Blocks, Run(Create(Options with { InFlightBytesMax = new PeerPolicyOptions().InFlightBytesMax }), Small));
-        Assert.Equal(128, Run(Create(new RpcEndpointLimits().Over(Options)), 1_000));
-        Assert.Equal(512, Run(Create(Options.ForExecutionClients()), 1_000));
     }
 
     [Fact]

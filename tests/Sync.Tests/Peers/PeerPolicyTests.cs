@@ -90,7 +90,7 @@ public sealed class PeerPolicyTests
         PeerPolicy policy = Policy();
         Assert.Equal(15, Admit(policy, 15).Granted);
         Report(policy, FetchOutcome.Failed);
-        Assert.Equal(TimeSpan.FromSeconds(0.5), policy.Admit(1, _now, _wall, open: 0).RetryAfter);
+        Assert.Equal(TimeSpan.FromSeconds(0.5), policy.Admit(1, _now, _wall, new SourceLoad(0)).RetryAfter);
     }
 
     [Fact]
@@ -331,7 +331,7 @@ public sealed class PeerPolicyTests
         PeerPolicy policy = Policy();
         Admit(policy, 15);
         Report(policy, FetchOutcome.RateLimited);
-        Assert.Equal(TimeSpan.FromSeconds(1.25), policy.Admit(1, _now, _wall, open: 0).RetryAfter);
+        Assert.Equal(TimeSpan.FromSeconds(1.25), policy.Admit(1, _now, _wall, new SourceLoad(0)).RetryAfter);
     }
 
     [Fact]
@@ -555,7 +555,7 @@ public sealed class PeerPolicyTests
                 if (policy.AdmitAuxiliary($"{range}", open: 0, _now, _wall) == TimeSpan.Zero) questions++;
             }
 
-            blocks += policy.Admit(4, _now, _wall, open: 0, new PeerRequester("good")).Granted;
+            blocks += policy.Admit(4, _now, _wall, new SourceLoad(0), new PeerRequester("good")).Granted;
             Pass(TimeSpan.FromSeconds(0.25));
         }
 

@@ -5,10 +5,11 @@ using OpSync.Gateway.Streaming.Rules;
 
 namespace OpSync.Gateway.Streaming.Receipts;
 
-/// <summary>One call for the receipts of a stream's blocks, and the part of its result that fits in the budget.</summary>
-/// <remarks>Memory is reserved only when the response arrives, so a call that waits for a data source holds none.</remarks>
+/// <summary>One call for the receipts of a stream's blocks, and the memory for its result.</summary>
 internal sealed class ReceiptBatch : IDisposable
 {
+    public const string MemoryProblem = "other streams hold the gateway's memory for receipts";
+
     private readonly Lock _lock = new();
     private readonly ReceiptsBlockRef[] _blocks;
     private readonly Dictionary<ReceiptsBlockRef, int> _indexes;
@@ -22,12 +23,15 @@ internal sealed class ReceiptBatch : IDisposable
     /// <param name="isUrgent">
     /// True if the first block is the stream's next one. Its receipts may then exceed the budget, and their failure counts.
     /// </param>
-    public ReceiptBatch(ReceiptsBlockRef[] blocks, bool isUrgent, Task<ReceiptsPage> call, ReceiptMemory memory)
+    public ReceiptBatch(
+        ReceiptsBlockRef[] blocks, bool isUrgent, Task<ReceiptsPage> call, ReceiptMemory memory, ReceiptGrant grant)
     {
         _blocks = blocks;
         _indexes = blocks.Index().ToDictionary(static b => b.Item, static b => b.Index);
         _isUrgent = isUrgent;
         _memory = memory;
+        _reservedBytes = grant.ReservedBytes;
+        _hasLargeList = grant.HasLargeList;
         Arrival = ReceiveAsync(call);
         Arrival.Ignore();
     }
@@ -35,14 +39,14 @@ internal sealed class ReceiptBatch : IDisposable
     /// <summary>Completes with the call. The members that describe the result are valid only afterward.</summary>
     public Task Arrival { get; }
 
-    /// <summary>The height of the last requested block.</summary>
-    public ulong Last => _blocks[^1].Block.Number;
-
     /// <summary>False if the batch has only its first list, outside of the budget.</summary>
     public bool IsReserved { get; private set; } = true;
 
-    /// <summary>The average size of the received lists; null if there were none.</summary>
+    /// <summary>The average size of the lists whose size is known; null if there are none.</summary>
     public double? AverageBytes { get; private set; }
+
+    /// <summary>The first block whose list has exceeded the call's limit, and the size of that list; otherwise null.</summary>
+    public (ReceiptsBlockRef Block, int Bytes)? Omitted { get; private set; }
 
     /// <summary>Why the receipts of an urgent batch's first block are missing; otherwise null.</summary>
     public (ReceiptsFault Fault, string Problem)? Failure { get; private set; }
@@ -67,16 +71,22 @@ internal sealed class ReceiptBatch : IDisposable
     public byte[]? Find(ReceiptsBlockRef block) =>
         Arrival.IsCompleted && _indexes.TryGetValue(block, out int index) && index < _lists.Count ? _lists[index] : null;
 
-    /// <summary>Ends the reservation, or discards the response of a call that is still in flight.</summary>
+    /// <summary>Releases the memory of a call that is still in flight. Its response is kept if there is room by then.</summary>
+    public void ReleaseIfWaiting()
+    {
+        lock (_lock)
+        {
+            if (_lists.Count == 0) Release();
+        }
+    }
+
+    /// <summary>Ends the reservation, and discards the response of a call that is still in flight.</summary>
     public void Dispose()
     {
         lock (_lock)
         {
             _isDisposed = true;
-            _memory.Bytes.Return(_memory.Caller, _reservedBytes);
-            _reservedBytes = 0;
-            if (_hasLargeList) _memory.LargeLists.Return(_memory.Caller, 1);
-            _hasLargeList = false;
+            Release();
         }
     }
 
@@ -93,10 +103,17 @@ internal sealed class ReceiptBatch : IDisposable
         }
 
         byte[][] lists = [.. page.Lists.TakeWhile(static list => list is not null).OfType<byte[]>()];
-        if (lists.Length > 0)
+        List<int> sizes = [.. lists.Select(static list => list.Length)];
+        if (page is { Fault: ReceiptsFault.None, NextBytes: > 0 })
         {
-            AverageBytes = lists.Average(static list => list.Length);
-            Keep(lists);
+            Omitted = (_blocks[lists.Length], page.NextBytes);
+            sizes.Add(page.NextBytes);
+        }
+
+        Keep(lists);
+        if (sizes.Count > 0)
+        {
+            AverageBytes = sizes.Average();
         }
         else if (_isUrgent)
         {
@@ -111,24 +128,38 @@ internal sealed class ReceiptBatch : IDisposable
         lock (_lock)
         {
             if (_isDisposed) return;
+            long kept = 0;
             foreach (byte[] list in lists)
             {
-                if (!_memory.Bytes.TryTake(_memory.Caller, list.Length)) break;
-                _reservedBytes += list.Length;
+                long lacking = Math.Max(0, kept + list.Length - _reservedBytes);
+                if (!_memory.Bytes.TryTake(_memory.Caller, lacking)) break;
+                _reservedBytes += lacking;
+                kept += list.Length;
                 _lists.Add(list);
             }
 
-            if (_lists.Count > 0 || !_isUrgent) return;
-            bool isLarge = lists[0].Length > PageSize.Smallest.Bytes;
-            _hasLargeList = isLarge && _memory.LargeLists.TryTake(_memory.Caller, 1);
+            bool isOutside = kept == 0 && _isUrgent && lists is not [];
+            bool isLarge = isOutside && lists[0].Length > PageSize.Smallest.Bytes;
+            Release(keptBytes: kept, keepsLargeList: isLarge);
+            if (!isOutside) return;
+            _hasLargeList = isLarge && (_hasLargeList || _memory.LargeLists.TryTake(_memory.Caller, 1));
             if (isLarge && !_hasLargeList)
             {
-                Failure = (ReceiptsFault.Unavailable, "other streams hold the gateway's memory for receipts");
+                Failure = (ReceiptsFault.Unavailable, MemoryProblem);
                 return;
             }
 
             _lists.Add(lists[0]);
             IsReserved = false;
         }
+    }
+
+    private void Release(long keptBytes = 0, bool keepsLargeList = false)
+    {
+        _memory.Bytes.Return(_memory.Caller, _reservedBytes - keptBytes);
+        _reservedBytes = keptBytes;
+        if (!_hasLargeList || keepsLargeList) return;
+        _memory.LargeLists.Return(_memory.Caller, 1);
+        _hasLargeList = false;
     }
 }

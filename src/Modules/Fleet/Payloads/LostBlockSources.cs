@@ -7,7 +7,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Modules.Fleet.Payloads;
 
-/// <summary>Selects the data sources for one chain's lost blocks, and keeps their rate limits. Not thread-safe.</summary>
+/// <summary>Selects the data sources for one chain's lost blocks, and keeps their clients. Not thread-safe.</summary>
 internal sealed class LostBlockSources(
     ServedChain chain, JsonRpcClient rpc, NodeSourceTransport fleet, IOptionsMonitor<RpcEndpointLimits> limits, TimeProvider time)
 {
@@ -44,7 +44,7 @@ internal sealed class LostBlockSources(
     private Source Create(PeerKey key, JsonRpcClient pool, BlockEndpoint endpoint, NodeSource? node)
     {
         RpcEndpointLimits current = limits.CurrentValue;
-        RpcSyncClient client = new(pool, endpoint, chain.LiveSpec, current.OfReaders, time);
+        RpcSyncClient client = new(pool, endpoint, chain.LiveSpec, current, time);
         return new Source(key, client, endpoint, current, node);
     }
 

@@ -33,13 +33,15 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
 
     public override bool RespondsInOneBatch => true;
 
+    public override CallMeter? Meter => _port?.Client.Meter;
+
     protected override TimeSpan RetryMax => Options.StaticRedialMax;
 
     protected override LinkState State => _state;
 
     public override void Connect(IReadOnlyList<string> addresses) => Maintain();
 
-    public override int SpanBlocksMax(ulong chainId) => Math.Min(Options.SpanBlocksMax, _port?.Blocks.BatchMax ?? 1);
+    public override int SpanBlocksMax(ulong chainId) => Math.Min(Options.SpanBlocksMax, _port?.Client.BatchMax ?? 1);
 
     public override async IAsyncEnumerable<SpanPart> Request(
         RangeKey range, ulong first, int count, int bytesMax, ReadReservation reservation,
@@ -58,7 +60,7 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
         }
 
         IAsyncEnumerable<SpanPart> parts =
-            RpcSpanReader.ReadAsync(port.Blocks, first, count, reservation, OnProblem, Logger, cancellationToken);
+            RpcSpanReader.ReadAsync(port.Client, first, count, reservation, OnProblem, Logger, cancellationToken);
         await foreach (SpanPart part in parts.ConfigureAwait(false)) yield return part;
 
         void OnProblem(CallProblem problem)
@@ -73,7 +75,6 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
         // Proofs and transaction lookups carry a caller's parameters, and a header would be a second read of its block.
         if (request is not (GetAncestorsRequest or GetReceiptsRequest)) return new PeerResponse(FetchOutcome.Unsupported);
         if (_port is not { } port || find() is not { Problem: null } node) return new PeerResponse(FetchOutcome.NotAsked);
-        RpcSyncClient client = port.Blocks;
         if (request is GetReceiptsRequest receipts)
         {
             if (receipts.Blocks.All(b => b.Block.Number > node.Highest))
@@ -91,11 +92,9 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
                     FetchOutcome.Unsupported, receipts.ChecksHead ? new ReceiptsDenial() : null,
                     Problem: "old receipts require the node's rpc setting");
             }
-
-            client = port.Receipts;
         }
 
-        PeerResponse response = await client.QueryAsync(request, reservation, cancellationToken).ConfigureAwait(false);
+        PeerResponse response = await port.Client.QueryAsync(request, reservation, cancellationToken).ConfigureAwait(false);
         if (response.Outcome == FetchOutcome.NotAsked) Wake();   // the port is unreachable
         return response;
     }
@@ -118,15 +117,14 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
 
     private async Task<bool> TryOpenAsync(NodeSource node, BlockEndpoint endpoint, bool isEngine)
     {
-        RpcSyncClient blocks = new(rpc, endpoint, node.Spec, RpcEndpointLimits.OfNodes, Time);
-        if (await blocks.CheckChainAsync(Stopped).ConfigureAwait(false) is { } problem)
+        RpcSyncClient client = new(rpc, endpoint, node.Spec, RpcEndpointLimits.OfNodes, Time);
+        if (await client.CheckChainAsync(Stopped).ConfigureAwait(false) is { } problem)
         {
             _state = Unavailable(problem.Text);
             return false;
         }
 
-        RpcSyncClient receipts = new(rpc, endpoint, node.Spec, RpcEndpointLimits.OfNodes.OfReaders, Time);
-        _port = new Port(blocks, receipts, isEngine, Time.GetTimestamp());
+        _port = new Port(client, isEngine, Time.GetTimestamp());
         _state = new LinkState(
             Connected: true, Problem: "", Identified: true, [node.Setup.ChainId], node.Report.Version ?? "", Order: node.Order);
         return true;
@@ -134,6 +132,6 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
 
     private static LinkState Unavailable(string problem) => new(Connected: false, problem, Identified: false, [], Agent: "");
 
-    /// <summary>The port in use. Receipts have a separate rate limit, so that they cannot slow down a backfill.</summary>
-    private sealed record Port(RpcSyncClient Blocks, RpcSyncClient Receipts, bool IsEngine, long OpenedAt);
+    /// <summary>The port in use.</summary>
+    private sealed record Port(RpcSyncClient Client, bool IsEngine, long OpenedAt);
 }

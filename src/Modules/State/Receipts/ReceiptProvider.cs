@@ -19,34 +19,50 @@ namespace OpSync.Modules.State.Receipts;
 /// </code>
 /// Thread-safe; one instance serves all chains of a silo.
 /// </remarks>
-internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, TimeProvider time, ILogger<ReceiptProvider> log)
+internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILogger<ReceiptProvider> log)
 {
     /// <summary>Maximum bytes of receipts per response, unless its first list is larger. Callers request the rest.</summary>
-    public const long PageBytes = 8 << 20;
+    public const int PageBytes = 8 << 20;
+
+    /// <summary>
+    /// A stream's download may exceed the stream's limit by this factor. The cache keeps the excess for its next call, so that an
+    /// estimate that was a little too low wastes no calls to the data source.
+    /// </summary>
+    private const int DownloadFactor = 4;
+
+    private const int DownloadBytesMin = 1 << 20;
+
+    /// <summary>While more than this waits for the store, a download of old blocks ends only when they are stored.</summary>
+    private const long UnstoredBytesTarget = 8 << 20;
+
+    /// <summary>Receipts beyond this are not stored. They are downloaded again if they are needed.</summary>
+    private const long UnstoredBytesMax = 32 << 20;
 
     /// <summary>Clients may still be executing a block that is younger than this.</summary>
     private static readonly TimeSpan NewAge = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<Hash32, (Task<ReceiptsPage> Page, int Index)> _inFlight = [];
-    private readonly Dictionary<ulong, DownloadSlots> _slots =
-        stores.ChainIds.ToDictionary(static id => id, _ => new DownloadSlots(time));
+    private long _unstoredBytes;
     private bool _cannotRead;
     private bool _cannotStore;   // log once: the failure would repeat with every block
 
     /// <summary>Requests the receipts of blocks from clients.</summary>
-    public delegate Task<ReceiptsPage> Search(ReceiptDownload download);
+    public delegate Task<ReceiptsPage> Search(WantedReceipts wanted);
 
     /// <summary>Reads the receipts of blocks, up to <see cref="PageBytes"/>.</summary>
-    /// <param name="stream">The caller, if the receipts are for a stream.</param>
-    public async Task<ReceiptsPage> ReadAsync(ulong chainId, ReceiptsBlockRef[] blocks, Search search, SlotOwner? stream = null)
+    /// <param name="stream">The request, if the receipts are for a stream. Its limit applies to the first list too.</param>
+    public async Task<ReceiptsPage> ReadAsync(
+        ulong chainId, ReceiptsBlockRef[] blocks, Search search, StreamReceiptsRequest? stream = null)
     {
-        byte[]?[] lists = await FindAsync(chainId, blocks);
-        int end = CountFitting(lists);
+        int limit = stream is { BytesMax: > 0 } ? stream.BytesMax : int.MaxValue;
+        byte[]?[] lists = await FindAsync(chainId, blocks, Math.Min(limit, PageBytes));
+        int end = CountFitting(lists, limit);
         (int Place, ReceiptsPage Page, int Index)? missing = null;
         if (lists.Take(end).Contains(null))
         {
-            Reader reader = new(chainId, await FindHeadAsync(chainId), stream, search);
+            int bytesMax = (int)Math.Clamp((long)DownloadFactor * limit, DownloadBytesMin, PageBytes);
+            Reader reader = new(chainId, await FindHeadAsync(chainId), stream, bytesMax, search);
             foreach ((int place, Task<ReceiptsPage> page, int index) in JoinOrStartDownloads(reader, blocks[..end], lists))
             {
                 ReceiptsPage found = await page;
@@ -54,13 +70,14 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
                 if (lists[place] is null) missing ??= (place, found, index);
             }
 
-            end = CountFitting(lists);
+            end = CountFitting(lists, limit);
         }
 
+        int nextBytes = lists.ElementAtOrDefault(end)?.Length ?? 0;
         lists.AsSpan(end).Clear();
         return missing is { } first && first.Place < end
             ? new ReceiptsPage(lists, first.Page.Problem, FaultAt(first.Page, first.Index))
-            : new ReceiptsPage(lists);
+            : new ReceiptsPage(lists) { NextBytes = nextBytes };
     }
 
     /// <summary>
@@ -87,7 +104,7 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
     }
 
     /// <summary>Returns the cached or stored lists: null if absent, and empty if the list did not fit in the page.</summary>
-    private async Task<byte[]?[]> FindAsync(ulong chainId, ReceiptsBlockRef[] blocks)
+    private async Task<byte[]?[]> FindAsync(ulong chainId, ReceiptsBlockRef[] blocks, int bytesMax)
     {
         byte[]?[] lists = [.. blocks.Select(b => cache.Find(b.Block.Hash))];
         int[] missing = [.. Enumerable.Range(0, lists.Length).Where(i => lists[i] is null)];
@@ -95,7 +112,7 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
         try
         {
             IReadOnlyList<byte[]?> found = await receiptStore.ReadAsync(
-                [.. missing.Select(i => blocks[i].Block)], PageBytes, CancellationToken.None);
+                [.. missing.Select(i => blocks[i].Block)], bytesMax, CancellationToken.None);
             for (int i = 0; i < missing.Length; i++) lists[missing[i]] = found[i];
             _cannotRead = false;
         }
@@ -107,14 +124,14 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
         return lists;
     }
 
-    /// <summary>Returns the number of leading blocks whose lists fit in one page.</summary>
-    private static int CountFitting(byte[]?[] lists)
+    /// <summary>Returns the number of leading blocks whose lists fit in one page, and in a limit.</summary>
+    private static int CountFitting(byte[]?[] lists, int limit)
     {
         long bytes = 0;
         for (int i = 0; i < lists.Length; i++)
         {
             if (lists[i] is not { } list) continue;
-            if (list is [] || (bytes > 0 && bytes + list.Length > PageBytes)) return i;
+            if (list is [] || bytes + list.Length > limit || (bytes > 0 && bytes + list.Length > PageBytes)) return i;
             bytes += list.Length;
         }
 
@@ -152,8 +169,8 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
             IEnumerable<ReceiptsBlockRef> own = missing.Select(i => blocks[i])
                 .Where(b => !_inFlight.ContainsKey(b.Block.Hash)).DistinctBy(static b => b.Block.Hash);
 
-            // A stream's new blocks are downloaded separately, so that the tip never waits for its backlog.
-            foreach (IEnumerable<ReceiptsBlockRef> group in own.ToLookup(b => reader.Stream is not null && IsNew(reader, b)))
+            // New blocks are downloaded separately, so that the tip never waits for a reader's backlog.
+            foreach (IEnumerable<ReceiptsBlockRef> group in own.ToLookup(b => IsNew(reader, b)))
             {
                 ReceiptsBlockRef[] refs = [.. group];
                 TaskCompletionSource<ReceiptsPage> page = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -169,39 +186,31 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
     {
         await Task.Yield();   // the caller holds the lock
         ReceiptsPage page = new(
-            new byte[]?[refs.Length], "too many receipt downloads are in progress", ReceiptsFault.Unavailable);
+            new byte[]?[refs.Length], "the download failed; see the OpSync log for the cause", ReceiptsFault.Unavailable);
+        long bytes = 0;
         try
         {
-            ReceiptDownload download = new(refs, Array.Exists(refs, b => IsNew(reader, b)), reader.Stream is not null);
-            SlotOwner owner = download.IsNew ? SlotOwner.Tip : reader.Stream ?? SlotOwner.Rpc;
-            DownloadSlots slots = _slots[reader.ChainId];
-            if (!await slots.TryAcquireAsync(owner)) return;
-            try
+            WantedReceipts wanted = new(refs, IsNew(reader, refs[0]), reader.Stream, reader.BytesMax);
+            page = await reader.Search(wanted);
+            for (int i = 0; i < refs.Length; i++)
             {
-                page = await reader.Search(download);
-                for (int i = 0; i < refs.Length; i++)
-                {
-                    if (page.Lists[i] is { } list) cache.Add(refs[i].Block.Hash, list);
-                }
+                if (page.Lists[i] is { } list) cache.Add(refs[i].Block.Hash, list);
+            }
 
-                // Callers do not wait for the store write, but the slot is held until it completes, so that lists do not pile up
-                // behind a slow store.
-                End(refs, page, result);
-                await StoreAsync(reader, download, page.Lists);
-                _cannotStore = false;
-            }
-            finally
-            {
-                slots.Release(owner);
-            }
+            bytes = page.Lists.Sum(static list => list?.Length ?? 0L);
+            long unstored = Interlocked.Add(ref _unstoredBytes, bytes);
+            if (bytes == 0 || unstored > UnstoredBytesMax) return;
+            if (wanted.IsNew || unstored <= UnstoredBytesTarget) End(refs, page, result);
+            await StoreAsync(reader, wanted, page.Lists);
+            _cannotStore = false;
         }
         catch (Exception e)
         {
-            page = page with { Problem = "the download failed; see the OpSync log for the cause" };
             LogOnce(reader.ChainId, e, ref _cannotStore);
         }
         finally
         {
+            Interlocked.Add(ref _unstoredBytes, -bytes);
             if (!result.Task.IsCompleted) End(refs, page, result);
         }
     }
@@ -219,7 +228,7 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
     private bool IsNew(Reader reader, ReceiptsBlockRef block) =>
         reader.Head is { } head && block.Block.Number + stores.SpecOf(reader.ChainId)!.BlocksIn(NewAge, head) > head;
 
-    private async Task StoreAsync(Reader reader, ReceiptDownload download, byte[]?[] lists)
+    private async Task StoreAsync(Reader reader, WantedReceipts download, byte[]?[] lists)
     {
         RetentionPolicy? retention = stores.ReceiptRetentionOf(reader.ChainId);
         if (stores.Find(reader.ChainId) is not { Receipts: { } receiptStore } store || retention is { IsNothing: true }) return;
@@ -303,5 +312,6 @@ internal sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, T
 
     /// <summary>The context of one read, which its downloads inherit.</summary>
     /// <param name="Head">Height of the chain's stored head; null if there is none.</param>
-    private sealed record Reader(ulong ChainId, ulong? Head, SlotOwner? Stream, Search Search);
+    /// <param name="BytesMax">The limit of each download.</param>
+    private sealed record Reader(ulong ChainId, ulong? Head, StreamReceiptsRequest? Stream, int BytesMax, Search Search);
 }

@@ -11,6 +11,7 @@ using OpSync.Contracts.Receipts;
 using OpSync.Grains.Fetching;
 using OpSync.Silo.Fetching;
 using OpSync.Sync.Fetching;
+using OpSync.Sync.Receipts;
 using OpSync.Sync.Storing;
 using Orleans.Concurrency;
 
@@ -24,7 +25,7 @@ namespace OpSync.Modules.State.Receipts;
 [Reentrant]
 [GrainType("receiptreader")]
 internal sealed class ReceiptReaderGrain(
-    IBlockStores stores, ReceiptProvider provider, SourceFailoverClient failoverClient,
+    IBlockStores stores, ReceiptProvider provider, ReceiptDownloader downloader, SourceFailoverClient failoverClient,
     IOptionsMonitor<NodeSourceOptions> nodeSources, TimeProvider time) : Grain, IReceiptReaderGrain
 {
     private const int HeadersMax = 1_024;
@@ -35,10 +36,10 @@ internal sealed class ReceiptReaderGrain(
     private const int FoundMax = 4_096;
 
     private static readonly SourceRetryOptions RetryOptions =
-        new(ReceiptDownloader.ResponseTimeout) { TimeMax = ReceiptDownloader.TimeMax };
+        new(ReceiptDownload.ResponseTimeout) { TimeMax = ReceiptDownload.TimeMax };
 
-    private readonly ReceiptBatchSizer _sizer = new();
     private PeerKey? _latest;   // the client that last served receipts
+    private uint _downloads;
 
     private ulong ChainId => ChainGrainKey.Parse(this);
 
@@ -46,10 +47,9 @@ internal sealed class ReceiptReaderGrain(
 
     public Task<ReceiptsPage> ReadPart(ReceiptsBlockRef[] blocks) => ReadAsync(blocks, stream: null);
 
-    public Task<ReceiptsPage> ReadForStream(StreamReceiptsRequest request) =>
-        ReadAsync(request.Blocks, new SlotOwner(request.Caller, request.IsHistory));
+    public Task<ReceiptsPage> ReadForStream(StreamReceiptsRequest request) => ReadAsync(request.Blocks, request);
 
-    public async Task<bool> HasSources() => !(await FindSourcesAsync()).IsEmpty || await HasUnlistedNodeAsync();
+    public async Task<bool> HasSources() => (await FindSourcesAsync()).Count > 0 || await HasUnlistedNodeAsync();
 
     public async Task<LogCandidateBlocks> Find(LogQuery query)
     {
@@ -94,7 +94,8 @@ internal sealed class ReceiptReaderGrain(
     public async Task<LocateResult> Locate(Hash32 transaction)
     {
         HashSet<PeerKey> undecided = [.. stores.EndpointsOf(ChainId)];
-        PeerKey[] available = [.. (await FindClientsAsync()).Where(static c => EndpointKey.Is(c.Value))];
+        PeerKey[] available =
+            [.. (await Clients.FindAsync()).Where(static c => EndpointKey.Is(c.Value)).OrderByDescending(c => c == _latest)];
         undecided.UnionWith(available);
         BlockId? head = stores.Find(ChainId) is { } store
             ? await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None)
@@ -111,7 +112,7 @@ internal sealed class ReceiptReaderGrain(
         return new LocateResult(null, undecided.Count == 0 ? null : "an RPC endpoint of this chain failed or is unreachable");
     }
 
-    private async Task<ReceiptsPage> ReadAsync(ReceiptsBlockRef[] blocks, SlotOwner? stream)
+    private async Task<ReceiptsPage> ReadAsync(ReceiptsBlockRef[] blocks, StreamReceiptsRequest? stream)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(blocks.Length, GetReceiptsRequest.BlocksMax);
         ReceiptsPage page = await provider.ReadAsync(ChainId, blocks, DownloadAsync, stream);
@@ -123,21 +124,18 @@ internal sealed class ReceiptReaderGrain(
     private static ReceiptsPage AwaitNewSource(ReceiptsPage page) =>
         new(page.Lists, "a new data source is not connected yet", ReceiptsFault.Unavailable);
 
-    /// <summary>Requests the receipts from each client in sequence.</summary>
-    private async Task<ReceiptsPage> DownloadAsync(ReceiptDownload download)
+    private async Task<ReceiptsPage> DownloadAsync(WantedReceipts wanted)
     {
-        ReceiptDownloader downloader = new(
-            download, _sizer, ReceiptProvider.PageBytes,
-            (client, request) => failoverClient.SendAsync(ChainId, client, request), time);
-        ReceiptSources asked = new([], []);
-        ReceiptsPage page = await downloader.RunAsync(async () => asked = await FindSourcesAsync());
-        _latest = downloader.Latest ?? _latest;
+        uint turn = _downloads++;
+        IReadOnlyList<ReceiptSource> asked = [];
+        (ReceiptsPage page, PeerKey? latest) =
+            await downloader.DownloadAsync(ChainId, wanted, async () => asked = await FindSourcesAsync(turn));
+        _latest = latest ?? _latest;
         if (page.Fault != ReceiptsFault.Denied) return page;
 
         // A source may have been added during the download. Check the nodes first, because they become listed meanwhile.
         if (await HasUnlistedNodeAsync()) return AwaitNewSource(page);
-        ReceiptSources current = await FindSourcesAsync();
-        return current.Available.Concat(current.Unavailable).Except(asked.Available).Any() ? AwaitNewSource(page) : page;
+        return (await FindSourcesAsync()).All(source => asked.Any(a => a.Key == source.Key)) ? page : AwaitNewSource(page);
     }
 
     /// <summary>
@@ -153,20 +151,20 @@ internal sealed class ReceiptReaderGrain(
         return written == 0 ? [] : [new StoredHeader(block.Id, block.ParentHash, header[..written])];
     }
 
-    /// <summary>Returns the available clients, starting with the one that last served receipts.</summary>
-    private async Task<IEnumerable<PeerKey>> FindClientsAsync() =>
-        (await Clients.FindAsync()).OrderByDescending(c => c == _latest);
-
-    /// <summary>Returns the fleet's own nodes last, and in random order to spread the load.</summary>
-    private async Task<ReceiptSources> FindSourcesAsync()
+    /// <summary>Returns the client that last served receipts first, and the fleet's own nodes last.</summary>
+    /// <param name="turn">Rotates the nodes, which spreads the load.</param>
+    private async Task<IReadOnlyList<ReceiptSource>> FindSourcesAsync(uint turn = 0)
     {
-        ILookup<bool, PeerKey> isNode = (await FindClientsAsync()).ToLookup(static c => NodeSourceKey.Is(c.Value));
-        PeerKey[] available = [.. isNode[false], .. isNode[true].Shuffle()];
-
         // The chain may still list an endpoint that is no longer configured, and may not list a new source yet.
-        IEnumerable<PeerKey> known = Clients.Listed.Where(static s => !EndpointKey.Is(s.Value))
-            .Concat(stores.ConfiguredSourcesOf(ChainId)).Where(static s => ExecutionSourceCache.IsExecution(s.Value));
-        return new ReceiptSources(available, [.. known.Except(available)]);
+        PeerKey[] configured =
+            [.. stores.ConfiguredSourcesOf(ChainId).Where(static s => ExecutionSourceCache.IsExecution(s.Value))];
+        ILookup<bool, ReceiptSource> isNode = (await Clients.FindAllAsync())
+            .Where(s => s.Condition != SourceCondition.Unavailable || !EndpointKey.Is(s.Key.Value) || configured.Contains(s.Key))
+            .UnionBy(configured.Select(static key => new ReceiptSource(key, SourceCondition.Unavailable)), static s => s.Key)
+            .ToLookup(static s => NodeSourceKey.Is(s.Key.Value));
+        ReceiptSource[] nodes = [.. isNode[true]];
+        int first = (int)(turn % Math.Max(1, nodes.Length));
+        return [.. isNode[false].OrderByDescending(s => s.Key == _latest), .. nodes[first..], .. nodes[..first]];
     }
 
     /// <summary>True if a node is about to become a data source, which takes a few seconds after it was added.</summary>

@@ -124,7 +124,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         ReceiptPrefetcher follower = new(_directory.Blocks, places => desk.ReadAsync(TestChain.Id, places, SearchAsync));
         _lacking.UnionWith([210, 231]);
         Assert.False(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
-        Assert.Equal(Enumerable.Range(200, 111).Select(static n => (ulong)n), _asked.SelectMany(static a => a));
+        Assert.Equal(Enumerable.Range(200, 111).Select(static n => (ulong)n), _asked.SelectMany(static a => a).Order());
         Assert.False(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
         Assert.Equal([210, 231], _asked[^1]);
     }
@@ -141,7 +141,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         Assert.True(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
         Assert.Equal([309, 310], _asked[^1]);
         Assert.True(await follower.PrefetchAsync(TestChain.Right.IdAt(310)));
-        Assert.Equal(2, _asked.Count);
+        Assert.Equal(3, _asked.Count);   // old blocks, new blocks, and the retry
 
         await StoreAsync(TestChain.Fork, 300, 312, TrustRank.Caller);
         BlockId[] taken = [.. Enumerable.Range(300, 13).Select(static n => TestChain.Fork.IdAt((ulong)n))];
@@ -177,16 +177,16 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         Task<ReceiptsPage>[] backlog =
         [
             .. Heights(1, 20).Select(
-                n => provider.ReadAsync(TestChain.Id, RefsOf([n, 700]), SearchSlowlyAsync, new SlotOwner($"token-{n}", true))),
+                n => provider.ReadAsync(TestChain.Id, RefsOf([n, 700]), SearchSlowlyAsync, new([], $"token-{n}", true))),
         ];
-        await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _slowSearches)), static count => count == 7);
+        await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _slowSearches)), static count => count == 20);
 
         Assert.Equal([ListOf(699), ListOf(700)], (await ReadAsync(provider, 699, 700).WaitAsync(TestTime.Max, Token)).Lists);
 
         slow.SetResult();
         await Task.WhenAll(backlog);
 
-        async Task<ReceiptsPage> SearchSlowlyAsync(ReceiptDownload download)
+        async Task<ReceiptsPage> SearchSlowlyAsync(WantedReceipts download)
         {
             if (download.Blocks[0].Block.Number == 700) return await SearchAsync(download);
             Interlocked.Increment(ref _slowSearches);
@@ -240,6 +240,23 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         Assert.Equal((ReceiptsFault.None, ""), (page.Fault, page.Problem));
     }
 
+    [Theory]
+    [InlineData(99, 0)]
+    [InlineData(250, 2)]
+    public async Task Stream_gets_only_the_lists_within_its_limit_and_the_size_of_the_next(int bytesMax, int expected)
+    {
+        ReceiptProvider provider = Open(RetentionPolicy.Nothing);
+        StreamReceiptsRequest request = new(RefsOf([1, 2, 3]), "indexer", IsHistory: true) { BytesMax = bytesMax };
+
+        foreach (int _ in Enumerable.Range(0, 2))
+        {
+            ReceiptsPage page = await provider.ReadAsync(TestChain.Id, request.Blocks, SearchAsync, request);
+            Assert.Equal((expected, 100, ReceiptsFault.None), (page.Lists.OfType<byte[]>().Count(), page.NextBytes, page.Fault));
+        }
+
+        Assert.Single(_asked);
+    }
+
     private static IEnumerable<ulong> Heights(int first, int count) =>
         Enumerable.Range(first, count).Select(static n => (ulong)n);
 
@@ -264,15 +281,15 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
                 Options = new() { Receipts = rule, CallerQuota = callerQuota },
             },
         ]),
-        new ReceiptCache(1 << 20), PatientTime.Instance, NullLogger<ReceiptProvider>.Instance);
+        new ReceiptCache(1 << 20), NullLogger<ReceiptProvider>.Instance);
 
     private Task<ReceiptsPage> ReadAsync(ReceiptProvider desk, params ulong[] numbers) =>
         desk.ReadAsync(TestChain.Id, RefsOf(numbers), SearchAsync);
 
     private Task<ReceiptsPage> ReadForStreamAsync(ReceiptProvider provider, string caller, ulong[] numbers) =>
-        provider.ReadAsync(TestChain.Id, RefsOf(numbers), SearchAsync, new SlotOwner(caller, IsHistory: true));
+        provider.ReadAsync(TestChain.Id, RefsOf(numbers), SearchAsync, new StreamReceiptsRequest([], caller, IsHistory: true));
 
-    private async Task<ReceiptsPage> SearchAsync(ReceiptDownload download)
+    private async Task<ReceiptsPage> SearchAsync(WantedReceipts download)
     {
         ReceiptsBlockRef[] places = download.Blocks;
         lock (_asked) _asked.Add([.. places.Select(static p => p.Block.Number)]);
