@@ -51,6 +51,7 @@ internal sealed class HealthMonitorGrain(
     private static readonly TimeSpan WriteRetryInterval = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<ulong, (BlockId Stored, long At)> _stored = [];
+    private readonly Dictionary<ulong, Task<StreamReport[]>> _streamLists = [];   // by chain
     private readonly HealthEventLog _events = new(log, time.GetUtcNow());
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly UndefinedNodeCleaner _undefinedNodes = new(time);
@@ -238,9 +239,6 @@ internal sealed class HealthMonitorGrain(
         Task<StateReport[]?> states = TryCallAsync(id, () => GrainFactory.GetStateSync(id).List());
         ChainReport? chain = await TryCallAsync(id, () => GrainFactory.GetChain(id).GetReport());
         Task<RangeReport?[]> chunks = Task.WhenAll((chain?.AwaitedChunkIds ?? []).Select(r => TryGetRangeAsync(id, r)));
-        Task<StreamReport[]?> streams = chain is { OpenStreams: > 0 }
-            ? TryCallAsync(id, () => GrainFactory.GetStreamRegistry().List(new StreamListQuery(id, Before: null, StreamsMax)))
-            : Task.FromResult<StreamReport[]?>([]);
         RangeReport?[] open = await Task.WhenAll((chain?.OpenRangeIds ?? []).Select(r => TryGetRangeAsync(id, r)));
         return new ChainSnapshot(stores.SpecOf(id)!)
         {
@@ -252,9 +250,22 @@ internal sealed class HealthMonitorGrain(
             IsComplete = chain is not null && await heads is not null && await store is not null && await states is not null
                 && open.All(static r => r is not null),
             AwaitedChunks = [.. (await chunks).OfType<RangeReport>()],
-            Streams = await streams,
+            Streams = chain is null ? null : await PollStreamsAsync(chain),
             Ranges = [.. open.OfType<RangeReport>()],
         };
+    }
+
+    /// <summary>Requests a chain's streams, and returns those of the previous request; null if it has no result.</summary>
+    /// <remarks>A new registry needs seconds for its first list, which must not delay the status and the metrics.</remarks>
+    private async Task<StreamReport[]?> PollStreamsAsync(ChainReport chain)
+    {
+        if (_streamLists.GetValueOrDefault(chain.ChainId) is { IsCompleted: false }) return null;
+        _streamLists.Remove(chain.ChainId, out Task<StreamReport[]>? previous);
+        if (chain.OpenStreams == 0) return [];
+        Task<StreamReport[]> next = GrainFactory.GetStreamRegistry().List(new StreamListQuery(chain.ChainId, null, StreamsMax));
+        next.Ignore();
+        _streamLists[chain.ChainId] = next;
+        return previous is { IsCompletedSuccessfully: true } ? await previous : null;
     }
 
     private Task<RangeReport?> TryGetRangeAsync(ulong chain, string id) =>
