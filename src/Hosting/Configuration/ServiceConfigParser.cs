@@ -228,14 +228,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         foreach (int index in entries.Take(ChainsMax))
         {
             if (Spec(index, out ReadOnlyMemory<byte>? rollup) is not { } spec) continue;
-            string name = values.Get(Settings.ChainName[index]) ?? values.Get(Settings.ChainNetwork[index])?.Replace('_', '-')
-                ?? $"chain-{spec.ChainId}";
-            if (name.Length > 64 || name.Any(c => !char.IsAsciiLetterOrDigit(c) && c != '-') || name.All(char.IsAsciiDigit))
-            {
-                values.AddError(
-                    Settings.ChainName[index], $"'{name}' must consist of letters, digits and dashes, and not only of digits.");
-            }
-
+            string name = ReadChainName(index, spec);
             if (chains.Find(
                 c => c.Spec.ChainId == spec.ChainId || c.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } duplicate)
             {
@@ -275,6 +268,19 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role, TimeP
         }
 
         return chains;
+    }
+
+    private string ReadChainName(int index, ChainSpec spec)
+    {
+        string name = values.Get(Settings.ChainName[index]) ?? values.Get(Settings.ChainNetwork[index])?.Replace('_', '-')
+            ?? $"chain-{spec.ChainId}";
+        if (name.Length > 64 || name.Any(c => !char.IsAsciiLetterOrDigit(c) && c != '-') || name.All(char.IsAsciiDigit))
+        {
+            values.AddError(
+                Settings.ChainName[index], $"'{name}' must consist of letters, digits and dashes, and not only of digits.");
+        }
+
+        return name;
     }
 
     /// <summary>

@@ -49,7 +49,9 @@ internal sealed class NodeConfigDiff
             .Where(name => _running.FailedNodes.Any(f => f.Name == name) != _wanted.FailedNodes.Any(f => f.Name == name));
 
     /// <summary>Returns a step for each node or group that was added, changed or removed.</summary>
-    public IEnumerable<(string Name, ConfigChange Step)> Steps()
+    public IEnumerable<(string Name, ConfigChange Step)> Steps() => NodeSteps().Concat(GroupSteps());
+
+    private IEnumerable<(string Name, ConfigChange Step)> NodeSteps()
     {
         foreach (string name in _running.Nodes.Keys.Union(Nodes.Keys))
         {
@@ -63,7 +65,10 @@ internal sealed class NodeConfigDiff
                 AppliesAfterClientRestart = HasOtherSecret(previous, current),
             });
         }
+    }
 
+    private IEnumerable<(string Name, ConfigChange Step)> GroupSteps()
+    {
         foreach (string name in _running.NodeGroups.Concat(Groups).Select(static g => g.Name).Distinct())
         {
             NodeGroup? previous = FindRunningGroup(name);
