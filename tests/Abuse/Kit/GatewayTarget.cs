@@ -105,6 +105,7 @@ public sealed class GatewayTarget : Fixture
         {
             string path = template.Replace("{chain}", "demo", StringComparison.Ordinal)
                 .Replace("{block}", "1", StringComparison.Ordinal)
+                .Replace("{number}", "1", StringComparison.Ordinal)
                 .Replace("{id}", $"{ChainId}-0192f0c0aaaabbbbccccddddeeeeffff", StringComparison.Ordinal)
                 .Replace("{hash}", "0x" + new string('1', 64), StringComparison.Ordinal)
                 .Replace("{state}", "0x" + new string('1', 64), StringComparison.Ordinal).Replace(

@@ -245,6 +245,7 @@ public sealed class TokenTests
                 .Replace("{name}", "index.html", StringComparison.Ordinal)
                 .Replace("{hash}", "0x" + new string('1', 64), StringComparison.Ordinal)
                 .Replace("{state}", "0x" + new string('1', 64), StringComparison.Ordinal)
+                .Replace("{number}", "1", StringComparison.Ordinal)
                 .Replace("{node}", "n", StringComparison.Ordinal);
             Assert.DoesNotContain("{", path, StringComparison.Ordinal);
             foreach (string method in endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? ["POST"])
