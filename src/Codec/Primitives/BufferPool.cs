@@ -14,7 +14,7 @@ public static class BufferPool
     public static byte[] Rent(int length) =>
         length <= PooledBytesMax ? ArrayPool<byte>.Shared.Rent(length) : GC.AllocateUninitializedArray<byte>(length);
 
-    /// <summary>Takes back an array from <see cref="Rent"/>, or an empty one.</summary>
+    /// <summary>Releases an array from <see cref="Rent"/>. An empty array is allowed.</summary>
     public static void Return(byte[] buffer)
     {
         if (buffer.Length is > 0 and <= PooledBytesMax) ArrayPool<byte>.Shared.Return(buffer);

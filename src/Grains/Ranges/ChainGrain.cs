@@ -165,7 +165,7 @@ internal sealed class ChainGrain(
         if (result != AnchorWithdrawalResult.Withdrawn) return result;
         await SaveAsync();
 
-        // The withdrawn anchor has kept out the configuration's, if the operator has corrected its hash there.
+        // The withdrawn anchor has blocked the configured one, if the operator has corrected its hash there.
         foreach (BlockId listed in stores.AnchorsOf(ChainId).Where(b => b.Number == number))
             await PostAnchor(new Anchor(listed, TrustRank.Configured));
         await _withdrawer.ContinueAsync(LogStoreFailure).WaitAtMostAsync(WalkTimeout, time);

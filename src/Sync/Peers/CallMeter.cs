@@ -5,7 +5,7 @@ namespace OpSync.Sync.Peers;
 /// <param name="RetryAfter">The retry delay that the endpoint requested, or zero.</param>
 public readonly record struct SentBatch(int Calls, TimeSpan Elapsed, int Refused = 0, TimeSpan RetryAfter = default)
 {
-    /// <summary>True if it failed in a way that says nothing about the rate limit, or was canceled.</summary>
+    /// <summary>True if the request was canceled, or failed for a reason other than the rate limit.</summary>
     public bool HasFailed { get; init; }
 }
 
